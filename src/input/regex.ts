@@ -38,6 +38,11 @@ export function compilePattern(source: string): Result<Pattern, string> {
   }
 }
 
+/** The number of instructions of a valid pattern, which decides what compiling and matching cost. */
+export function programSizeOf(source: string): number {
+  return RE2JS.compile(source).programSize()
+}
+
 /** The pattern that matches only this text. */
 export function literalPattern(text: string): string {
   return RE2JS.quote(text)

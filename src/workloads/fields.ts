@@ -200,12 +200,20 @@ export function mapOf<T>(
     takes = 'a name',
     key = /./s,
     whole = 'a table',
-  }: { readonly takes?: string; readonly key?: RegExp; readonly whole?: string } = {},
+    most = Number.POSITIVE_INFINITY,
+  }: {
+    readonly takes?: string
+    readonly key?: RegExp
+    readonly whole?: string
+    readonly most?: number
+  } = {},
 ): Field<Readonly<Record<string, T>>> {
   return {
     fields: item.fields,
     read(value) {
       if (!isTable(value)) return mustBe(whole, value)
+      const { length } = Object.keys(value)
+      if (length > most) return refuse(`has ${length} entries; the limit is ${most}`)
       const errors: FieldError[] = []
       const entries: Array<[string, T]> = []
       for (const [name, each] of Object.entries(value)) {

@@ -122,11 +122,18 @@ export function tcpPortNames(ports: Ports): string[] {
   return Object.keys(ports).filter((name) => protocolOf(ports[name]) === 'tcp')
 }
 
+/** The scheduler asks for each waiting task, in each evaluation. */
+const knownPorts = new WeakMap<Ports, readonly number[]>()
+
 /** The numbers of the ports that an instance takes; 0 for each free one. TCP and UDP share them. */
-export function wantedPorts(ports: Ports): number[] {
+export function wantedPorts(ports: Ports): readonly number[] {
+  const known = knownPorts.get(ports)
+  if (known !== undefined) return known
   const numbers = Object.values(hostPorts(ports))
   const unseen = new Set(numbers)
-  return numbers.filter((number) => number === 0 || unseen.delete(number))
+  const wanted = numbers.filter((number) => number === 0 || unseen.delete(number))
+  knownPorts.set(ports, wanted)
+  return wanted
 }
 
 /** The port that clients use with the name of the service; undefined for just any free port. */

@@ -1,14 +1,14 @@
 /** Where the tasks of a service or job may run. */
 import { integer, mapOf, optional, type Read, table, text, withDefault } from './fields.ts'
 import { LABEL, LABEL_TAKES } from './storage.ts'
-import { pattern } from './traffic.ts'
+import { patterns, RULES_MAX } from './traffic.ts'
 
 const fields = table({
   /** Attribute over whose values the tasks are spread. Every agent has `host`. */
   spread: withDefault(text('the name of an attribute'), 'host'),
-  on: withDefault(mapOf(pattern), {}),
-  not_on: withDefault(mapOf(pattern), {}),
-  max_per: withDefault(mapOf(integer(1)), {}),
+  on: withDefault(patterns(), {}),
+  not_on: withDefault(patterns(), {}),
+  max_per: withDefault(mapOf(integer(1), { most: RULES_MAX }), {}),
   /** All services and jobs of a role with this value run on one host. */
   same_host: optional(text(LABEL_TAKES, LABEL)),
 })

@@ -1,6 +1,6 @@
 /** How clients reach a service. */
 import { isIpAddress } from '../input/ip-address.ts'
-import { compilePattern } from '../input/regex.ts'
+import { compilePattern, programSizeOf } from '../input/regex.ts'
 import { normalizedPath } from '../input/url-path.ts'
 import {
   duration,
@@ -31,6 +31,20 @@ export const pattern = withRule(text('a text or a pattern'), (source) => {
   return compiled.ok ? undefined : `is not a pattern: ${compiled.error}`
 })
 
+/** Of one table. Masters, schedulers and proxies that all teams share compile and try its patterns. */
+export const RULES_MAX = 100
+const INSTRUCTIONS_MAX = 5000
+
+/** Patterns by name. */
+export function patterns(names: Parameters<typeof mapOf>[1] = {}) {
+  return withRule(mapOf(pattern, { ...names, most: RULES_MAX }), (all) => {
+    const size = Object.values(all).reduce((sum, source) => sum + programSizeOf(source), 0)
+    return size > INSTRUCTIONS_MAX
+      ? `has patterns of ${size} instructions together; the limit is ${INSTRUCTIONS_MAX}`
+      : undefined
+  })
+}
+
 const host = text(
   'a host name, as in shop.example.com',
   /^(?:\*\.)?[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/,
@@ -54,10 +68,7 @@ const routeFields = table({
   path: withDefault(text('a path, as in /shop', /^\//), '/'),
   sticky: withDefault(flag(), false),
   /** Requests with one of these headers go to the canaries. */
-  header: withDefault(
-    mapOf(pattern, { takes: 'the name of a header', key: /^[\w!#$&'*+.^`|~-]+$/ }),
-    {},
-  ),
+  header: withDefault(patterns({ takes: 'the name of a header', key: /^[\w!#$&'*+.^`|~-]+$/ }), {}),
   /** Time between the last new request for an instance that must end, and its SIGTERM. */
   drain: withDefault(duration(), 5),
   /** The secret with the certificate chain and its key. Without a slash, so it is in the same role. */

@@ -47,6 +47,18 @@ test('beyond its limit a team keeps what it has, and what it removes becomes fre
   await w.stop()
 })
 
+test('the patterns of a table are bounded, because shared nodes compile them', async () => {
+  const { w, apply } = await cluster()
+  const on = (count: number, pattern: string) => {
+    const place = { on: Object.fromEntries(names('a', count).map((name) => [name, pattern])) }
+    return apply('bob', { service: { web: { ...idle, place } } })
+  }
+  assert.is(await on(100, 'r[0-9]+'), undefined)
+  assert.match(await on(101, 'a'), 'has 101 entries; the limit is 100')
+  assert.match(await on(3, 'x{0,990}'), 'instructions together; the limit is 5000')
+  await w.stop()
+})
+
 test('scale.max, scaling by hand and runs count as tasks', async () => {
   const { w, work, apply } = await cluster()
   const scaled = { ...sleeper, cpus: 100, scale: { max: 10_000 } }

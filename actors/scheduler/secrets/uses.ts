@@ -8,9 +8,16 @@ import { type Service, versionOf } from '../services/service.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
 
+/** Each evaluation asks for every document. */
+const knownSecrets = new WeakMap<object, readonly string[]>()
+
 /** The names of the secrets that the tasks of a document get, without their role. */
-export function secretsIn(document: TaskDocument & WithParts): string[] {
-  return [...new Set(tasksOf(document).flatMap(({ secrets }) => Object.values(secrets ?? {})))]
+export function secretsIn(document: TaskDocument & WithParts): readonly string[] {
+  const names = knownSecrets.get(document) ?? [
+    ...new Set(tasksOf(document).flatMap(({ secrets }) => Object.values(secrets ?? {}))),
+  ]
+  knownSecrets.set(document, names)
+  return names
 }
 
 /** The full name of a secret that a service, a job or a run names. */
