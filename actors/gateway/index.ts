@@ -31,6 +31,7 @@ import {
   readAccess,
 } from '../../src/security/acl/index.ts'
 import { detector } from '../detector/index.ts'
+import { auditingRefusals } from './access/audit.ts'
 import { accessOf, masterAcls, readLogins } from './access/index.ts'
 import { contextForLogin } from './access/viewers.ts'
 import { agentListener } from './agent/listener.ts'
@@ -156,21 +157,26 @@ function historyFor({ mirror }: GatewayContext, whole: History): History {
 function serve(
   address: Address,
   handle: HttpHandler,
-  { options, cluster: { traffic } }: GatewayContext,
+  context: GatewayContext,
   cx: Context,
   done: (listener: HttpListener, tls: HttpTls | undefined) => void,
 ): void {
+  const { options, cluster } = context
   cx.job(
     async (signal) => {
       const tls = await readTls(options, cx.ports.disk)
-      const listener = await cx.ports.http.listen(address, limitsOf(options, tls), handle)
+      const listener = await cx.ports.http.listen(
+        address,
+        limitsOf(options, tls),
+        auditingRefusals(handle, context),
+      )
       signal.addEventListener('abort', () => listener.close(0))
       return { listener, tls }
     },
     (outcome) => {
       if (!outcome.ok) throw outcome.error
       const { listener, tls } = outcome.value
-      traffic.add(listener)
+      cluster.traffic.add(listener)
       done(listener, tls)
     },
   )

@@ -3,6 +3,7 @@
  * the format of the call. An invalid call is refused and changes nothing.
  */
 
+import { personOf } from '../../protocol/audit.ts'
 import { answerFormat, decode, decodeLimits, type Format } from '../../protocol/codec.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
@@ -12,7 +13,7 @@ import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import { encodeAnswer } from '../../src/paging/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { refusalOfLogin } from '../../src/security/acl/index.ts'
+import { auditedForFramework } from './access/audit.ts'
 import { validatePrincipal, withPrincipal } from './access/principals.ts'
 import { refusalOfNewId, reserveSchedulerId } from './access/reserved-ids.ts'
 import { count, counterNames } from './books/counters.ts'
@@ -54,9 +55,7 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
   else if (raw.subject === state.subjects.masterCall) {
     const { value } = decoded.value
     const caller = raw.caller ?? forPrincipalOf(value)
-    const refusal = refusalOfLogin(state.access.acls, caller, raw.caller_tags)
-    if (refusal !== undefined) answer(err(refusal))
-    else handleOperatorCall(state, value, caller, format, answer, cx)
+    handleOperatorCall(state, value, caller, raw.caller_tags, format, answer, cx)
   } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
 }
 
@@ -72,15 +71,22 @@ function serveFramework(
   { subject, caller }: RawCall,
   value: unknown,
   format: Format,
-  answer: Answer,
+  tell: Answer,
   cx: Context,
 ): undefined {
   const call = validateCall(value)
-  if (!call.ok) return answer(call)
+  if (!call.ok) return tell(call)
   count(state, callCounter(call.value.type))
   const problem = subjectProblem(state, subject, call.value)
-  if (problem !== undefined) return answer(err(failure('INVALID_MESSAGE', { problem })))
+  if (problem !== undefined) return tell(err(failure('INVALID_MESSAGE', { problem })))
   const speaker = caller === undefined ? forPrincipalOf(value) : undefined
+  const answer = auditedForFramework(
+    state,
+    call.value,
+    personOf(caller ?? speaker, value),
+    tell,
+    cx,
+  )
   const refusalFor = (framework: Framework) =>
     validatePrincipal(state, framework, call.value, { caller, speaker }, cx)
   if (call.value.type === 'SUBSCRIBE') {

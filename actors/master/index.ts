@@ -8,8 +8,10 @@
  * replicated log beside them keeps running.
  */
 import { join } from 'node:path'
+import Type from 'typebox'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
+import { AgentAudit } from '../../protocol/audit.ts'
 import { Elected } from '../../protocol/election.ts'
 import { Members } from '../../protocol/log.ts'
 import { defaultGraceMs } from '../../protocol/preemption.ts'
@@ -20,15 +22,18 @@ import {
   describe,
   isOrderly,
   nodeModule,
+  parsePid,
   pid,
   statechart,
   supervisor,
 } from '../../src/runtime/index.ts'
 import { aclsAnnotations, readAccess } from '../../src/security/acl/index.ts'
 import { allocator, loadPolicy } from '../allocator/index.ts'
+import { audit, auditSettings } from '../audit/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions } from '../log/index.ts'
 import { registrar } from '../registrar/index.ts'
+import { takeReport } from './access/audit.ts'
 import { learnDiskAge } from './agents/disk-ages.ts'
 import { onAgentExited, pong } from './agents/health.ts'
 import { registerAgent, unregisterAgent } from './agents/registration.ts'
@@ -78,6 +83,7 @@ const messages = [
   CallsDropped,
   Elected,
   Members,
+  AgentAudit,
 ] as const
 
 /**
@@ -112,6 +118,10 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     EXECUTOR_MESSAGE: ofAgent(fromExecutor, 'executor_to_framework'),
     DISK_AGED: ofAgent(learnDiskAge),
     PONG: ofAgent(pong),
+    AGENT_AUDIT: ofAgent((state, agent, report, cx) => {
+      takeReport(state, report, cx, parsePid(agent.pid).node)
+      cx.reply({})
+    }),
     ALLOCATION: makeOffers,
     INVERSE_ALLOCATION: makeInverseOffers,
     LIST_OCCUPANTS: listOccupants,
@@ -147,14 +157,14 @@ function regionOf(options: MasterOptions): { region?: string } {
 export default nodeModule({
   name: 'master',
   summary: 'Registers agents, offers their resources to frameworks, and tracks tasks.',
-  options: MasterOptions,
+  options: Type.Object({ ...MasterOptions.properties, ...auditSettings }),
   directories: (options) => [logDirectory(options)],
   // Separate connections, so that floods of framework calls affect neither the lease nor calls of
   // operators.
   lanes: ['frameworks', CONTROL],
   vouched: 'hears',
   // Likewise for the simultaneous return of all agents. Masters that are added later are not in the list.
-  near: (options, node) => [...logOptions(options, node).replicas, 'log@*'],
+  near: (options, node) => [...logOptions(options, node).replicas, 'log@*', 'audit@*'],
   // Without automatic initialization, the operator decides when a new log begins.
   objection: async ({ log_auto_initialize, join }, view) =>
     log_auto_initialize && !join ? foreignLeader(view) : undefined,
@@ -193,6 +203,7 @@ export default nodeModule({
     ]
     return [
       { ...replicated, annotations: aclsAnnotations(args.access.document) },
+      audit(join(options.work_dir, 'audit'), options),
       supervisor(
         'leadership',
         [

@@ -11,6 +11,7 @@
 import { assertEvent, setup } from 'xstate'
 import { agentToMaster } from '../../protocol/agent.ts'
 import { allocatorToMaster } from '../../protocol/allocator.ts'
+import { AgentAudit } from '../../protocol/audit.ts'
 import type { Elected } from '../../protocol/election.ts'
 import { Members } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
@@ -31,7 +32,14 @@ type Event =
   | { readonly type: 'ELECTED'; readonly body: Payload<typeof Elected> }
   | { readonly type: 'RECOVERED' }
 
-const whileLeading = [...agentToMaster, ...allocatorToMaster, Calls, CallsDropped, Members]
+const whileLeading = [
+  ...agentToMaster,
+  ...allocatorToMaster,
+  Calls,
+  CallsDropped,
+  Members,
+  AgentAudit,
+]
 
 export const lifecycle = setup({
   types: {} as {

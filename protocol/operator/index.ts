@@ -7,6 +7,7 @@
  * (paging.ts).
  */
 import Type, { type Static, type TProperties } from 'typebox'
+import { auditCalls } from '../audit.ts'
 import { type AnyOf, member, validator } from '../family.ts'
 import { list } from '../paging.ts'
 import { Bytes, Double, Empty, named, Uint64 } from '../schema.ts'
@@ -228,6 +229,7 @@ export const masterCalls = [
   ...teamCalls,
   ...healthCalls,
   GetUsage,
+  ...auditCalls,
 ] as const
 
 /** Any call to a master; `type` tells which. */

@@ -75,6 +75,7 @@ export const commandGroups: readonly CommandGroup[] = [
     commands: {
       team: async () => (await import('./commands/team/index.ts')).teamCommand,
       acl: async () => (await import('./commands/acl.ts')).aclCommand,
+      audit: async () => (await import('./commands/audit.ts')).auditCommand,
       security: async () => (await import('./commands/security/index.ts')).securityCommand,
     },
   },

@@ -4,6 +4,7 @@
  */
 import { accessSync, constants, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { withUnixUser } from '../../protocol/audit.ts'
 import { advice } from '../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/operator/index.ts'
@@ -19,6 +20,7 @@ import { SchedulerCalls } from '../client/scheduler-calls.ts'
 import { type Connection, type Transport, TransportError } from '../runtime/ports.ts'
 import { denied } from '../runtime/remote/refusals.ts'
 import { Requests } from '../runtime/remote/requests.ts'
+import { unixUser } from './unix-user.ts'
 
 /** The values of `connectionSettings`. */
 export interface ConnectionOptions {
@@ -202,7 +204,11 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
   const ask = async <M extends Message>(subject: string, call: M, fields: object) => {
     const send = isList(call) ? askList : askOnce
     const document = { type: call.name, ...fields }
-    return (await send(carrier(defaultTimeoutMs), subject, document)) as Reply<M>
+    return (await send(
+      carrier(defaultTimeoutMs),
+      subject,
+      withUnixUser(document, unixUser),
+    )) as Reply<M>
   }
 
   return {
@@ -210,7 +216,7 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
     subjects: names,
     scheduler: new SchedulerCalls(systemClock, random, schedulerTimeoutMs),
     request: (subject, document, timeoutMs = defaultTimeoutMs) =>
-      askOnce(carrier(timeoutMs), subject, document),
+      askOnce(carrier(timeoutMs), subject, withUnixUser(document, unixUser)),
     async master<M extends Message>(call: M, fields = {}) {
       try {
         return await ask(names.masterCall, call, fields)

@@ -287,4 +287,37 @@ asRoot('revoking an operator ends his shell, his login and his token', slow, asy
   assert.match((await joe.try('service ls')).stderr, /revoked/)
 })
 
+asRoot('the audit log says who has done all that, and shows no secret', slow, async () => {
+  const token = await server.run('security token screen --read-only')
+  const joinToken = (await server.run('join-token create agent')).match(/meseta2\.\S+/)![0]
+  await server.run(`backup save ${join(directory, 'backup')}`)
+  const kim = await addMember('shop', 'kim')
+  assert.match((await kim.try('audit')).stderr, 'only operators and admins read it')
+  const line = `meseta join ${await server.run('security issue operator ops --join')}`
+  const ops = await personWith(line)
+  await ops.try('service rm \u001b[2Jgone --yes')
+  const { stdout } = await ops.try('audit --since 1h -o json')
+  for (const secret of [token, kim.token, joinToken.split('.').at(-1)!])
+    assert.not.match(stdout, secret)
+  const table = (await ops.try('audit')).stdout
+  assert.not.match(table, '\u001b')
+  const admin = `${process.env.SUDO_USER || 'root'}@\\S+`
+  for (const row of [
+    `${admin} +ADD_TEAM +ok +shop`,
+    `${admin} +ISSUE_LOGIN +ok +ann: member`,
+    `${admin} +ISSUE_TOKEN +ok +screen: read-only`,
+    `${admin} +REVOKE_LOGIN +ok +joe`,
+    `${admin} +REVOKE_TOKEN +ok +joe`,
+    `${admin} +CREATE_JOIN_TOKEN +ok +\\w+: agent`,
+    `${admin} +SAVE_BACKUP +ok +\\S+backup`,
+    'joe +OPEN_SESSION +ok +\\S+: \\S+',
+  ])
+    assert.match(table, new RegExp(row), `${row}\n${table}`)
+  const people = JSON.parse(await server.run('audit --by joe -o json')).map(
+    ({ by }: { by: string }) => by,
+  )
+  assert.equal([...new Set(people)], ['joe'])
+  await fails('audit --since soon', 2, '"soon" is not a time')
+})
+
 test.run()

@@ -83,6 +83,7 @@ export const masterCallRows: Calls = {
   GET_TASKS: ['reads', 'hide'],
   GET_FLAGS: ['reads', 'deny'],
   GET_ACLS: ['reads', 'deny'],
+  GET_AUDIT: ['reads', 'deny', () => ({ by: 'absent' })],
   GET_MAINTENANCE_SCHEDULE: ['reads', 'deny'],
   GET_MAINTENANCE_STATUS: ['reads', 'deny'],
   TEARDOWN: ['changes', 'deny', () => ({ framework_id: absent })],
@@ -112,6 +113,7 @@ export const masterCallRows: Calls = {
   FORGET_MEMBER: ['changes', 'admin', () => ({ name: 'absent' })],
   SET_ACLS: ['changes', 'admin', () => ({ acls: { absent: [] } })],
   END_SESSIONS: ['changes', 'admin', () => ({ principal: 'absent' })],
+  REPORT_AUDIT: ['changes', 'admin', () => ({ records: [], sent_ms: 0 })],
   REPORT_HEALTH: [
     'changes',
     'admin',

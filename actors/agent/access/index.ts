@@ -26,9 +26,6 @@ import { askerOf, roleAt, roleOfContainer, userAt, userOfContainer } from './use
 
 export { onlyVisible } from './lists.ts'
 
-/** Calls that run or end something, each of which is logged. */
-const changing = /^(?:OPEN_SESSION|(?:LAUNCH|KILL|REMOVE|PRUNE)_)/
-
 /** Why a login may make no call at all; undefined if it may make some. */
 export function admitLogin(
   state: AgentState,
@@ -55,20 +52,7 @@ export function admit(
   // Rules for some users refuse an unknown one, but the real cause is that the object is missing.
   const ofUsers = permissions.filter(([action]) => actions.get(action) === 'users')
   const isUnknown = [...ofUsers, ...inRole].some(([, object]) => object === undefined)
-  const refusal = denial !== undefined && isUnknown ? notFound(call) : denial
-  if (changing.test(call.type)) {
-    const by = principal === undefined ? {} : { by: principal }
-    const users = [...new Set(ofUsers.map(([, user]) => user))].join(', ')
-    const refused = refusal === undefined ? {} : { refused: refusal.code }
-    cx.log('info', 'operator call', {
-      call: call.type,
-      ...by,
-      of: containerIn(call),
-      users,
-      ...refused,
-    })
-  }
-  return refusal
+  return denial !== undefined && isUnknown ? notFound(call) : denial
 }
 
 interface Fields {
@@ -80,11 +64,11 @@ interface Fields {
 }
 
 /** The payload of the call, whatever its type. */
-function fieldsOf(call: AgentCall): Fields {
+export function fieldsOf(call: AgentCall): Fields {
   return (call as unknown as Record<string, Fields | undefined>)[call.type.toLowerCase()] ?? {}
 }
 
-function containerIn(call: AgentCall): string {
+export function containerIn(call: AgentCall): string {
   const { container_id } = fieldsOf(call)
   return container_id === undefined ? '' : containerName(container_id)
 }
@@ -108,7 +92,7 @@ function permissionsForRole(state: AgentState, call: AgentCall): Permission[] {
   return [roleOfContainer(state, container_id), ...claimed].map((role) => ['use_role', role])
 }
 
-function requiredPermissions(
+export function requiredPermissions(
   state: AgentState,
   call: AgentCall,
   principal: string | undefined,

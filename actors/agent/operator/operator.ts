@@ -3,6 +3,8 @@
  * here changes the agent's state; sessions are processes beside tasks, and copies are files beside
  * volumes.
  */
+
+import { type Person, personOf } from '../../../protocol/audit.ts'
 import {
   decode,
   errorReply,
@@ -26,6 +28,7 @@ import { answerList, continueList, encodeAnswer, noLists } from '../../../src/pa
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
 import { versionInfo } from '../../../src/version.ts'
+import { auditOfAgent } from '../access/audit.ts'
 import { admit, admitLogin, onlyVisible } from '../access/index.ts'
 import { agentStateDocument, agentTasks, operationDocuments } from '../documents.ts'
 import { type Copies, callCopy } from '../resources/copies.ts'
@@ -64,6 +67,7 @@ export function listen(state: AgentState, cx: Context): void {
       return principal === revoked || admit(state, call, principal, cx) !== undefined
     })
   const copies: Copies = new Map()
+  const audit = auditOfAgent(state, cx)
   let files = 0
   const subject = subjects(cx.cluster).agentCall(agentId(state))
   const isEarly = state.phase === 'RECOVERING'
@@ -77,7 +81,8 @@ export function listen(state: AgentState, cx: Context): void {
     }
     const parsed = parse(delivery)
     if (!parsed.ok) return respond(parsed)
-    const { call, caller } = parsed.value
+    const { call, person } = parsed.value
+    const caller = person.by
     if (isEarly && call.type !== 'GET_CONTAINERS')
       return respond(fail('NO_RESPONDERS', { subject }))
     if (isCopyCall(call)) {
@@ -85,9 +90,10 @@ export function listen(state: AgentState, cx: Context): void {
       return respond(fail('DENIED', { principal: caller, action: 'copy volumes' }))
     }
     const unknown = admitLogin(state, caller, delivery.callerTags, cx)
-    if (unknown !== undefined) return respond(err(unknown))
-    if ('page_token' in call) return respond(continueList(lists, call, format, cx))
-    const refusal = admit(state, call, caller, cx)
+    if (unknown === undefined && 'page_token' in call)
+      return respond(continueList(lists, call, format, cx))
+    const refusal = unknown ?? admit(state, call, caller, cx)
+    audit(call, person, refusal)
     if (refusal !== undefined) return respond(err(refusal))
     const tell = (whole: object) => {
       const document = onlyVisible(state, caller, whole)
@@ -138,7 +144,7 @@ function isCopyCall(call: unknown): call is VolumeCopyCall {
 interface Parsed {
   readonly call: operator.AgentCall | VolumeCopyCall
   /** The caller, or the client that a node calls for. */
-  readonly caller: string | undefined
+  readonly person: Person
 }
 
 function parse({ data, caller }: Delivery): Result<Parsed, Failure> {
@@ -146,7 +152,8 @@ function parse({ data, caller }: Delivery): Result<Parsed, Failure> {
   if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
   const { value } = decoded.value
   const call = isCopyCall(value) ? validateVolumeCopyCall(value) : operator.validateAgentCall(value)
-  return call.ok ? ok({ call: seal(call.value), caller: caller ?? forPrincipalOf(value) }) : call
+  const person = personOf(caller ?? forPrincipalOf(value), value)
+  return call.ok ? ok({ call: seal(call.value), person }) : call
 }
 
 /** The answer to a call; undefined for those that need the disk. */

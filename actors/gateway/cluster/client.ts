@@ -10,6 +10,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
+import { type Audit, type AuditEntry, auditOfNode } from '../../../src/security/audit/index.ts'
 import { CallRefused } from '../http/responses.ts'
 import { TrafficMetrics } from '../metrics/traffic.ts'
 import { AgentAddresses } from './addresses.ts'
@@ -28,6 +29,7 @@ export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster 
       return cluster.underWay
     },
     turn: (step) => cluster.turn(step),
+    audit: (entry) => cluster.audit({ ...entry, by: principal }),
     call: (subject, call, timeoutMs) =>
       cluster.call(subject, onBehalfOf(call, principal), timeoutMs),
   }
@@ -43,6 +45,7 @@ export class OwnCluster {
   readonly #cx: Context
   readonly #timeoutMs: number
   readonly #detector: Pid
+  readonly #audit: Audit
   /** Maximum number of steps that wait for a turn. */
   #steps: Array<() => void> = []
   #wake: () => void = () => {}
@@ -53,6 +56,7 @@ export class OwnCluster {
     this.#cx = cx
     this.#timeoutMs = timeoutMs
     this.#detector = detector
+    this.#audit = auditOfNode(cx)
     this.clock = cx.ports.clock
     this.retries = new Retries(this.clock)
     this.scheduler = new SchedulerCalls(this.clock, cx.random, 0)
@@ -87,6 +91,11 @@ export class OwnCluster {
       this.#steps.push(() => step(this.#cx, settle, refuse))
       this.#wake()
     })
+  }
+
+  /** Records what the gateway does or refuses by itself. Masters and agents record its calls. */
+  audit(entry: AuditEntry): void {
+    this.turn<void>((_, settle) => settle(this.#audit(entry))).catch(() => undefined)
   }
 
   /** Sends a call. Resolves with the answer; rejects with CallRefused. */

@@ -44,9 +44,15 @@ export async function loggingLevel(
   const { type, set_logging_level: change } = (document ?? {}) as LevelCall
   if (type !== 'GET_LOGGING_LEVEL' && type !== 'SET_LOGGING_LEVEL') return undefined
   const { cluster, subjects } = deps
-  const subject = subjects.nodeLog(parsePid(await pidOf()).node)
+  const { node } = parsePid(await pidOf())
+  const subject = subjects.nodeLog(node)
   if (type === 'SET_LOGGING_LEVEL') {
-    authorize(deps, 'set_log_level')
+    try {
+      authorize(deps, 'set_log_level')
+    } catch (error) {
+      cluster.audit({ call: type, of: node, refused: 'DENIED' })
+      throw error
+    }
     const level = Number(change?.level ?? Number.NaN)
     const forMs = Math.ceil(Number(change?.duration?.nanoseconds ?? Number.NaN) / 1e6)
     if (!(level >= 0) || !(forMs >= 1 && forMs < 2 ** 31)) {
@@ -55,6 +61,7 @@ export async function loggingLevel(
     }
     const name = levels[Math.min(Math.floor(level), levels.length - 1)]
     await cluster.call(subject, { lines: 0, level: name, level_for_ms: forMs })
+    cluster.audit({ call: type, of: node, details: name })
     return {}
   }
   const { level } = await cluster.call(subject, { lines: 0 })

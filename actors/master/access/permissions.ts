@@ -137,6 +137,17 @@ export function requiredPermissions(
       return caller === undefined ? [] : [['view_flags', undefined]]
     case 'REPORT_HEALTH':
       return [['change_teams_and_rules', undefined, 'only nodes report their health']]
+    case 'REPORT_AUDIT':
+      return [['change_teams_and_rules', undefined, 'only nodes and admins report records']]
+    case 'GET_AUDIT':
+      return [
+        [
+          'use_role',
+          undefined,
+          'the audit log shows all teams, so only operators and admins read it',
+        ],
+        ['access_mesos_logs', undefined],
+      ]
     case 'GET_METRICS':
       return permissionsForMetrics(state.access.acls, caller)
     case 'ADD_TEAM':

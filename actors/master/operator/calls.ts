@@ -1,13 +1,15 @@
 /** The operator API of the leading master. */
 
+import { personOf } from '../../../protocol/audit.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { type MasterCall, validateMasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { versionInfo } from '../../../src/version.ts'
-import { withAuditLog } from '../access/audit.ts'
+import { audited, listRecords, takeReport } from '../access/audit.ts'
 import { type May, mayOf, refusalOf } from '../access/index.ts'
 import { requiredPermissions } from '../access/permissions.ts'
 import { aclsDocument, changePolicy, endSessions, teamsDocument } from '../access/policy.ts'
@@ -51,16 +53,18 @@ export function handleOperatorCall(
   state: MasterState,
   value: unknown,
   caller: string | undefined,
+  callerTags: readonly string[] | undefined,
   format: Format,
   tell: Answer,
   cx: Context,
 ): undefined {
+  const unknown = refusalOfLogin(state.access.acls, caller, callerTags)
   const call = validateMasterCall(value)
-  if (!call.ok) return tell(call)
+  if (!call.ok) return tell(err(unknown ?? call.error))
   const asker = { principal: caller, kind: 'operator' } as const
   const permissions = requiredPermissions(state, call.value, caller)
-  const answer = withAuditLog(call.value, permissions, caller, tell, cx)
-  const refusal = refusalOf(state, asker, permissions, cx)
+  const answer = audited(state, call.value, permissions, personOf(caller, value), tell, cx)
+  const refusal = unknown ?? refusalOf(state, asker, permissions, cx)
   if (refusal !== undefined) return answer(err(refusal))
   count(state, `master/operator_calls/${call.value.type.toLowerCase()}`)
   if ('page_token' in call.value) {
@@ -211,6 +215,11 @@ function carryOut(
       return whenSurveyed(() => updateQuota(state, call.update_quota, answer, cx))
     case 'GET_USAGE':
       return reportUsage(state, call.get_usage ?? {}, may, { list, answer }, cx)
+    case 'GET_AUDIT':
+      return listRecords(state, call.get_audit ?? {}, answer, cx)
+    case 'REPORT_AUDIT':
+      takeReport(state, call.report_audit, cx)
+      return answer(ok({}))
     case 'GET_WEIGHTS': {
       const seen = [...state.registry.weights].filter(([role]) => may('view_roles', role))
       const weight_infos = seen.map(([role, weight]) => ({ role, weight }))

@@ -1,5 +1,6 @@
 /** Handles operators' calls (protocol/work/index.ts). A change is answered once it is written. */
 
+import { isAudited, type Person, personOf } from '../../../protocol/audit.ts'
 import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
@@ -8,8 +9,8 @@ import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
-import type { Context } from '../../../src/runtime/index.ts'
 import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
+import { type Audit, auditOfNode, objectsText } from '../../../src/security/audit/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
@@ -104,6 +105,7 @@ export function serveCalls(
   reservedPorts: readonly number[] = [],
 ): void {
   const { cx, lists, rules } = state
+  const audit = auditOfNode(cx)
   serveProxies(state, (call, format, send) => dispatch(state, call, undefined, format, send))
   cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login, callerTags }) => {
     const format = formatOf(data)
@@ -114,6 +116,7 @@ export function serveCalls(
     const decoded = decode(data)
     if (!decoded.ok) return respond(invalid(decoded.error))
     const principal = login ?? forPrincipalOf(decoded.value.value)
+    const person = personOf(principal, decoded.value.value)
     const certificate = answerCertificateCall(state, decoded.value.value, principal)
     if (certificate !== undefined) return respond(certificate)
     const checked = validateWorkCall(decoded.value.value)
@@ -127,7 +130,7 @@ export function serveCalls(
           ? undefined
           : { principal, acls, defaultUser, defaultRole, reservedPorts }
       const resolved = resolveNames(call, namespacesFor(state, caller))
-      const send = withAuditLog(resolved.ok ? resolved.value : call, principal, respond, cx)
+      const send = audited(resolved.ok ? resolved.value : call, person, respond, audit)
       if (!resolved.ok) return send(resolved)
       const whole = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
       const decide = () => {
@@ -152,7 +155,7 @@ export function serveCalls(
     rules.read((acls) => {
       if (acls.ok) serve(acls.value)
       else if (principal === undefined) serve(undefined)
-      else withAuditLog(call, principal, respond, cx)(acls)
+      else audited(call, person, respond, audit)(acls)
     })
   })
 }
@@ -175,20 +178,20 @@ function withFacts(state: SchedulerState, call: WorkCall, then: () => void): voi
   else then()
 }
 
-/** Logs each change with its caller and its outcome, as the masters do. */
-function withAuditLog(call: WorkCall, by: string | undefined, send: Respond, cx: Context): Respond {
-  // A file is sent in many calls, and changes nothing until a run uses it.
+/** Records each change with its outcome, as the masters do. */
+function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): Respond {
   if (
-    /^(?:GET_|SEND_FILE$)/.test(call.type) ||
+    !isAudited(call.type) ||
+    // A file is sent in many calls, and changes nothing until a run uses it.
+    call.type === 'SEND_FILE' ||
     (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel) ||
     (call.type === 'APPLY_WORK' && call.apply_work.plan) ||
     (call.type === 'SET_SECRET' && call.set_secret.plan)
   )
     return send
   return (outcome) => {
-    const refused = outcome.ok ? {} : { refused: outcome.error.code }
-    const of = namesIn(call).slice(0, 10).join(', ')
-    cx.log('info', 'operator call', { call: call.type, ...(by && { by }), of, ...refused })
+    const refused = outcome.ok ? undefined : outcome.error.code
+    audit({ call: call.type, ...person, of: objectsText(namesIn(call)), refused })
     send(outcome)
   }
 }

@@ -13,6 +13,7 @@ import type { Values } from '../../settings/settings.ts'
 import { resolveSettings, type Sources, section } from '../../settings/settings.ts'
 import { configSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { recorded } from './recorded.ts'
 import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
@@ -125,7 +126,8 @@ export function command<
       }
       built.action(async () => {
         try {
-          const code = await spec.run(invocation(flagsFor(built)))
+          const given = invocation(flagsFor(built))
+          const code = await recorded(fullName(built), given, () => spec.run(given))
           host.exit(code ?? exitCodes.ok)
         } catch (error) {
           throw withExample(built, spec.examples, error)

@@ -12,6 +12,7 @@ import {
 import { admitProxy } from '../../security/servers/proxies.ts'
 import { addressText, agentName, proxyName } from '../../security/servers/server.ts'
 import { addServer, type Draft, serverListOf } from '../../security/servers/shared-authority.ts'
+import { auditOnServer } from './audit.ts'
 import { distribute, storeChange } from './changes.ts'
 import type { Host } from './host.ts'
 import { dismiss } from './membership.ts'
@@ -65,7 +66,9 @@ export async function admit(
     return { token, server: wanted && addServer(draft, { name, ...wanted }, now) }
   })
   const { token, server } = result
-  log(`admitted ${name} as ${server ? 'a server' : 'an agent'}, with the token ${token.id}`)
+  const details = `as ${server ? 'a server' : 'an agent'}, with the token ${token.id}`
+  log(`admitted ${name} ${details}`)
+  await auditOnServer(host, [{ call: 'JOIN_HOST', of: name, details }])
   const others = shared.servers.filter(({ id }) => id !== server?.id)
   // No broker needs to learn of an agent, so it does not wait for servers that are down.
   const own = others.filter(({ id }) => id === host.server?.id)
@@ -96,6 +99,8 @@ async function readmit(
   const answer = { cluster: shared.cluster, list: serverListOf(shared) }
   if (!isOfCluster || !isListed) return answer
   log(`gave the new keys to the server ${request.name}, with the token ${token.id}`)
+  const details = `for the new keys, with the token ${token.id}`
+  await auditOnServer(host, [{ call: 'JOIN_HOST', of: request.name, details }])
   return { ...answer, server: { id, authority: JSON.stringify(shared) } }
 }
 

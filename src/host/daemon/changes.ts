@@ -9,6 +9,7 @@ import { CommandError } from '../../base/command-error.ts'
 import { asNode } from '../../cluster/nodes.ts'
 import type { Ask } from '../../framework/asking.ts'
 import { pid } from '../../runtime/index.ts'
+import { changesBetween } from '../../security/servers/changes.ts'
 import { nodeName, type Server } from '../../security/servers/server.ts'
 import {
   type Draft,
@@ -18,6 +19,7 @@ import {
   revise,
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
+import { auditOnServer } from './audit.ts'
 import { type Host, locally } from './host.ts'
 import { callServer, trustOfServer } from './requests.ts'
 
@@ -31,7 +33,7 @@ const retryMs = 500
  * @param without the id of a server whose replica is not to be asked
  * @throws CommandError NO_LEADER without a majority of the servers; what `edit` throws
  */
-export function storeChange<T>(
+export async function storeChange<T>(
   host: Host,
   edit: (draft: Draft) => T,
   without?: string,
@@ -39,9 +41,9 @@ export function storeChange<T>(
   const own = host.requireServer()
   const others = host.shared.servers.filter(({ id }) => id !== own.id)
   const replicas = [own, ...others].filter(({ id }) => id !== without)
-  return asNode(host.connection, async (ask) => {
+  const stored = await asNode(host.connection, async (ask) => {
     const endMs = performance.now() + changeTimeoutMs
-    const sent: Array<Revised<T>> = []
+    const sent: Array<Attempt<T>> = []
     for (let failures = 0; ; ) {
       const outcome = await tryChange(host, ask, replicas[failures % replicas.length]!, edit, sent)
       if (outcome !== undefined && !(outcome instanceof Error)) return outcome
@@ -55,6 +57,12 @@ export function storeChange<T>(
       await pause(Math.random() * retryMs)
     }
   })
+  await auditOnServer(host, changesBetween(stored.former, stored.shared))
+  return stored
+}
+
+interface Attempt<T> extends Revised<T> {
+  readonly former: SharedAuthority
 }
 
 /**
@@ -66,8 +74,8 @@ async function tryChange<T>(
   ask: Ask,
   replica: Server,
   edit: (draft: Draft) => T,
-  sent: Array<Revised<T>>,
-): Promise<Revised<T> | Error | undefined> {
+  sent: Array<Attempt<T>>,
+): Promise<Attempt<T> | Error | undefined> {
   const state = pid(authorityState, nodeName('authority', replica))
   const name = authorityVariable
   const found = await ask(state, FetchVariable, { name }, askTimeoutMs).catch(asError)
@@ -77,7 +85,7 @@ async function tryChange<T>(
   const present = hasKeysOf(host.shared, text) ? parseShared(text) : host.shared
   const stored = sent.find(({ shared }) => shared.change === present.change)
   if (stored !== undefined) return stored
-  const revised = revise(present, host.keys, edit)
+  const revised = { ...revise(present, host.keys, edit), former: present }
   sent.push(revised)
   const value = new TextEncoder().encode(JSON.stringify(revised.shared))
   const variable = { name, value, version: found.version }

@@ -28,6 +28,8 @@ export async function runDaemon(host: Host, log: Log): Promise<void> {
   requireWork(host)
   // Tasks of other users must reach their volumes, whatever the umask of the boot script.
   process.umask(0o022)
+  // Audit records must not attribute the daemon's changes to the person who has started it.
+  delete process.env.SUDO_USER
   // The former machine of a host may still have tasks to end.
   if (standingOf(host) === 'copy') requireOriginal(host)
   refreshRecord(host.directory)

@@ -15,6 +15,7 @@ import { tokenIn } from '../../security/broker/tokens.ts'
 import { withLogin } from '../../security/broker/unlisted.ts'
 import { adminName } from '../../security/servers/server.ts'
 import type { Draft } from '../../security/servers/shared-authority.ts'
+import { auditOnServer } from './audit.ts'
 import { changeShared } from './changes.ts'
 import type { Host } from './host.ts'
 import { callServer } from './requests.ts'
@@ -94,6 +95,9 @@ export async function takeNotice(
     log,
   )
   log(notice.event === 'left' ? `${name} has left` : `${name} has moved to another machine`)
+  await auditOnServer(host, [
+    { call: notice.event === 'left' ? 'LEAVE_HOST' : 'MOVE_HOST', by: name, of: name },
+  ])
   return { moves }
 }
 

@@ -22,6 +22,7 @@ import {
 } from '../../security/servers/shared-authority.ts'
 import { Broker } from '../processes/broker.ts'
 import { SupervisedChild } from '../processes/child.ts'
+import { forwardAudit } from './audit.ts'
 import { askDaemon } from './control.ts'
 import { foundMs, Search } from './generations.ts'
 import { reportHealth } from './health.ts'
@@ -163,6 +164,7 @@ export class RunningServer implements Service, Copy {
       void finishReplacement(this.#host, this.#log, signal)
       void this.#endRejoining()
       void reportHealth(this.#host, signal)
+      void forwardAudit(this.#host, signal)
       void followTaskLogins(this.#host, this.#loginsFollower(), signal)
       return this.#becomeMember()
     })

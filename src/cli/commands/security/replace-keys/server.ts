@@ -1,8 +1,11 @@
 /** Replaces the keys on one server. The other hosts fetch theirs with new join tokens. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeWhole } from '../../../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../../../base/command-error.ts'
+import { reportedRecords } from '../../../../cluster/audit.ts'
+import { auditLater } from '../../../../host/daemon/audit.ts'
 import type { Host } from '../../../../host/daemon/host.ts'
 import { commandOn, dirFlag, launch } from '../../../../host/daemon/launch.ts'
 import { surveyServers } from '../../../../host/doctor/servers.ts'
@@ -136,6 +139,8 @@ function begin(host: Host, old: Authority): Begun {
   }
   save(host, begun)
   host.saveNext(next)
+  // The masters are about to restart with the new keys.
+  auditLater(host, reportedRecords([{ call: 'REPLACE_KEYS', of: shared.cluster }]))
   return begun
 }
 

@@ -1,0 +1,65 @@
+/** The bounds of audit records, their order, and whose share each of them uses. */
+import type { AuditRecord } from '../../../protocol/audit.ts'
+
+/** What the writer of a record knows. */
+export type AuditEntry = Pick<AuditRecord, 'call' | 'of'> & {
+  readonly [Field in Exclude<keyof AuditRecord, 'time_ms' | 'id' | 'node' | 'call' | 'of'>]?:
+    | string
+    | undefined
+}
+
+/** The fields of an entry, in the order of a line, with their maximum lengths. */
+const lengthsMax: Readonly<Record<keyof AuditEntry, number>> = {
+  call: 60,
+  by: 200,
+  unix_user: 200,
+  client: 60,
+  of: 1000,
+  task: 300,
+  users: 100,
+  command: 2000,
+  details: 200,
+  refused: 60,
+}
+
+/** Without unknown and undefined fields. A text that is cut says so. */
+export function bounded(entry: AuditEntry): Omit<AuditRecord, 'time_ms' | 'id'> {
+  const fields = Object.entries(lengthsMax).flatMap(([name, max]) => {
+    const text = entry[name as keyof AuditEntry]
+    if (text === undefined) return []
+    return [[name, text.length <= max ? text : `${text.slice(0, max - 6)} [cut]`]]
+  })
+  return Object.fromEntries(fields)
+}
+
+/** The field `of` for these names. */
+export function objectsText(names: Iterable<string | undefined>): string {
+  return [...new Set(names)].filter((name) => name !== undefined).join(', ')
+}
+
+/** A record can push out only those of the same share. Those without a login have three. */
+export function shareOf({ by, unix_user, client }: AuditRecord): string {
+  // All tasks of a role count as one, because their team chooses their users.
+  if (by !== undefined) return `login-${by.split(':', 2).join(':')}`
+  if (unix_user !== undefined) return 'admins'
+  return client === undefined ? 'nodes' : 'strangers'
+}
+
+type Place = Pick<AuditRecord, 'time_ms' | 'id'>
+
+export function inOrder(a: Place, b: Place): number {
+  return a.time_ms - b.time_ms || Number(a.id > b.id) - Number(a.id < b.id)
+}
+
+/** Small enough for any broker, and for a short turn of the master. */
+const MESSAGE_BYTES_MAX = 96 * 1024
+
+/** As many of the first records as fit into one message. */
+export function fitting(records: readonly AuditRecord[]): AuditRecord[] {
+  let bytes = 0
+  const end = records.findIndex((record) => {
+    bytes += Buffer.byteLength(JSON.stringify(record))
+    return bytes > MESSAGE_BYTES_MAX
+  })
+  return records.slice(0, end === -1 ? records.length : Math.max(1, end))
+}
