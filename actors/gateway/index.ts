@@ -100,7 +100,9 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
     options,
     ...deps,
     hostname: cx.host.hostname,
-    access: accessOf(options.http_credentials, ofMasters, cx),
+    access: accessOf(options.http_credentials, ofMasters, cx, (event) =>
+      cluster.audit({ ...event, of: '' }),
+    ),
     get acls() {
       return ofMasters.known ?? noAcls
     },

@@ -290,7 +290,8 @@ asRoot('revoking an operator ends his shell, his login and his token', slow, asy
 asRoot('the audit log says who has done all that, and shows no secret', slow, async () => {
   const token = await server.run('security token screen --read-only')
   const joinToken = (await server.run('join-token create agent')).match(/meseta2\.\S+/)![0]
-  await server.run(`backup save ${join(directory, 'backup')}`)
+  await server.run(`backup save ${join(directory, 'backup')} --unencrypted`)
+  await server.answers('wrong', 401)
   const kim = await addMember('shop', 'kim')
   assert.match((await kim.try('audit')).stderr, 'only operators and admins read it')
   const line = `meseta join ${await server.run('security issue operator ops --join')}`
@@ -310,6 +311,7 @@ asRoot('the audit log says who has done all that, and shows no secret', slow, as
     `${admin} +REVOKE_TOKEN +ok +joe`,
     `${admin} +CREATE_JOIN_TOKEN +ok +\\w+: agent`,
     `${admin} +SAVE_BACKUP +ok +\\S+backup`,
+    '- +SIGN_IN +DENIED +from \\S+',
     'joe +OPEN_SESSION +ok +\\S+: \\S+',
   ])
     assert.match(table, new RegExp(row), `${row}\n${table}`)
