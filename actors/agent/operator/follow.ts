@@ -7,10 +7,12 @@ import { encode, type Format } from '../../../protocol/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import { type FollowFile, followFileBytesMax } from '../../../protocol/operator/index.ts'
-import { ok, type Result } from '../../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import { concat, encodeFields } from '../../../protocol/splice.ts'
+import { type Share, Slots } from '../../../src/base/fair.ts'
 import { backoff } from '../../../src/base/time.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { noRoom } from '../../../src/security/acl/owners.ts'
 import { isLive } from '../phases.ts'
 import type { AgentState } from '../state.ts'
 import { type FilePart, locateIn, readFile, type StartOffset } from './files.ts'
@@ -31,12 +33,12 @@ type Answer = Result<Uint8Array, Failure>
 
 /** The waiting calls of one agent. */
 export interface Followers {
-  count: number
+  readonly slots: Slots
   /** By timer: the file, and a function that checks it at once. */
   readonly waiting: Map<string, { readonly path: string; readonly poll: () => void }>
 }
 
-export const noFollowers = (): Followers => ({ count: 0, waiting: new Map() })
+export const noFollowers = (): Followers => ({ slots: new Slots(waitingMax), waiting: new Map() })
 
 /** A user has typed input for a task, and waits for its output. */
 export function wakeFollowers({ waiting }: Followers, framework: string, executor: string): void {
@@ -48,18 +50,19 @@ export function followFile(
   state: AgentState,
   followers: Followers,
   request: Request,
+  share: Share,
   format: Format,
   cx: Context,
   respond: (answer: Answer) => void,
 ): void {
   const { wait_ms = 0, since } = request
-  if (followers.count >= waitingMax) {
-    respond(fail('RATE_LIMITED', { sender: 'all operators', limit: waitingMax }))
+  const free = followers.slots.take(share)
+  if (free === undefined) {
+    respond(err(noRoom(waitingMax, share)))
     return
   }
-  followers.count++
   const done = (answer: Answer) => {
-    followers.count--
+    free()
     respond(answer)
   }
   const locate = locateIn(state)

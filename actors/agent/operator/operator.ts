@@ -24,8 +24,10 @@ import {
   volumeCopyCalls,
 } from '../../../protocol/volume-copies.ts'
 import { directoryProof } from '../../../src/base/directory-proof.ts'
+import { Slots } from '../../../src/base/fair.ts'
 import { answerList, continueList, encodeAnswer, noLists } from '../../../src/paging/index.ts'
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
+import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
 import { versionInfo } from '../../../src/version.ts'
 import { auditOfAgent } from '../access/audit.ts'
@@ -68,7 +70,7 @@ export function listen(state: AgentState, cx: Context): void {
     })
   const copies: Copies = new Map()
   const audit = auditOfAgent(state, cx)
-  let files = 0
+  const files = new Slots(filesMax)
   const subject = subjects(cx.cluster).agentCall(agentId(state))
   const isEarly = state.phase === 'RECOVERING'
   cx.subscribe(subject, (delivery) => {
@@ -95,9 +97,10 @@ export function listen(state: AgentState, cx: Context): void {
     const refusal = unknown ?? admit(state, call, caller, cx)
     audit(call, person, refusal)
     if (refusal !== undefined) return respond(err(refusal))
+    const share = shareOfLogin(state.access.acls, caller)
     const tell = (whole: object) => {
       const document = onlyVisible(state, caller, whole)
-      if (listCalls.has(call.type)) answerList(lists, call, document, format, cx, respond)
+      if (listCalls.has(call.type)) answerList(lists, call, document, format, cx, respond, share)
       else respond(ok(document))
     }
     if (
@@ -108,20 +111,18 @@ export function listen(state: AgentState, cx: Context): void {
       return callSession(state, sessions, call, caller, cx, respond)
     if (isContainerCall(call)) return callContainer(state, sessions, call, cx, respond)
     if (call.type === 'FOLLOW_FILE')
-      return followFile(state, followers, call.follow_file, format, cx, (outcome) => {
+      return followFile(state, followers, call.follow_file, share, format, cx, (outcome) => {
         if (outcome.ok) cx.publish(reply, outcome.value)
         else respond(outcome)
       })
     const document = answer(state, call)
     if (document !== undefined) return tell(document)
-    if (files >= filesMax) {
-      return respond(fail('RATE_LIMITED', { sender: 'all operators', limit: filesMax }))
-    }
-    files++
+    const free = files.take(share)
+    if (free === undefined) return respond(err(noRoom(filesMax, share)))
     cx.job(
       () => answerFromDisk(state, call, cx),
       (outcome) => {
-        files--
+        free()
         if (!outcome.ok) return respond(fail('INTERNAL', { reason: outcome.error.message }))
         const { value } = outcome
         if (value.ok) tell(value.value)

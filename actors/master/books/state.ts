@@ -285,7 +285,7 @@ interface Metering {
   readonly waiting: Array<{ readonly agent: Agent; readonly batches: UsageBatch[] }>
   rows: number
   /** Calls of GET_USAGE. The first is being served. */
-  readonly reports: Array<(gaps: UsageGaps, done: () => void) => void>
+  readonly reports: Array<{ owner: string; make(gaps: UsageGaps, done: () => void): void }>
 }
 
 /** The agents whose usage a report lacks. */

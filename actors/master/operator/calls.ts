@@ -8,6 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { refusalOfLogin } from '../../../src/security/acl/index.ts'
+import { shareOfLogin } from '../../../src/security/acl/owners.ts'
 import { versionInfo } from '../../../src/version.ts'
 import { audited, listRecords, takeReport } from '../access/audit.ts'
 import { type May, mayOf, refusalOf } from '../access/index.ts'
@@ -83,8 +84,9 @@ function carryOut(
   cx: Context,
 ): undefined {
   const { type } = call
+  const share = shareOfLogin(state.access.acls, caller)
   const list = (body: object): undefined => {
-    answerList(state.lists, call, { type, ...body }, format, cx, answer)
+    answerList(state.lists, call, { type, ...body }, format, cx, answer, share)
   }
   /** For calls that need data of the whole cluster. */
   const whenSurveyed = (then: () => void): undefined => {
@@ -214,7 +216,7 @@ function carryOut(
     case 'UPDATE_QUOTA':
       return whenSurveyed(() => updateQuota(state, call.update_quota, answer, cx))
     case 'GET_USAGE':
-      return reportUsage(state, call.get_usage ?? {}, may, { list, answer }, cx)
+      return reportUsage(state, call.get_usage ?? {}, may, share, { list, answer }, cx)
     case 'GET_AUDIT':
       return listRecords(state, call.get_audit ?? {}, answer, cx)
     case 'REPORT_AUDIT':

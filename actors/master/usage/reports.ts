@@ -8,7 +8,9 @@ import type { UsageQuery } from '../../../protocol/operator/usage.ts'
 import { ReadUsage } from '../../../protocol/registrar.ts'
 import { err } from '../../../protocol/result.ts'
 import type { UsageRow } from '../../../protocol/usage.ts'
+import { hasRoom, type Share } from '../../../src/base/fair.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
+import { noRoom } from '../../../src/security/acl/owners.ts'
 import { sumUsage } from '../../../src/usage/report.ts'
 import { DAY_MS, dateOf } from '../../../src/usage/rows.ts'
 import type { May } from '../access/index.ts'
@@ -22,6 +24,7 @@ export function reportUsage(
   state: MasterState,
   query: UsageQuery,
   may: May,
+  share: Share,
   { list, answer }: { readonly list: (body: object) => void; readonly answer: Answer },
   cx: Context,
 ): undefined {
@@ -29,13 +32,14 @@ export function reportUsage(
   const wrong = [query.since, query.until].find((date) => date !== undefined && !isDate(date))
   if (wrong !== undefined)
     return answer(fail('INVALID_MESSAGE', { problem: `get_usage: ${wrong} is not a date` }))
-  if (reports.length >= WAITING_MAX)
-    return answer(fail('RATE_LIMITED', { sender: 'operators', limit: WAITING_MAX }))
+  const waiting = { size: reports.length, values: () => reports }
+  if (!hasRoom(share, WAITING_MAX, waiting, ({ owner }) => owner))
+    return answer(err(noRoom(WAITING_MAX, share)))
   const isSeen = ({ role, user }: UsageRow) =>
     may('use_role', role || undefined) && may('view_tasks', user || undefined)
   const { since = '1970-01-01', until = '9999-12-31' } = query
   const period = { first: Date.parse(since) / DAY_MS, last: Date.parse(until) / DAY_MS }
-  reports.push((gaps, done) =>
+  const make = (gaps: UsageGaps, done: () => void) =>
     cx.ask(state.registrar, ReadUsage, period, {}, (outcome) => {
       if (!outcome.ok) {
         answer(err(outcome.error as Failure))
@@ -45,8 +49,8 @@ export function reportUsage(
         list({ get_usage: { usage, ...gaps } })
         done()
       })
-    }),
-  )
+    })
+  reports.push({ owner: share.owner, make })
   if (reports.length === 1) serve(state, cx)
 }
 
@@ -59,7 +63,7 @@ function serve(state: MasterState, cx: Context): void {
   const { reports } = state.metering
   let left = reports.length
   const next = (gaps: UsageGaps): void =>
-    reports[0]?.(gaps, () => {
+    reports[0]?.make(gaps, () => {
       reports.shift()
       if (--left > 0) next(gaps)
       else if (reports.length > 0) serve(state, cx)
