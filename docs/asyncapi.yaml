@@ -242,6 +242,10 @@ channels:
         $ref: "#/components/messages/masterCall.GET_AGENT_HEALTH"
       GET_USAGE:
         $ref: "#/components/messages/masterCall.GET_USAGE"
+      GET_AUDIT:
+        $ref: "#/components/messages/masterCall.GET_AUDIT"
+      REPORT_AUDIT:
+        $ref: "#/components/messages/masterCall.REPORT_AUDIT"
   agentCall:
     address: "{cluster}.agent.{agent_id}.call"
     description: "Calls of operators to an agent."
@@ -649,6 +653,10 @@ channels:
         $ref: "#/components/messages/masterCall.GET_AGENT_HEALTH.reply"
       masterCall.GET_USAGE.reply:
         $ref: "#/components/messages/masterCall.GET_USAGE.reply"
+      masterCall.GET_AUDIT.reply:
+        $ref: "#/components/messages/masterCall.GET_AUDIT.reply"
+      masterCall.REPORT_AUDIT.reply:
+        $ref: "#/components/messages/masterCall.REPORT_AUDIT.reply"
       agentCall.GET_HEALTH.reply:
         $ref: "#/components/messages/agentCall.GET_HEALTH.reply"
       agentCall.GET_FLAGS.reply:
@@ -1900,6 +1908,32 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/masterCall.GET_USAGE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.GET_AUDIT:
+    action: "receive"
+    summary: "The audit records of the cluster, as many as fit into one answer."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/GET_AUDIT"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.GET_AUDIT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.REPORT_AUDIT:
+    action: "receive"
+    summary: "Hands over the audit records of a node, or of the command of an admin."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/REPORT_AUDIT"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.REPORT_AUDIT.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   agentCall.GET_HEALTH:
     action: "receive"
@@ -5682,6 +5716,8 @@ components:
                     items:
                       type: "string"
                       minLength: 1
+                  seccomp:
+                    type: "boolean"
                   memory_limit:
                     type: "boolean"
                   processes:
@@ -6273,6 +6309,32 @@ components:
                       type: "string"
                     cause:
                       type: "string"
+              overdue_victims:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "kind"
+                    - "id"
+                    - "framework_id"
+                    - "hostname"
+                    - "for_role"
+                    - "overdue_ms"
+                  properties:
+                    kind:
+                      enum:
+                        - "task"
+                        - "executor"
+                    id:
+                      type: "string"
+                    framework_id:
+                      type: "string"
+                    hostname:
+                      type: "string"
+                    for_role:
+                      type: "string"
+                    overdue_ms:
+                      type: "number"
     masterCall.GET_AGENT_HEALTH:
       name: "GET_AGENT_HEALTH"
       summary: "The agents that are not active, also the unreachable ones, and those with a full disk or another time."
@@ -6458,6 +6520,110 @@ components:
                 maximum: 4294967295
           next_page_token:
             type: "string"
+    masterCall.GET_AUDIT:
+      name: "GET_AUDIT"
+      summary: "The audit records of the cluster, as many as fit into one answer."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_AUDIT"
+          get_audit:
+            type: "object"
+            properties:
+              since_ms:
+                type: "number"
+                minimum: 0
+                maximum: 140737488355328
+              until_ms:
+                type: "number"
+                minimum: 0
+                maximum: 140737488355328
+              by:
+                type: "string"
+              of:
+                type: "string"
+              after:
+                type: "object"
+                required:
+                  - "time_ms"
+                  - "id"
+                properties:
+                  time_ms:
+                    type: "number"
+                    minimum: 0
+                    maximum: 140737488355328
+                  id:
+                    type: "string"
+                    maxLength: 500
+              without:
+                type: "array"
+                items:
+                  type: "string"
+    masterCall.GET_AUDIT.reply:
+      name: "GET_AUDIT reply"
+      summary: "Answers GET_AUDIT."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_audit"
+        properties:
+          type:
+            type: "string"
+            const: "GET_AUDIT"
+          get_audit:
+            type: "object"
+            required:
+              - "records"
+              - "more"
+              - "silent"
+            properties:
+              records:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/AuditRecord"
+              more:
+                type: "boolean"
+              silent:
+                type: "array"
+                items:
+                  type: "string"
+    masterCall.REPORT_AUDIT:
+      name: "REPORT_AUDIT"
+      summary: "Hands over the audit records of a node, or of the command of an admin."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "report_audit"
+        properties:
+          type:
+            type: "string"
+            const: "REPORT_AUDIT"
+          report_audit:
+            type: "object"
+            required:
+              - "records"
+              - "sent_ms"
+            properties:
+              records:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/AuditRecord"
+              sent_ms:
+                type: "number"
+                minimum: 0
+                maximum: 140737488355328
+    masterCall.REPORT_AUDIT.reply:
+      name: "REPORT_AUDIT reply"
+      summary: "Answers REPORT_AUDIT."
+      payload:
+        type: "object"
+        properties: {}
     agentCall.GET_HEALTH:
       name: "GET_HEALTH"
       summary: "Asks whether it is healthy."
@@ -10641,6 +10807,43 @@ components:
               properties:
                 regex:
                   type: "string"
+    AuditRecord:
+      type: "object"
+      required:
+        - "time_ms"
+        - "id"
+        - "call"
+        - "of"
+      properties:
+        time_ms:
+          type: "number"
+          minimum: 0
+          maximum: 140737488355328
+        id:
+          type: "string"
+          maxLength: 500
+        node:
+          type: "string"
+        call:
+          type: "string"
+        by:
+          type: "string"
+        unix_user:
+          type: "string"
+        client:
+          type: "string"
+        of:
+          type: "string"
+        task:
+          type: "string"
+        users:
+          type: "string"
+        command:
+          type: "string"
+        details:
+          type: "string"
+        refused:
+          type: "string"
     CapabilityInfo:
       type: "object"
       properties:
@@ -11543,6 +11746,10 @@ components:
               type: "string"
             unconfined:
               type: "boolean"
+            default:
+              type: "boolean"
+            profile:
+              type: "string"
         ipc_mode:
           enum:
             - "UNKNOWN"
@@ -12851,6 +13058,8 @@ components:
           items:
             type: "string"
             minLength: 1
+        seccomp:
+          type: "boolean"
         memory_limit:
           type: "boolean"
         processes:
@@ -13346,6 +13555,10 @@ components:
           minimum: 0
           maximum: 4294967295
         waiting:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        logins:
           type: "integer"
           minimum: 0
           maximum: 4294967295
@@ -13962,6 +14175,10 @@ components:
           maximum: 4294967295
         keeps_failing:
           type: "boolean"
+        logins:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
         moving:
           type: "integer"
           minimum: 0
