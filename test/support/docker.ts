@@ -31,6 +31,10 @@ export class DockerDaemon {
   readonly socket = join(this.#directory, 'socket')
   #process: ChildProcess | undefined
 
+  get pid(): number | undefined {
+    return this.#process?.pid
+  }
+
   async start(): Promise<void> {
     const place = (name: string) => join(this.#directory, name)
     const options = ['--iptables=false', '--bridge=none', '--live-restore']
