@@ -13,7 +13,7 @@ type Document = Record<string, unknown>
 /** Most of what a document and a message can hold. */
 const FULL_BYTES = 950_000
 /** A full document takes seconds, so the seed chooses one of each kind, and `npm run fuzz` reaches them all. */
-const SMALL_BYTES = 20_000
+const SMALL_BYTES = 2000
 const MOST = Number.MAX_SAFE_INTEGER
 export const FOREVER = `${292 * 365}d`
 const HUGE = '1000000TB'
@@ -177,7 +177,7 @@ export function greedyDocuments(seed: number): ReturnType<typeof documentsOf> {
   const [all, full] = [documentsOf(SMALL_BYTES), documentsOf(FULL_BYTES)]
   const random = stream(String(seed), 'greedy')
   for (const kind of ['service', 'job'] as const) {
-    const isGrowing = (at: number) => JSON.stringify(all[kind][at]).length > SMALL_BYTES / 20
+    const isGrowing = (at: number) => JSON.stringify(all[kind][at]).length > SMALL_BYTES / 2
     const at = pick(random, [...all[kind].keys()].filter(isGrowing))
     all[kind][at] = full[kind][at] as Document
   }

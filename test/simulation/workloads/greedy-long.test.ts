@@ -169,7 +169,9 @@ annIsServedAfter('aliases and routes', async (made) => {
   }))
 })
 
-annIsServedAfter('the ports of the agent', async ({ apply }) => {
+annIsServedAfter('the ports of the agent', async ({ apply, setQuota }) => {
+  // Within its guarantee, no preemption frees them.
+  await setQuota('lab', { guarantees: { cpus: { value: 1 }, mem: { value: 100 } } })
   for (const each of [10, 1])
     await apply('bob', {
       service: { [`p${each}`]: { ...tiny, count: 20, ports: names('p', each) } },
@@ -192,8 +194,8 @@ annIsServedAfter('all cpus with tasks that ignore SIGTERM', async ({ work, apply
 annIsServedAfter(
   'the head of the queue with a gang that never starts',
   async ({ w, work, apply }) => {
-    const gang = { ...tiny, cpus: 4, count: 2, together: true }
-    await apply('bob', { job: { endless: { ...tiny, cpus: 1 }, gang } })
+    const gang = { ...tiny, cpus: 3, count: 2, together: true }
+    await apply('bob', { job: { endless: { ...tiny, cpus: 3 }, gang } })
     for (const name of ['endless', 'gang']) {
       await work('bob', 'START_JOB', { name })
       await w.world.advance(2000)
