@@ -4,8 +4,8 @@
  * neither hold nor have reserved. docs/share/teams.md lists the totals.
  */
 import { roleOfName } from '../../protocol/work/names.ts'
-import { ancestorsOf } from '../../src/resources/index.ts'
 import type { Acls } from '../../src/security/acl/index.ts'
+import { ownerOfRole } from '../../src/security/acl/owners.ts'
 import type { WorkloadRoles } from './roles.ts'
 
 export interface Capacity {
@@ -30,15 +30,15 @@ export interface Allowance {
 
 /** The nearest team at or above a role. */
 export function teamOf(teams: Teams, role: string): string | undefined {
-  if (teams === undefined || teams.teamRoles.size === 0) return undefined
-  if (teams.teamRoles.has(role)) return role
-  return ancestorsOf(role)
-    .filter((each) => teams.teamRoles.has(each))
-    .sort()
-    .at(-1)
+  return (teams && ownerOfRole(teams, role)) || undefined
 }
 
-/** The same for the full name of a service, a job or a secret. */
+/** The only team of a cluster takes from no other, so it may have what the cluster can. */
+export function hasSeveralTeams(teams: Teams): boolean {
+  return (teams?.teamRoles.size ?? 0) > 1
+}
+
+/** The team of a service, a job or a secret, by its full name. */
 export function teamOfName(
   { roles }: { readonly roles: WorkloadRoles },
   teams: Teams,

@@ -47,6 +47,16 @@ test('beyond its limit a team keeps what it has, and what it removes becomes fre
   await w.stop()
 })
 
+test('the only team of a cluster has no share to keep to', async () => {
+  const { w, master, apply } = await cluster()
+  const service = { one: { ...idle, aliases: names('a', 11_000) } }
+  assert.match(await apply('bob', { service }), 'may have 6666 aliases')
+  assert.is((await master(undefined, 'REMOVE_TEAM', { name: 'shop' })).error, undefined)
+  await w.advance(1000)
+  assert.is(await apply('bob', { service }), undefined)
+  await w.stop()
+})
+
 test('the patterns of a table are bounded, because shared nodes compile them', async () => {
   const { w, apply } = await cluster()
   const on = (count: number, pattern: string) => {

@@ -10,6 +10,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
 import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
+import { shareOfLogin } from '../../../src/security/acl/owners.ts'
 import { type Audit, auditOfNode, objectsText } from '../../../src/security/audit/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
@@ -217,10 +218,12 @@ function dispatch(
     return
   }
   const whole = (body?: object) => (body === undefined ? {} : { type, ...body })
+  const share = caller && shareOfLogin(caller.acls, caller.principal)
   const answer: Answer = {
     done: (body) => done(whole(body)),
     refused: (error) => send({ ok: false, error }),
-    listed: (body) => answerList(lists, call, { type, ...common, ...body }, format, cx, send),
+    listed: (body) =>
+      answerList(lists, call, { type, ...common, ...body }, format, cx, send, share),
     save(workload, body) {
       const answer = () => whole(body?.())
       if (id !== undefined)

@@ -24,7 +24,13 @@ import { servicesOf } from '../services/traffic/routing.ts'
 import { documentOfVersion, revertTarget } from '../services/updates/versions.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
-import { allowanceOf, type Capacity, type Holdings, sumByTeam } from '../team-shares.ts'
+import {
+  allowanceOf,
+  type Capacity,
+  type Holdings,
+  hasSeveralTeams,
+  sumByTeam,
+} from '../team-shares.ts'
 import { documentsOf } from './namespaces.ts'
 
 const DOCUMENTS_BYTES = 256 * mebibyte
@@ -200,7 +206,7 @@ export function refusalOfShares(
 ): Failure | undefined {
   const byRole = (amounts: Amounts): Holdings =>
     amounts.map(([name, amount]) => [roleOf(state, name), amount])
-  for (const kind of kinds) {
+  for (const kind of hasSeveralTeams(acls) ? kinds : [files, secrets, documents]) {
     // What one document gives up does not pay for another: a revert may bring it back.
     const growth = kind.added(state, call).filter(([, amount]) => amount > 0)
     for (const [team, wanted] of sumByTeam(acls, byRole(growth))) {

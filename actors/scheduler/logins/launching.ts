@@ -17,7 +17,7 @@ import { loginLabel } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
-import { allowanceOf, type Capacity, teamOf } from '../team-shares.ts'
+import { allowanceOf, type Capacity, hasSeveralTeams, teamOf } from '../team-shares.ts'
 
 /** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */
 const ROLE_LOGINS_MAX = 1000
@@ -80,7 +80,7 @@ function limitReached(
 ): string | undefined {
   if ((counts.get(role) ?? 0) + wanted > ROLE_LOGINS_MAX) return limit
   const team = teamOf(teams, role)
-  if (team === undefined) return undefined
+  if (team === undefined || !hasSeveralTeams(teams)) return undefined
   const { limit: most, used } = allowanceOf(teams, team, teamLogins, counts)
   return used + wanted > most ? `the tasks of the team ${team} can have ${most} at once` : undefined
 }

@@ -12,7 +12,7 @@ import type { Capacity } from '../team-shares.ts'
 const FIRST = 2
 const POSITIONS = 65_535 - FIRST
 export const addresses: Capacity = { total: POSITIONS, reserved: 20_000 }
-/** Without teams, only services get addresses beyond this, so that a few huge ones cannot use up the range. */
+/** Unless there are several teams, only services get addresses beyond this, so that a few huge ones cannot use up the range. */
 const INSTANCES_MAX = 55_000
 
 /**

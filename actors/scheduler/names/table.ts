@@ -11,7 +11,7 @@ import { isReady } from '../services/service.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { RecordStore } from '../store.ts'
 import type { TaskRecord } from '../task-records.ts'
-import { allowanceOf, teamOf } from '../team-shares.ts'
+import { allowanceOf, hasSeveralTeams, teamOf } from '../team-shares.ts'
 import type { Workload } from '../workload.ts'
 import { addresses, assignAddresses } from './addresses.ts'
 import { entriesOf, hasNamedPort, namedInstances } from './entries.ts'
@@ -203,10 +203,10 @@ export class Names {
     return false
   }
 
-  /** How many more addresses the team of a service may take. Undefined without teams. */
+  /** How many more addresses the team of a service may take. Undefined unless there are several teams. */
   #roomOf(name: string): number | undefined {
     const teams = this.#rules.known
-    if (!teams?.teamRoles.size) return undefined
+    if (!hasSeveralTeams(teams)) return undefined
     const team = teamOf(teams, roleOfName(name) ?? this.#defaultRole)
     const { limit, used } = allowanceOf(teams, team, addresses, this.#held)
     return limit - used

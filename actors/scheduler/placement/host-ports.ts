@@ -3,7 +3,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
-import { allowanceOf, teamOf } from '../team-shares.ts'
+import { allowanceOf, hasSeveralTeams, teamOf } from '../team-shares.ts'
 
 const RESERVED_PART = 1 / 4
 
@@ -13,7 +13,7 @@ export type PortsToLeave = (offer: Offer, free: number) => number
 /** For one assignment. Undefined unless there are several teams. */
 export function portsToLeave({ rules, roles, tasks }: SchedulerState): PortsToLeave | undefined {
   const teams = rules.known
-  if (teams === undefined || teams.teamRoles.size < 2) return undefined
+  if (!hasSeveralTeams(teams)) return undefined
   const group = () => groupBy(tasks.values(), ({ task }) => task.agent_id)
   let byAgent: ReturnType<typeof group> | undefined
   return ({ agent_id, allocation_info }, free) => {

@@ -10,7 +10,7 @@ import type { Acls } from './rules.ts'
 import { rolesOfFramework } from './teams.ts'
 
 /** The nearest team at or above the role. */
-export function ownerOfRole(acls: Acls, role: string | undefined): string {
+export function ownerOfRole(acls: Pick<Acls, 'teamRoles'>, role: string | undefined): string {
   if (role === undefined || acls.teamRoles.size === 0) return ''
   if (acls.teamRoles.has(role)) return role
   return role.includes('/') ? ownerOfRole(acls, role.slice(0, role.lastIndexOf('/'))) : ''
