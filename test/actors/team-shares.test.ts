@@ -52,7 +52,7 @@ test('the only team of a cluster has no share to keep to', async () => {
   const service = { one: { ...idle, aliases: names('a', 11_000) } }
   assert.match(await apply('bob', { service }), 'may have 6666 aliases')
   assert.is((await master(undefined, 'REMOVE_TEAM', { name: 'shop' })).error, undefined)
-  await w.advance(1000)
+  await w.world.advance(2000)
   assert.is(await apply('bob', { service }), undefined)
   await w.stop()
 })
