@@ -123,6 +123,9 @@ export function withUnixUser<Call>(call: Call, unixUser: () => string): Call {
   return type !== undefined && isAudited(type) ? { ...call, unix_user: unixUser() } : call
 }
 
+/** A label with which the framework of `meseta run` states the same. Its tasks get records too. */
+export const unixUserLabel = 'meseta.unix_user'
+
 export type Person = Pick<AuditRecord, 'by' | 'unix_user'>
 
 /** Who has sent a decoded call. What a caller states counts only if it has no login. */

@@ -12,8 +12,9 @@ const knownForm =
 
 /** A password may have any character, but digits before a slash are a port. */
 const urlLogin = /(?<=:\/\/)(?:[^\s/:@[]*:(?!\d*[/?#])\S*|[^\s/?#]+)(?=@(?!sha256:))/g
-/** As for a proxy, or in a data source of Go. */
-const bareLogin = /^(?!mailto:)[\w.-]+:[^\s/]+(?=@(?!sha256:))/g
+/** As for a proxy, in a data source of Go, or in the options of curl. */
+const bareLogin =
+  /^(?!mailto:)[\w.-]+:[^\s/]+(?=@(?!sha256:))|(?<=(?:^|\s)(?:-u|--user) ['"]?[a-z][\w.@-]*:)(?!\$)[^\s'"]+/g
 
 /** `NAME=`, `"NAME": `, or `--NAME `. */
 const label = /(?<![\w.-])(?:([\w.-]+)["']?\s*[=:](?!\/\/)\s*|--([\w.-]+) +(?!-))/g
@@ -24,7 +25,7 @@ const certain =
   /(?:token|secrets?|pass(?:words?|wd|phrase|code)|(?:api|access|secret|private|priv|master)keys?)$|^pass$/
 /** These also name switches, numbers and files, as in `MAX_TOKENS` and `USE_AUTH`. */
 const likely =
-  /^(?:keys?|tokens|pw|pat|jwt|sig|signature|bearer|webhook|authorization)$|(?:pwd|(?<!by|com|ask|multi)pass|credentials?|creds|auth)$/
+  /^(?:keys?|tokens|pw|psw|cookie|pat|jwt|sig|signature|bearer|webhook|authorization)$|(?:pwd|(?<!by|com|ask|multi)pass|credentials?|creds|auth)$/
 const plainValue = /^(?:|true|false|yes|no|on|off|none|\d{1,6}|(?:~|\.\.?)?\/[\w./-]*)$/i
 
 function wordsOf(name: string): string[] {
@@ -41,6 +42,9 @@ function hasSecretWord(words: readonly string[], value: string): boolean {
 export function isNamedSecret(name: string, value: string): boolean {
   const words = wordsOf(name)
   if (/^(?:file|path|dir)$/.test(words.at(-1) ?? '')) return false
+  // A desktop has sessions too, with short values or paths.
+  if (words.includes('session') && /^[\w+=-][\w+/=-]{31,}$/.test(value)) return true
+  if (words.slice(-2).join() === 'auth,url') return false
   return words.includes('key', 1) || hasSecretWord(words, value)
 }
 

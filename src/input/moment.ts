@@ -10,8 +10,11 @@ export interface Moment {
 const written =
   /^(2\d{3})(?:-(\d\d)(?:-(\d\d)(?:[t ]+(\d\d?):(\d\d)(?::(\d\d(?:\.\d+)?))? *(z|utc|[+-]\d\d:?\d\d)?)?)?)?$/
 
+/** `22:48`, `9am` or `9:30 pm`. */
+const timeOfDay = /^(?=.*[:m])(?!(?:1[3-9]|2\d).*m)([01]?\d|2[0-3])(?::([0-5]\d))? *([ap]m)?$/
+
 /**
- * A duration before now, `today`, `yesterday`, or a date with or without a time. Without a zone, it is
+ * A duration before now, `today`, `yesterday`, the last time that a clock showed, or a date with or without a time. Without a zone, it is
  * local time. Undefined for any other text.
  */
 export function parseMoment(given: string, nowMs: number): Moment | undefined {
@@ -20,6 +23,14 @@ export function parseMoment(given: string, nowMs: number): Moment | undefined {
   if (daysAgo >= 0) {
     const now = new Date(nowMs)
     return period([now.getFullYear(), now.getMonth(), now.getDate() - daysAgo])
+  }
+  const [, hours, minutes = '0', half] = timeOfDay.exec(text) ?? []
+  if (hours !== undefined) {
+    const hour =
+      half === undefined ? Number(hours) : (Number(hours) % 12) + (half === 'pm' ? 12 : 0)
+    const time = new Date(nowMs)
+    if (time.setHours(hour, Number(minutes), 0, 0) > nowMs) time.setDate(time.getDate() - 1)
+    return instant(time.getTime())
   }
   const [, year, month, day, hour, minute, second = '0', zone] = written.exec(text) ?? []
   if (year === undefined) {

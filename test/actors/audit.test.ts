@@ -122,6 +122,55 @@ test('a framework leaves records when it subscribes and tears down', async () =>
   await w.stop()
 })
 
+test('the framework of "meseta run" names its person and its command', async () => {
+  const w = await WorkWorld.start({ agents: 0 })
+  const framework_id = { value: 'run' }
+  const labels = { labels: [{ key: 'meseta.unix_user', value: 'carl@h1' }] }
+  const framework_info = {
+    id: framework_id,
+    name: 'run',
+    user: 'root',
+    failover_timeout: 60,
+    labels,
+  }
+  const send = (call: object) => w.request('meseta.framework.run.call', { framework_id, ...call })
+  await send({ type: 'SUBSCRIBE', subscribe: { framework_info } })
+  const task = {
+    name: 't',
+    task_id: { value: 't' },
+    agent_id: { value: 'a' },
+    command: { value: 'touch /a' },
+  }
+  const operations = [{ type: 'LAUNCH', launch: { task_infos: [task] } }]
+  await send({ type: 'ACCEPT', accept: { offer_ids: [{ value: 'o' }], operations } })
+  await send({ type: 'TEARDOWN' })
+  assert.equal(
+    (await read(w, { by: 'carl' })).records.map(({ call, command }) => [call, command]),
+    [
+      ['SUBSCRIBE', undefined],
+      ['ACCEPT', 'touch /a'],
+      ['TEARDOWN', undefined],
+    ],
+  )
+  await w.stop()
+})
+
+test('a record says what a team was granted, and a dry run has one only if it is denied', async () => {
+  const w = await WorkWorld.start({ agents: 0, master: { authenticate: true } })
+  const add_team = { name: 'shop', settings: { users: ['postgres'] } }
+  await w.request(master, { type: 'ADD_TEAM', add_team })
+  await w.request(master, { type: 'ADD_MEMBER', add_member: { team: 'shop', name: 'ann' } })
+  const [granted] = (await read(w, { of: 'shop' })).records
+  assert.is(granted?.details, 'settings={"users":["postgres"]}')
+  await w.world.advance(2000)
+  for (const name of ['shop/a', 'lab/a']) {
+    const work = { service: { [name]: { command: 'true' } } }
+    await w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } }, 'ann')
+  }
+  assert.equal(await objectsOf(w, { by: 'ann' }), ['lab/a'])
+  await w.stop()
+})
+
 test('members may not read records, and no login may report any', async () => {
   const w = await WorkWorld.start({ agents: 0, master: { authenticate: true } })
   await w.request(master, { type: 'ADD_TEAM', add_team: { name: 'shop', settings: {} } })

@@ -402,11 +402,12 @@ test("operators' changes are logged with login, objects and outcome; reads are n
   await m.operateAs('ops', { type: 'UPDATE_QUOTA', update_quota })
   await m.operateAs('ops', { type: 'GET_AGENTS' })
   const lines = m.world.ports('m').log.lines.filter(({ message }) => message === 'operator call')
+  const details = 'quota_configs=[{"role":"eng"}]'
   assert.equal(
     lines.map(({ fields: { actor: _, ...fields } }) => fields),
     [
-      { call: 'UPDATE_QUOTA', by: 'boss', of: 'eng' },
-      { call: 'UPDATE_QUOTA', by: 'ops', of: 'eng', refused: 'DENIED' },
+      { call: 'UPDATE_QUOTA', by: 'boss', of: 'eng', details },
+      { call: 'UPDATE_QUOTA', by: 'ops', of: 'eng', details, refused: 'DENIED' },
     ],
   )
   await m.stop()

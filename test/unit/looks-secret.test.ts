@@ -17,16 +17,19 @@ test('a name is secret in every usual spelling', () => {
     PGPASSWORD dbPassword DB_PASSWORDS DB_PASSWD DB_PASS DBPASS PASS SSHPASS MYSQL_PWD DB_PW
     API_KEY apiKey APIKey x-api-key APIKEY KEY API_KEYS AWS_ACCESS_KEY_ID SECRETKEY PRIVATEKEY
     GITHUB_PAT REDISCLI_AUTH npm_config__authToken DOCKER_AUTH_CONFIG AZURE_CREDENTIALS CI_JOB_JWT
-    GPG_PASSPHRASE AUTHORIZATION SLACK_WEBHOOK_URL`)
+    GPG_PASSPHRASE AUTHORIZATION SLACK_WEBHOOK_URL SMTP_PSW RABBITMQ_ERLANG_COOKIE`)
   for (const name of names) assert.ok(looksSecret(name, 'hunter2'), name)
   assert.ok(looksSecret('DB_PASS', '1234'))
+  for (const name of ['BW_SESSION', 'OP_SESSION_my'])
+    assert.ok(looksSecret(name, 'aB3+'.repeat(11)))
 })
 
 test('switches, numbers and the places of secrets are not secret', () => {
   const pairs = wordsIn(`
     TOKEN_FILE=t tokenFile=t KEY_PATH=k SECRETS_DIR=s PGPASSFILE=p MAX_TOKENS=4096 USE_AUTH=true
     TOKENIZERS_PARALLELISM=false GOOGLE_APPLICATION_CREDENTIALS=/home/ann/c.json GIT_ASKPASS=ask
-    GIT_AUTHOR_NAME=Ann KEYBOARD=de MONKEY=x CACHE_BYPASS=all PATH=/bin:/usr/bin`)
+    GIT_AUTHOR_NAME=Ann KEYBOARD=de MONKEY=x CACHE_BYPASS=all PATH=/bin:/usr/bin
+    XDG_SESSION_TYPE=wayland DESKTOP_SESSION=gnome OS_AUTH_URL=https://login.example/v3`)
   for (const pair of pairs) assert.not(looksSecret(...(pair.split('=') as [string, string])), pair)
   assert.not(looksSecret('BASH_FUNC_module%%', '() { local key=name; eval "$key"; }'))
 })
@@ -50,6 +53,7 @@ test('a value is secret under any name, and is masked', () => {
     '-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2',
     `ghp_${'hunter2'.repeat(5)}`,
     'NATS://hunter2@broker',
+    '-s -u ann:hunter2',
   ]
   for (const value of values) {
     assert.ok(looksSecret('SETTING', value), value)

@@ -3,12 +3,15 @@ import { LRUCache } from 'lru-cache'
 import { AgentAudit, isAudited, type Person } from '../../../protocol/audit.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator/index.ts'
-import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { shellWord } from '../../../src/input/shell.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { actions } from '../../../src/security/acl/index.ts'
-import { auditThrough, isUnwanted, objectsText } from '../../../src/security/audit/index.ts'
+import {
+  auditThrough,
+  commandLine,
+  isUnwanted,
+  objectsText,
+} from '../../../src/security/audit/index.ts'
 import { completedTaskIn, executorOf, taskOf } from '../operator/find-container.ts'
 import type { AgentState } from '../state.ts'
 import { containerIn, fieldsOf, requiredPermissions } from './index.ts'
@@ -66,10 +69,4 @@ function taskIn(state: AgentState, id: ContainerId): string | undefined {
   const task = (executor && taskOf(executor, id)) ?? completedTaskIn(state, id)
   if (task !== undefined) return task.info.task_id.value
   return id.parent === undefined ? executor?.info.executor_id.value : taskIn(state, id.parent)
-}
-
-/** Without its variables, which may be secret. The caller chooses the first argument, so it shows the program. */
-function commandLine({ shell = true, value, arguments: words = [] }: CommandInfo): string {
-  if (shell) return value ?? ''
-  return (value === undefined ? words : [value, ...words.slice(1)]).map(shellWord).join(' ')
 }

@@ -7,6 +7,7 @@ import {
   isAudited,
   KeepAudit,
   type Person,
+  unixUserLabel,
 } from '../../../protocol/audit.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { MasterCall } from '../../../protocol/operator/index.ts'
@@ -16,6 +17,8 @@ import type { Context } from '../../../src/runtime/index.ts'
 import {
   type AuditEntry,
   bounded,
+  commandLine,
+  detailsOf,
   logEntry,
   objectsText,
   recordOf,
@@ -40,7 +43,8 @@ export function audited(
   if (!isAudited(call.type)) return answer
   return (outcome) => {
     const refused = outcome.ok ? undefined : outcome.error.code
-    audit(state, { call: call.type, ...person, of: objectsOf(call, permissions), refused }, cx)
+    const of = objectsOf(call, permissions)
+    audit(state, { call: call.type, ...person, of, details: detailsOf(call), refused }, cx)
     return answer(outcome)
   }
 }
@@ -70,7 +74,8 @@ function objectsOf(call: MasterCall | Call, permissions: readonly Permission[]):
     ...[agent_id, framework_id, task_id, executor_id].map((id) => id?.value),
     ...[team, name, principal],
     ...(body?.machines ?? scheduled ?? []).map(({ hostname, ip }) => hostname ?? ip),
-    ...permissions.map(([, object]) => object),
+    // A framework's roles say nothing about the task that a call is for.
+    ...permissions.flatMap(([action, object]) => (action === 'use_role' ? [] : [object])),
   ]
   // A call may have fields that its type does not declare.
   return objectsText(names.filter((each) => typeof each === 'string'))
@@ -79,7 +84,7 @@ function objectsOf(call: MasterCall | Call, permissions: readonly Permission[]):
 const ofLife: ReadonlyArray<Call['type']> = ['SUBSCRIBE', 'UPDATE_FRAMEWORK', 'TEARDOWN']
 const ofTasks: ReadonlyArray<Call['type']> = ['ACCEPT', 'KILL', 'SHUTDOWN']
 
-/** A framework starts and ends too many tasks for records, so only those of other logins have one. */
+/** A framework starts and ends too many tasks for records, so only those of other logins and of `meseta run` have one. */
 export function auditedForFramework(
   state: MasterState,
   call: Call,
@@ -88,17 +93,26 @@ export function auditedForFramework(
   cx: Context,
 ): Answer {
   const isOfLife = ofLife.includes(call.type)
-  if (!isOfLife && (person.by === undefined || !ofTasks.includes(call.type))) return answer
+  if (!isOfLife && !ofTasks.includes(call.type)) return answer
   const known = state.frameworks.get(call.framework_id?.value ?? '')?.info
-  if (!isOfLife && person.by === known?.principal) return answer
   const info = call.type === 'SUBSCRIBE' ? call.subscribe.framework_info : known
+  const stated = info?.labels?.labels?.find(({ key }) => key === unixUserLabel)?.value
+  const isOfOther = person.by !== undefined && person.by !== known?.principal
+  if (!isOfLife && !isOfOther && (stated === undefined || call.type !== 'ACCEPT')) return answer
+  const [task] = (call.type === 'ACCEPT' ? (call.accept.operations ?? []) : []).flatMap(
+    ({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? [],
+  )
   return (outcome) => {
     const given = outcome.ok ? (outcome.value as Objects).framework_id : undefined
     const id = (given ?? call.framework_id)?.value
     const entry = {
-      ...{ call: call.type, ...person },
+      call: call.type,
+      ...(person.by === undefined && { unix_user: stated }),
+      ...person,
       of: objectsText([id, info?.name, objectsOf(call, []) || undefined]),
-      users: info?.user,
+      task: task?.task_id.value,
+      command: task?.command && commandLine(task.command),
+      users: task?.command?.user || info?.user,
       refused: outcome.ok ? undefined : outcome.error.code,
     }
     audit(state, entry, cx)

@@ -11,7 +11,12 @@ import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts
 import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
 import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { shareOfLogin } from '../../../src/security/acl/owners.ts'
-import { type Audit, auditOfNode, objectsText } from '../../../src/security/audit/index.ts'
+import {
+  type Audit,
+  auditOfNode,
+  detailsOf,
+  objectsText,
+} from '../../../src/security/audit/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
 import { problemOfJobs } from '../jobs/changes.ts'
 import { problemOfSources } from '../jobs/files.ts'
@@ -185,14 +190,18 @@ function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): R
     !isAudited(call.type) ||
     // A file is sent in many calls, and changes nothing until a run uses it.
     call.type === 'SEND_FILE' ||
-    (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel) ||
-    (call.type === 'APPLY_WORK' && call.apply_work.plan) ||
-    (call.type === 'SET_SECRET' && call.set_secret.plan)
+    (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel)
   )
     return send
+  const isPlan =
+    (call.type === 'APPLY_WORK' && call.apply_work.plan) ||
+    (call.type === 'SET_SECRET' && call.set_secret.plan)
   return (outcome) => {
     const refused = outcome.ok ? undefined : outcome.error.code
-    audit({ call: call.type, ...person, of: objectsText(namesIn(call)), refused })
+    const details = isPlan ? 'dry run' : detailsOf(call)
+    // Commands begin with a dry run, and go no further if that is denied.
+    if (!isPlan || refused === 'DENIED')
+      audit({ call: call.type, ...person, of: objectsText(namesIn(call)), details, refused })
     send(outcome)
   }
 }

@@ -1,5 +1,7 @@
 /** The bounds of audit records, their order, and whose share each of them uses. */
 import type { AuditRecord } from '../../../protocol/audit.ts'
+import type { CommandInfo } from '../../../protocol/v1/command.ts'
+import { shellWord } from '../../input/shell.ts'
 
 /** What the writer of a record knows. */
 export type AuditEntry = Pick<AuditRecord, 'call' | 'of'> & {
@@ -18,7 +20,7 @@ const lengthsMax: Readonly<Record<keyof AuditEntry, number>> = {
   task: 300,
   users: 100,
   command: 2000,
-  details: 200,
+  details: 2000,
   refused: 60,
 }
 
@@ -35,6 +37,34 @@ export function bounded(entry: AuditEntry): Omit<AuditRecord, 'time_ms' | 'id'> 
 /** The field `of` for these names. */
 export function objectsText(names: Iterable<string | undefined>): string {
   return [...new Set(names)].filter((name) => name !== undefined).join(', ')
+}
+
+/** Without its variables, which may be secret. The caller chooses the first argument, so it shows the program. */
+export function commandLine({ shell = true, value, arguments: words = [] }: CommandInfo): string {
+  if (shell) return value ?? ''
+  return (value === undefined ? words : [value, ...words.slice(1)]).map(shellWord).join(' ')
+}
+
+/** By type of call: the fields that say what changes. Others stay out, because they may hold secrets. */
+const detailed: Readonly<Record<string, readonly string[]>> = {
+  ADD_TEAM: ['settings'],
+  ADD_MEMBER: ['as_default'],
+  SET_ACLS: ['acls', 'document'],
+  UPDATE_QUOTA: ['quota_configs'],
+  UPDATE_WEIGHTS: ['weight_infos'],
+  SCALE_SERVICE: ['count'],
+  REVERT_SERVICE: ['version'],
+  PAUSE_JOB: ['paused'],
+  STOP_RUN: ['run'],
+}
+
+/** The field `details` for a call, as in `count=3`. */
+export function detailsOf(call: { readonly type: string }): string | undefined {
+  const body = Object(call)[call.type.toLowerCase()] ?? {}
+  const given = (detailed[call.type] ?? []).filter((name) => body[name] !== undefined)
+  const textOf = (value: unknown) =>
+    JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? String(each) : each))
+  return given.map((name) => `${name}=${textOf(body[name])}`).join(' ') || undefined
 }
 
 /** A record can push out only those of the same share. Those without a login have three. */

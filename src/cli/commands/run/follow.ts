@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { unixUserLabel } from '../../../../protocol/audit.ts'
 import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
@@ -13,6 +14,7 @@ import { onStopSignals } from '../../../base/signals.ts'
 import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
 import { type ClusterClient, commandTransport } from '../../../cluster/connection.ts'
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
+import { unixUser } from '../../../cluster/unix-user.ts'
 import {
   CallError,
   connectScheduler,
@@ -113,7 +115,10 @@ export async function follow(run: FollowRun): Promise<number> {
   const connected = await connectScheduler({
     ports: systemPorts({ transport: commandTransport(options), log: pinoLog({ level: 'fatal' }) }),
     cluster,
-    framework: frameworkOf(options, run.name),
+    framework: {
+      ...frameworkOf(options, run.name),
+      labels: { labels: [{ key: unixUserLabel, value: unixUser() }] },
+    },
     needs: tasks.needs,
     callbacks: tasks.callbacks,
   })
