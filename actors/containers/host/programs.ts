@@ -47,22 +47,25 @@ export async function outputOfScript(
 ): Promise<string> {
   const folder = `${workDir}/probe-${random.uuid()}`
   const log = `${folder}/output`
+  let pid: number | undefined
+  // The timer also keeps Node running: the launcher does not, and the agent has no connection yet.
+  const timer = clock.setTimeout(() => pid && processes.kill(pid, 'SIGKILL', true), answerMaxMs)
   try {
     await makeDurableDirectory(disk, workDir)
     await disk.makeDirectory(folder, 0o700)
-    const { pid, exited } = await processes.spawn({
+    const started = await processes.spawn({
       ...{ command: '/bin/sh', args: ['-c', script], env: { PATH: systemPath }, cwd: folder },
       ...{ record: `${folder}/probe`, stdoutPath: log, stderrPath: log, detached: true },
       ...more,
     })
-    const timer = clock.setTimeout(() => processes.kill(pid, 'SIGKILL', true), answerMaxMs)
-    await exited
-    clock.clearTimeout(timer)
+    pid = started.pid
+    await started.exited
     return await readText(log, { disk })
   } catch (error) {
     if (!(error instanceof ProcessError || error instanceof DiskError)) throw error
     return error.message
   } finally {
+    clock.clearTimeout(timer)
     await disk.removeTree(folder).catch(() => {})
   }
 }
