@@ -122,7 +122,7 @@ const seccomp: Field<string> = {
     if (/^\w[\w.-]*$/.test(given)) return ok(given)
     if (!isProfile(given))
       return mustBe(
-        "default, unconfined, the name of an agent's profile, or a profile's JSON",
+        "default, unconfined, the name of an agent's profile, or the JSON text of a profile (a path is not read)",
         value,
       )
     const filter = seccompFilter(given, [])

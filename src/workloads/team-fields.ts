@@ -32,10 +32,14 @@ function raisedLimits({ ulimits = {} }: LinuxFields, { team }: Scope): Denial[] 
     .flatMap(([name]) => lackOf(`a higher ulimit ${name}`, 'SYS_RESOURCE', team))
 }
 
-function addedCapabilities({ added_capabilities }: LinuxInfo, { team }: Scope): Denial[] {
+function addedCapabilities({ added_capabilities }: LinuxInfo, { team, hasImage }: Scope): Denial[] {
   const added = added_capabilities?.capabilities ?? []
   const capabilities = added.filter((each) => !team?.capabilities.includes(each))
-  if (capabilities.length === 0) return []
+  if (capabilities.length === 0) {
+    const isWithheld =
+      !hasImage && added.includes('MKNOD') && !team?.capabilities.includes('SYS_ADMIN')
+    return isWithheld ? [{ problem: 'asks for MKNOD, which a team gets only in an image' }] : []
+  }
   const what = `${capabilities.length === 1 ? 'capability' : 'capabilities'} ${capabilities.join(', ')}`
   const problem = `asks for the ${what}, which the team ${team?.name} may not have`
   return [{ problem, capabilities }]

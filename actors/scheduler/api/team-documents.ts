@@ -69,7 +69,7 @@ export function lacksOfSettings(call: WorkCall, acls: Acls, defaultRole: string)
       const lacksOf = (task: TaskDocument, at: string) =>
         excessesOf(task, team).map(({ field, problem, ...grant }) => ({
           ...grant,
-          team,
+          ...(Object.keys(grant).length > 0 && { team }),
           line: `${kind}.${name}.${at}${field}: ${problem}.`,
         }))
       return [

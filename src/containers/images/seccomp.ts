@@ -48,6 +48,8 @@ export interface FilterRule {
   readonly errnoRet?: number
 }
 
+const ACTION = /^SCMP_ACT_(?:ALLOW|ERRNO|KILL(?:_PROCESS|_THREAD)?|LOG|NOTIFY|TRACE|TRAP)$/
+
 /** By Node's name of the processor: its names in the rules, and in the filter. */
 const processors: Readonly<Record<string, readonly [rule: string, filter: string]>> = {
   x64: ['amd64', 'SCMP_ARCH_X86_64'],
@@ -75,7 +77,7 @@ export function seccompFilter(
     return err(`is not valid JSON: ${(error as Error).message}`)
   }
   if (typeof profile?.defaultAction !== 'string') return err('has no defaultAction')
-  if (!isWellFormed(profile)) return err("is not in Docker's format")
+  if (!isWellFormed(profile)) return err("is not in Docker's format: check its keys and actions")
   const [own = processor, architecture] = processors[processor] ?? []
   const known = profile.archMap?.find((each) => each.architecture === architecture)
   const architectures =
@@ -105,13 +107,18 @@ export function seccompFilter(
 }
 
 /** A profile may come with a task, so it can be any JSON. */
-function isWellFormed({ archMap, syscalls }: Profile): boolean {
+function isWellFormed({ archMap, syscalls, defaultAction, ...others }: Profile): boolean {
+  // Rules under a misspelled key would be dropped in silence.
+  const hasOtherRules = Object.values(others).some(
+    (each) => Array.isArray(each) && each.some(isObject),
+  )
+  if ((syscalls === undefined && hasOtherRules) || !ACTION.test(defaultAction)) return false
   const isListOf = <T>(list: readonly T[] | null | undefined, fits: (item: T) => boolean) =>
     Array.isArray(list ?? []) && (list ?? []).every(fits)
   const areTexts = (list: readonly string[] | null | undefined) =>
     isListOf(list, (each) => typeof each === 'string')
   const isRule = (rule: Rule) =>
-    typeof rule?.action === 'string' &&
+    ACTION.test(rule?.action) &&
     areTexts(rule.names) &&
     isListOf(rule.args, isObject) &&
     [rule.includes, rule.excludes].every((each) => areTexts(each?.caps) && areTexts(each?.arches))

@@ -41,7 +41,10 @@ export const optionChecks = {
     if (!hasImage || team?.seccomp === false || !(unconfined || profile !== undefined)) return []
     const what = unconfined ? 'no seccomp filter' : 'a seccomp profile of its own'
     return [
-      { problem: `asks for ${what}, but a team must use the agent's`, option: '--no-seccomp' },
+      {
+        problem: `asks for ${what}, but a team must use the agent's, unless that is turned off for all its tasks`,
+        option: '--no-seccomp',
+      },
     ]
   },
 } satisfies Partial<Record<keyof LinuxInfo, (info: LinuxInfo, scope: Scope) => Denial[]>>

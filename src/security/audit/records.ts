@@ -49,7 +49,7 @@ export function commandLine({ shell = true, value, arguments: words = [] }: Comm
 const detailed: Readonly<Record<string, readonly string[]>> = {
   ADD_TEAM: ['settings'],
   ADD_MEMBER: ['as_default'],
-  SET_ACLS: ['acls', 'document'],
+  SET_ACLS: ['acls'],
   UPDATE_QUOTA: ['quota_configs'],
   UPDATE_WEIGHTS: ['weight_infos'],
   SCALE_SERVICE: ['count'],

@@ -59,6 +59,8 @@ test('JSON that is not a profile is refused, and never throws', () => {
   const rules = [null, {}, { ...allow, names: 'read' }, { ...allow, includes: { caps: [1] } }]
   for (const wrong of [
     { syscalls: 1 },
+    { syscall: [{ names: ['read'], ...allow }] },
+    { defaultAction: 'SCMP_ACT_ALOW' },
     { archMap: [null] },
     ...rules.map((rule) => ({ syscalls: [rule] })),
   ])
