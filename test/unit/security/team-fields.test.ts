@@ -235,6 +235,20 @@ test('a document of a team gets each guarded field only with its permission, in 
   }
 })
 
+test('a document without an image is refused MKNOD, as its task would be', () => {
+  const { acls, team } = shopWith([])
+  team.capabilities.push('MKNOD')
+  const lacks = (fields) => {
+    const work = {
+      service: { 'shop/a': service.read({ cap_add: ['MKNOD'], ...fields }).value },
+      job: {},
+    }
+    return lacksOfSettings({ type: 'APPLY_WORK', apply_work: { work } }, acls, '*')
+  }
+  assert.equal(lacks({ image: 'docker://a' }), [])
+  assert.match(lacks({ command: 'true' })[0].line, 'only in an image')
+})
+
 test('a team gets its sent files, but no volume of another driver', () => {
   assert.ok(launches({ container: { volumes: [volumeOfFiles('/a', { content: 'text' })] } }, []))
   const source = { type: 'DOCKER_VOLUME', docker_volume: { driver: 'local', name: 'a' } }
