@@ -19,7 +19,6 @@ import {
 } from '../../../executor/index.ts'
 import { isLive } from '../../phases.ts'
 import { type AgentState, agentId, executorsOf } from '../../state.ts'
-import { executorOf } from '../find-container.ts'
 import {
   type ContainerRecord,
   deleteContainerRecord,
@@ -245,7 +244,8 @@ export function isAnyAlive({ launched }: AgentState): boolean {
 export function ownerOfContainer(state: AgentState, { parent }: ContainerId): string {
   if (parent === undefined || state.access.acls.teamRoles.size === 0) return ''
   if (parent.parent !== undefined) return ownerOfContainer(state, parent)
-  return executorOf(state, parent)?.teams?.team?.name ?? ''
+  const executor = executorsOf(state).find(({ container }) => container === parent.value)
+  return executor?.teams?.team?.name ?? ''
 }
 
 /** Makes room for another container. */
