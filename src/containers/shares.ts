@@ -46,7 +46,7 @@ export class Shares {
   }
 
   /**
-   * The entries to remove, so that the others fit. Whoever holds the most gives up its least
+   * The entries to remove, so that the others fit. The team with the most gives up its least
    * recently used one. Nobody goes below its share, even if the rest then does not fit.
    */
   async giveUp<Own extends Entry>(entries: readonly Own[], bytesMax: number): Promise<Own[]> {

@@ -67,7 +67,7 @@ export class Sessions {
     return cookie(headers, '', 0)
   }
 
-  /** Whoever has the most sessions loses the oldest, so nobody can sign the others out. */
+  /** The login with the most sessions loses the oldest, so nobody can sign the others out. */
   #makeRoom(): void {
     const byPrincipal = new Map<string, Session[]>()
     let most: Session[] = []
