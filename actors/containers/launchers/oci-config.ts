@@ -39,7 +39,6 @@ export function bundleConfig(options: BundleOptions): object {
       network !== undefined && { 'net.ipv4.ip_unprivileged_port_start': '0' }),
     ...(options.hasOpenPing &&
       network !== undefined && { 'net.ipv4.ping_group_range': '0 2147483647' }),
-    ...(domainname !== undefined && { 'kernel.domainname': domainname }),
     ...Object.fromEntries((linux.sysctls ?? []).map(({ key, value }) => [key, value])),
   }
   const apart = ['mount', 'cgroup', 'uts', ...(linux.share_pid_namespace ? [] : ['pid'])]
@@ -61,6 +60,8 @@ export function bundleConfig(options: BundleOptions): object {
       ...(rights.noNewPrivileges && { noNewPrivileges: true }),
     },
     ...(hostname !== undefined && { hostname }),
+    // Unlike the sysctl, this field works where /proc/sys is read-only. crun refuses both together.
+    ...(domainname !== undefined && !('kernel.domainname' in sysctl) && { domainname }),
     root: { path: 'rootfs', ...(linux.read_only && { readonly: true }) },
     ...(edits && { hooks: edits.hooks }),
     mounts: runtimeMounts(options),
