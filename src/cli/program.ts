@@ -21,7 +21,7 @@ export const commandGroups: readonly CommandGroup[] = [
       up: async () => (await import('./commands/up/index.ts')).upCommand,
       run: async () => (await import('./commands/run/index.ts')).runCommand,
       apply: async () => (await import('./commands/apply.ts')).applyCommand,
-      status: async () => (await import('./commands/status.ts')).statusCommand,
+      status: async () => (await import('./commands/status/index.ts')).statusCommand,
       doctor: async () => (await import('./commands/doctor.ts')).doctorCommand,
     },
   },
@@ -35,7 +35,7 @@ export const commandGroups: readonly CommandGroup[] = [
       remove: async () => (await import('./commands/remove.ts')).removeCommand,
       queue: async () => (await import('./commands/queue.ts')).queueCommand,
       secret: async () => (await import('./commands/secret.ts')).secretCommand,
-      storage: async () => (await import('./commands/storage.ts')).storageCommand,
+      storage: async () => (await import('./commands/storage/index.ts')).storageCommand,
     },
   },
   {
@@ -60,7 +60,7 @@ export const commandGroups: readonly CommandGroup[] = [
     title: 'Servers and hosts',
     commands: {
       init: async () => (await import('./commands/init.ts')).initCommand,
-      join: async () => (await import('./commands/join.ts')).joinCommand,
+      join: async () => (await import('./commands/join/index.ts')).joinCommand,
       'join-token': async () => (await import('./commands/join-token.ts')).joinTokenCommand,
       host: async () => (await import('./commands/host.ts')).hostCommand,
       server: async () => (await import('./commands/server.ts')).serverCommand,
@@ -109,7 +109,7 @@ export const commandGroups: readonly CommandGroup[] = [
     commands: {
       backup: async () => (await import('./commands/backup.ts')).backupCommand,
       registry: async () => (await import('./commands/registry.ts')).registryCommand,
-      log: async () => (await import('./commands/log.ts')).logCommand,
+      log: async () => (await import('./commands/log/index.ts')).logCommand,
       store: async () => (await import('./commands/store.ts')).storeCommand,
     },
   },

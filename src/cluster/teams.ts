@@ -1,6 +1,6 @@
-/** What the teams of a login mean for the names that it types. */
+/** Lists the teams that a login sees. */
 import { GetTeams } from '../../protocol/operator/index.ts'
-import { codeOf } from '../base/command-error.ts'
+import { CommandError, codeOf } from '../base/command-error.ts'
 import type { ClusterClient } from './connection.ts'
 
 export interface VisibleTeams {
@@ -19,4 +19,18 @@ export async function visibleTeams(client: ClusterClient): Promise<VisibleTeams>
     if (codeOf(error) === 'INVALID_MESSAGE') return { names: [] }
     throw error
   }
+}
+
+/** @throws CommandError CONFLICT if the master is too old */
+export async function teamsOf(client: ClusterClient) {
+  const { get_teams } = await client.master(GetTeams).catch((error) => {
+    if (codeOf(error) !== 'INVALID_MESSAGE') throw error
+    const problem = 'the leading master does not know teams: it runs a release before 0.4.0'
+    throw new CommandError(
+      'CONFLICT',
+      problem,
+      'Upgrade the cluster; see docs/operate/upgrading.md.',
+    )
+  })
+  return get_teams
 }

@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/paging.ts'
+import { GetService } from '../../protocol/work/index.ts'
 import {
   inRole,
   type Namespaces,
@@ -82,4 +83,8 @@ function onlyOfRole(answer: Namespaces, role: string): object {
     if (own !== undefined) return { ...answer, [field]: { ...bodies[field], [list]: own } }
   }
   return answer
+}
+
+export async function describeService(client: ClusterClient, name: string) {
+  return (await callScheduler(client, GetService, { get_service: { name } })).get_service
 }

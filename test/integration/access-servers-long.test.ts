@@ -5,7 +5,7 @@
  */
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeJoinToken } from '../../src/cli/commands/security/join-token.ts'
+import { decodeJoinToken } from '../../src/security/broker/join-token.ts'
 import type { Role } from '../../src/security/broker/roles.ts'
 import { nodeName } from '../../src/security/servers/server.ts'
 import { Client, callOf, type Described, type Login, logIn, of } from '../support/access/client.ts'

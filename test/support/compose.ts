@@ -1,7 +1,7 @@
 /** Converts Compose projects in temporary folders, for a cluster that the test describes. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { openFiles } from '../../src/cli/workloads/reading.ts'
+import { openFiles } from '../../src/submit/reading.ts'
 import {
   convertProject,
   findingText,

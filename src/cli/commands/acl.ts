@@ -1,13 +1,13 @@
 /** `meseta acl`: Mesos' ACL document, stored in the cluster. */
 import { GetAcls, SetAcls } from '../../../protocol/operator/index.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { teamsOf } from '../../cluster/teams.ts'
 import { checkRules } from '../../host/doctor/rules.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import { renderJson } from '../../terminal/listing.ts'
+import { readAcls } from '../options/acl-file.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { readAcls } from './security/can.ts'
-import { teamsOf } from './team/teams.ts'
 
 const set = clusterCommand({
   name: 'set',

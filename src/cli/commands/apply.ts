@@ -1,26 +1,18 @@
 /** `meseta apply` and `meseta plan`: services and jobs from files. */
 import Type from 'typebox'
 import type { WorkChange } from '../../../protocol/work/index.ts'
-import { usage } from '../../base/command-error.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { readApplication } from '../../submit/application/application.ts'
+import { applyApplication, planApplication } from '../../submit/application/deploying.ts'
+import { composeSettings, orphanSetting } from '../../submit/application/project.ts'
 import { renderChanges, renderPlan } from '../../submit/applying.ts'
 import { roleSetting } from '../../submit/client.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { command } from '../options/command.ts'
-import { readApplication } from '../workloads/application.ts'
-import { composeSettings, orphanSetting } from '../workloads/compose.ts'
-import { applyApplication, planApplication } from '../workloads/deploying.ts'
+import { fileSetting, filesOf } from '../options/files.ts'
 
-export const fileSetting = {
-  file: Type.Array(Type.String(), {
-    description: 'document in TOML, YAML or JSON, or a Compose file; - for standard input',
-    default: [],
-    short: 'f',
-    placeholder: 'FILE',
-  }),
-}
 const own = {
   ...fileSetting,
   ...composeSettings,
@@ -31,12 +23,6 @@ const own = {
   }),
 }
 const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
-
-export function filesOf(file: readonly string[], operands: readonly string[]): readonly string[] {
-  const files = [...file, ...operands]
-  if (files.length === 0) throw usage('no document given')
-  return files
-}
 
 /** A warning that came before a setup step is not repeated with the list of changes. */
 function warningOnce(terminal: Terminal): Terminal {

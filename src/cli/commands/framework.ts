@@ -2,17 +2,22 @@
 import Type from 'typebox'
 import {
   ExplainOffers,
-  GetFrameworks,
   GetTasks,
   type OfferExplanation,
   Teardown,
 } from '../../../protocol/operator/index.ts'
-import type { FrameworkState } from '../../../protocol/v1/state.ts'
-import { CommandError } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { type Candidate, resolveId, resolveToEnd } from '../../cluster/ids.ts'
+import {
+  findFramework,
+  findRunningFramework,
+  frameworkCandidates,
+  frameworksOf,
+  idOf,
+  type ListedFramework,
+  runningFrameworks,
+} from '../../cluster/frameworks.ts'
+import { resolveToEnd } from '../../cluster/ids.ts'
 import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
 import { type Listing, renderFacts, renderJson, renderListing } from '../../terminal/listing.ts'
@@ -20,12 +25,6 @@ import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-
-/** A framework, and whether it has ended. */
-interface Row {
-  readonly framework: FrameworkState
-  readonly completed: boolean
-}
 
 const ls = viewCommand({
   name: 'ls',
@@ -38,7 +37,7 @@ const ls = viewCommand({
     all: Type.Boolean({ description: 'include ended frameworks', default: false, short: 'a' }),
   },
   async render({ client, options, terminal }) {
-    const rows = await frameworks(client)
+    const rows = await frameworksOf(client)
     const shown = rows.filter(({ completed }) => options.all || !completed)
     return renderListing(listing(terminal), shown, options.output, terminal)
   },
@@ -132,7 +131,7 @@ const teardown = clusterCommand({
     const { row } = await resolveToEnd(
       'framework',
       operands[0]!,
-      running(operands[0]!, await frameworkCandidates(client)),
+      runningFrameworks(operands[0]!, await frameworkCandidates(client)),
       {
         yes: options.yes,
         terminal,
@@ -151,80 +150,21 @@ export const frameworkCommand = noun(
   [ls, info, why, teardown],
 )
 
-async function frameworks(client: ClusterClient): Promise<Row[]> {
-  const { get_frameworks: listed } = await client.master(GetFrameworks)
-  return [
-    ...listed.frameworks.map((framework) => ({ framework, completed: false })),
-    ...listed.completed_frameworks.map((framework) => ({ framework, completed: true })),
-  ]
-}
-
-/**
- * Finds a framework by unique prefix of its id, or by name. An ended framework is found only if no
- * other matches.
- */
-async function findFramework(client: ClusterClient, given: string): Promise<Row> {
-  const all = await frameworkCandidates(client)
-  const live = all.filter(({ row }) => !row.completed)
-  const isLive = !all.some(({ id }) => id === given) && live.some((each) => fits(each, given))
-  return resolveId('framework', given, isLive ? live : all).row
-}
-
-/**
- * The same for commands that need a framework that has not ended.
- * @throws CommandError NOT_FOUND
- */
-export async function findRunningFramework(client: ClusterClient, given: string): Promise<Row> {
-  return resolveId('framework', given, running(given, await frameworkCandidates(client))).row
-}
-
-/**
- * The frameworks that have not ended.
- * @throws CommandError NOT_FOUND if the name matches an ended one only
- */
-function running<C extends Candidate & { readonly row: Row }>(
-  given: string,
-  candidates: readonly C[],
-): C[] {
-  const live = candidates.filter(({ row }) => !row.completed)
-  const ended = candidates.filter((each) => each.row.completed && fits(each, given))
-  if (ended[0] === undefined || live.some((each) => fits(each, given))) return live
-  throw new CommandError(
-    'NOT_FOUND',
-    `the framework ${given} has ended`,
-    `To see its tasks: meseta framework info ${ended[0].id}`,
-  )
-}
-
-function fits({ id, names }: Candidate, given: string): boolean {
-  return given !== '' && (id.startsWith(given) || names?.includes(given) === true)
-}
-
-/** All frameworks, including ended ones, by id and name. */
-export async function frameworkCandidates(client: ClusterClient) {
-  return (await frameworks(client)).map((row) => ({
-    id: idOf(row),
-    names: [row.framework.framework_info.name],
-    row,
-  }))
-}
-
-function idOf({ framework }: Row): string {
-  return framework.framework_info.id?.value ?? ''
-}
-
-function stateOf({ framework: { active, connected, recovered }, completed }: Row): string {
+function stateOf({
+  framework: { active, connected, recovered },
+  completed,
+}: ListedFramework): string {
   if (completed) return 'completed'
   if (!connected) return recovered ? 'recovered' : 'disconnected'
   return active ? 'active' : 'inactive'
 }
 
-function rolesOf({ framework: { framework_info } }: Row): string {
+function rolesOf({ framework: { framework_info } }: ListedFramework): string {
   return framework_info.roles?.join(',') ?? framework_info.role ?? '*'
 }
 
-function listing({ color }: Terminal): Listing<Row> {
-  const used = (name: string) => (row: Row) =>
+function listing({ color }: Terminal): Listing<ListedFramework> {
+  const used = (name: string) => (row: ListedFramework) =>
     number(amountsOf(row.framework.allocated_resources).get(name) ?? 0)
   return {
     empty: 'No framework is running. To list ended ones: meseta framework ls --all',

@@ -12,6 +12,7 @@ import { issueAgent } from '../../host/daemon/admission.ts'
 import { collectNotices } from '../../host/daemon/generations.ts'
 import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
 import { requireOriginal } from '../../host/daemon/identity.ts'
+import { createJoinLines, defaultLifeMs } from '../../host/daemon/join-lines.ts'
 import { commandOn, dirFlag, launch, launchSettings, stopLine } from '../../host/daemon/launch.ts'
 import {
   addressProblem,
@@ -50,7 +51,6 @@ import {
 import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { command } from '../options/command.ts'
-import { createJoinLines, defaultLifeMs } from './join-token.ts'
 
 export const initCommand = command({
   name: 'init',

@@ -1,66 +1,23 @@
 /** `meseta join-token`: the tokens with which hosts join. */
 import Type from 'typebox'
-import { preemptionFlags, preemptionNames } from '../../../protocol/preemption.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { changeShared } from '../../host/daemon/changes.ts'
 import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
-import { configured } from '../../host/daemon/programs.ts'
+import { createJoinLines, defaultLifeMs } from '../../host/daemon/join-lines.ts'
 import {
-  type HostRole,
   hostRoles,
   type JoinTokenRecord,
-  newJoinToken,
   parseJoinToken,
   statusOf,
   withoutOldTokens,
 } from '../../security/servers/join-tokens.ts'
 import { allowsProxy } from '../../security/servers/proxies.ts'
-import { addressText } from '../../security/servers/server.ts'
-import { certificateOf } from '../../security/servers/shared-authority.ts'
 import { outputSettings } from '../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
 import { parseDuration, timestamp } from '../../terminal/times.ts'
 import { command, noun } from '../options/command.ts'
 
-export const defaultLifeMs = 24 * 3_600_000
 const lifeMsMax = 100 * 365 * defaultLifeMs
-
-/** Creates a token for each role, and returns the commands that use them. */
-export async function createJoinLines(
-  host: Host,
-  roles: readonly HostRole[],
-  lifeMs: number | undefined,
-  { note }: Terminal,
-  { proxy = false } = {},
-): Promise<string[]> {
-  host.requireServer()
-  const now = new Date()
-  const tokens = roles.map((role) => newJoinToken(role, certificateOf(host.shared), lifeMs, now))
-  const { shared } = await changeShared(
-    host,
-    (draft) => {
-      const added = tokens.map(({ record }) => ({ ...record, ...(proxy && { proxy }) }))
-      const others = draft.join_tokens.filter(({ id }) => !added.some((each) => each.id === id))
-      draft.join_tokens = [...withoutOldTokens(others, now), ...added]
-    },
-    note,
-  )
-  // A new master must preempt like this one, because it may become the leader.
-  const flags = preemptionFlags(
-    Object.fromEntries(preemptionNames.map((name) => [name, configured(host, 'master', name)])),
-  ).flat()
-  const servers = shared.servers.map(addressText).join()
-  return tokens.map(({ text, record }) =>
-    [
-      'meseta join',
-      text,
-      servers,
-      ...(record.role === 'server' ? flags : []),
-      ...(proxy ? ['--proxy'] : []),
-    ].join(' '),
-  )
-}
 
 const create = command({
   name: 'create',

@@ -3,24 +3,13 @@ import Type from 'typebox'
 import { GetQuota, UpdateQuota } from '../../../protocol/operator/index.ts'
 import type { QuotaConfig, QuotaState } from '../../../protocol/v1/quota.ts'
 import { usage } from '../../base/command-error.ts'
-import { agentsOf } from '../../cluster/agents.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
 import { namesIn } from '../../cluster/ids.ts'
 import { nearest } from '../../input/suggestions.ts'
-import {
-  formatFault,
-  fromMillis,
-  meantName,
-  parseQuantities,
-  parseResources,
-} from '../../resources/index.ts'
-import { amountsOf, scalarsText } from '../../terminal/amounts.ts'
+import { scalarsText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
+import { parseAmounts, warnOfUnknownResources } from '../options/amounts.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-
-type Amounts = NonNullable<QuotaConfig['limits']>
 
 const ls = viewCommand({
   name: 'ls',
@@ -114,55 +103,6 @@ export const quotaCommand = noun('quota', 'Manage quotas, the guarantees and lim
   set,
   rm,
 ])
-
-/**
- * A future agent may have such a resource, so this is only a warning. Usually it is a typing error.
- */
-export async function warnOfUnknownResources(
-  client: ClusterClient,
-  { guarantees = {}, limits = {} }: QuotaConfig,
-  terminal: Terminal,
-): Promise<void> {
-  const agents = await agentsOf(client)
-  const known = new Set(agents.flatMap((agent) => [...amountsOf(agent.total_resources).keys()]))
-  for (const name of new Set([...Object.keys(guarantees), ...Object.keys(limits)])) {
-    if (known.has(name)) continue
-    const near = meantName(name) ?? nearest(name, [...known])
-    if (agents.length === 0 && near === undefined) continue
-    const hint = near === undefined ? '' : ` Did you mean ${near}?`
-    terminal.note(`warning: no agent has a resource called ${name}.${hint}`)
-  }
-}
-
-/**
- * Parses `cpus:4;mem:1GB`, `cpus:4,mem:1GB` or a JSON array of resources, into amounts by name.
- * @throws CommandError USAGE, naming the source `where`
- */
-export function parseAmounts(text: string, where: string): Amounts {
-  if (text.trimStart().startsWith('[')) return amountsInJson(text, where)
-  // A comma needs no quotes in a shell. Before a digit it is part of a number.
-  const parsed = parseQuantities(
-    text.replaceAll(/,(?=\s*[A-Za-z_][\w.-]*\s*:)/g, ';'),
-    'is refused',
-  )
-  if (!parsed.ok) throw usage(`${where}: ${formatFault(parsed.error)}`)
-  return Object.fromEntries(
-    [...parsed.value].map(([name, millis]) => [name, { value: fromMillis(millis) }]),
-  )
-}
-
-function amountsInJson(text: string, where: string): Amounts {
-  const parsed = parseResources(text)
-  if (!parsed.ok) throw usage(`${where}: ${formatFault(parsed.error)}`)
-  const amounts = new Map<string, Amounts[string]>()
-  for (const { name, scalar, reservations = [] } of parsed.value) {
-    if (scalar === undefined) throw usage(`${where}: ${name} must be a number`)
-    if (reservations.length > 0) throw usage(`${where}: ${name} must not name a role`)
-    if (amounts.has(name)) throw usage(`${where}: duplicate ${name}`)
-    amounts.set(name, scalar)
-  }
-  return Object.fromEntries(amounts)
-}
 
 const listing: Listing<QuotaState> = {
   empty: 'No role has a quota. To set one: meseta quota set ROLE --limit RESOURCES',

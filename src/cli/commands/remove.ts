@@ -5,8 +5,25 @@ import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names
 import { usage } from '../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
+import { projectRole } from '../../submit/application/application.ts'
+import { orphansOf } from '../../submit/application/orphans.ts'
+import {
+  orphanSetting,
+  projectIn,
+  projectSettings,
+  withUsageErrors,
+} from '../../submit/application/project.ts'
+import { type Names, remove } from '../../submit/application/removing.ts'
+import {
+  homesOf,
+  isVolumeAt,
+  namedStorageIn,
+  storedDocuments,
+  unlessMissing,
+} from '../../submit/application/survey.ts'
 import { advisedName, roleSetting } from '../../submit/client.ts'
 import { exactName } from '../../submit/planning.ts'
+import { openFiles, workIn } from '../../submit/reading.ts'
 import { deleteData, deleteNamedStorage, readNamedStorage } from '../../submit/storage.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import {
@@ -18,19 +35,7 @@ import {
 import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import { namedStorage } from '../../workloads/storage.ts'
 import { command } from '../options/command.ts'
-import { projectRole } from '../workloads/application.ts'
-import { orphanSetting, projectIn, projectSettings, withUsageErrors } from '../workloads/compose.ts'
-import {
-  homesOf,
-  isVolumeAt,
-  namedStorageIn,
-  storedDocuments,
-  unlessMissing,
-} from '../workloads/compose-cluster.ts'
-import { orphansOf } from '../workloads/compose-orphans.ts'
-import { openFiles, workIn } from '../workloads/reading.ts'
-import { type Names, remove } from '../workloads/removing.ts'
-import { fileSetting, filesOf } from './apply.ts'
+import { fileSetting, filesOf } from '../options/files.ts'
 
 export const removeCommand = command({
   name: 'remove',

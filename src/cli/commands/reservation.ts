@@ -15,13 +15,13 @@ import {
   reservationsOf,
   withReservation,
 } from '../../cluster/reserved.ts'
+import { roleFilter } from '../../cluster/roles.ts'
 import { contains, formatFault, merge, parseResources } from '../../resources/index.ts'
 import { yesSetting } from '../../settings/shared-settings.ts'
 import { amountsText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { roleFilter } from './role.ts'
 
 const ls = viewCommand({
   name: 'ls',

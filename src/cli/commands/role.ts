@@ -1,13 +1,12 @@
 /** `meseta role`: the roles that share the cluster. */
-import { GetFrameworks, GetRoles } from '../../../protocol/operator/index.ts'
+import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { Role } from '../../../protocol/v1/state.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { resolveId } from '../../cluster/ids.ts'
-import { nearest } from '../../input/suggestions.ts'
+import { rolesOf } from '../../cluster/roles.ts'
 import { outputSettings } from '../../settings/shared-settings.ts'
 import { scalarsText } from '../../terminal/amounts.ts'
 import { type Listing, renderFacts, renderJson, renderListing } from '../../terminal/listing.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
 
@@ -60,30 +59,6 @@ export const roleCommand = noun('role', 'Inspect roles, among which the cluster 
   ls,
   info,
 ])
-
-/**
- * For filters by role. Any name may be a role, so an unused one is not an error. But it may be a
- * typing error, so the user gets a note.
- */
-export async function roleFilter(
-  client: ClusterClient,
-  role: string,
-  terminal: Terminal,
-): Promise<(role: string) => boolean> {
-  if (role === '') return () => true
-  const known = (await rolesOf(client)).map(({ name }) => name)
-  if (!known.includes(role)) {
-    const near = nearest(role, known)
-    terminal.note(
-      `The role ${role} is not in use${near === undefined ? '.' : `. Did you mean ${near}?`}`,
-    )
-  }
-  return (each) => each === role
-}
-
-async function rolesOf(client: ClusterClient): Promise<Role[]> {
-  return (await client.master(GetRoles)).get_roles.roles ?? []
-}
 
 /** Ids with names, one per line. */
 async function frameworksText(client: ClusterClient, { frameworks = [] }: Role): Promise<string> {

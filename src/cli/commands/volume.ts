@@ -13,13 +13,13 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import { resolveAllToEnd, resolveId } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/member.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
+import { roleFilter } from '../../cluster/roles.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
 import { yesSetting } from '../../settings/shared-settings.ts'
 import { sizeText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
-import { roleFilter } from './role.ts'
 
 const ls = viewCommand({
   name: 'ls',

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readList, withItem } from '../../../src/cli/workloads/each-line.ts'
+import { readList, withItem } from '../../../src/cli/commands/job/each-line.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

@@ -1,7 +1,7 @@
 /** Quotas and weights as people write them. */
 
 import type { CommandError } from '../../../src/base/command-error.ts'
-import { parseAmounts } from '../../../src/cli/commands/quota.ts'
+import { parseAmounts } from '../../../src/cli/options/amounts.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('cli: quotas and weights')

@@ -1,4 +1,4 @@
-import { decodeJoinToken, encodeJoinToken } from '../../../src/cli/commands/security/join-token.ts'
+import { decodeJoinToken, encodeJoinToken } from '../../../src/security/broker/join-token.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('invitation to a cluster')

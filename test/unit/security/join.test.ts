@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'smol-toml'
-import { encodeJoinToken } from '../../../src/cli/commands/security/join-token.ts'
+import { encodeJoinToken } from '../../../src/security/broker/join-token.ts'
 import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'

@@ -1,9 +1,9 @@
 /** biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose writes its variables like that */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { roleOfProject } from '../../../src/cli/workloads/compose.ts'
-import { withUsers } from '../../../src/cli/workloads/compose-users.ts'
-import { readWork } from '../../../src/cli/workloads/reading.ts'
+import { roleOfProject } from '../../../src/submit/application/project.ts'
+import { withUsers } from '../../../src/submit/application/users.ts'
+import { readWork } from '../../../src/submit/reading.ts'
 import { namesIn, warningLines } from '../../../src/workloads/import/compose/index.ts'
 import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
 import { clusterWith, convert, load, web } from '../../support/compose.ts'

@@ -1,7 +1,7 @@
 /** Documents that are too large, too deep, or have a space that is not one. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readWork } from '../../../src/cli/workloads/reading.ts'
+import { readWork } from '../../../src/submit/reading.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

@@ -5,9 +5,9 @@ import { codeOf, exitCodes } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { callScheduler } from '../../../submit/client.ts'
 import { isActive, runSentence } from '../../../submit/job-listings.ts'
+import { type RunId, waitForParents } from '../../../submit/job-wait.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
-import { type RunId, waitForParents } from '../../workloads/job-wait.ts'
 
 /** A job behind a misspelt name would wait for ever. @throws CommandError NOT_FOUND */
 export async function checkParents(

@@ -4,7 +4,7 @@ import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { notFound } from '../../../cluster/ids.ts'
 import { callScheduler } from '../../../submit/client.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 
 /** The job that the user means. Its runs are listed latest first. */
 export async function findJob(client: ClusterClient, given: string) {

@@ -24,19 +24,19 @@ import {
   timeLimitsText,
   withoutTasks,
 } from '../../../submit/job-listings.ts'
+import {
+  prepareResults,
+  resultsSetting,
+  waitForParents,
+  waitForRuns,
+} from '../../../submit/job-wait.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { printOrWatch, renderFacts, renderJson, renderListing } from '../../../terminal/listing.ts'
 import { oversizeText } from '../../../terminal/task-usage.ts'
 import { timestampWithZone } from '../../../terminal/times.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
-import {
-  prepareResults,
-  resultsSetting,
-  waitForParents,
-  waitForRuns,
-} from '../../workloads/job-wait.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
 import { parentStates } from './after.ts'
 import { jobExport } from './export.ts'
 import { findJob, jobOf, runAmong } from './finding.ts'

@@ -10,12 +10,12 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { isActive, waitingAdvice, withoutTasks } from '../../../submit/job-listings.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { tasksOfRun } from '../../../submit/sandboxes.ts'
 import { printTask, printTasks } from '../../../submit/task-output.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
 import { hasIndex, logSettings, requirePart, withPart } from '../../options/logs.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
 import { runAmong } from './finding.ts'
 
 const ATTEMPTS_SHOWN = 5

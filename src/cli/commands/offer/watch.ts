@@ -7,13 +7,13 @@ import { type Event, validateEvent } from '../../../../protocol/scheduler.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
 import { nextSignal } from '../../../base/signals.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { frameworkCandidates } from '../../../cluster/frameworks.ts'
 import { idFilter } from '../../../cluster/ids.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { amountsText } from '../../../terminal/amounts.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { frameworkCandidates } from '../framework.ts'
 
 /**
  * A third of the duration of a watch, because a new leader does not know about existing watches.

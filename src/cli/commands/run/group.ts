@@ -4,13 +4,13 @@
  */
 import { usage } from '../../../base/command-error.ts'
 import type { TaskSpec } from '../../../framework/index.ts'
+import { readDocument } from '../../../submit/reading.ts'
 import { containerOf, describeTask, imageOf, portsOf } from '../../../submit/tasks/container.ts'
 import { volumesWanted } from '../../../submit/tasks/feasibility.ts'
 import { featuresNeeded } from '../../../workloads/fit/features.ts'
 import { taskGroup } from '../../../workloads/group.ts'
 import { validateTask } from '../../../workloads/spec.ts'
 import { parentVolume } from '../../../workloads/task-info.ts'
-import { readDocument } from '../../workloads/reading.ts'
 import { type Given, specOf, uniqueName, type Work } from './specs.ts'
 
 const advice = 'docs/run/containers.md describes such files.'

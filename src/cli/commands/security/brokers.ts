@@ -1,15 +1,6 @@
+import type { Place } from '../../../host/authority/place.ts'
 import { checkBrokers } from '../../../host/doctor/brokers.ts'
 import type { Finding } from '../../../host/doctor/finding.ts'
-import type { Authority } from '../../../security/broker/authority.ts'
-import { checkLine, type Place } from './place.ts'
-
-/** Brokers read the list of revocations only when reloaded. */
-export function reloadLine(authority: Authority): string {
-  const places = authority.brokers.map(
-    (broker) => `${authority.brokerDirectory(broker)}/accounts.conf`,
-  )
-  return `Copy accounts.conf to each broker that does not use the local file, and reload the brokers with "nats-server --signal reload":\n  ${places.join('\n  ')}\n${checkLine(authority)}`
-}
 
 /** Servers reload their brokers themselves. */
 export async function findingsOf(place: Place): Promise<Finding[]> {

@@ -1,15 +1,11 @@
 /** `meseta security can`: shows which rule decides, of the cluster or of a file. */
 
-import { readFileSync } from 'node:fs'
 import Type from 'typebox'
 import { GetAcls } from '../../../../protocol/operator/index.ts'
 import { commandError, exitCodes, usage } from '../../../base/command-error.ts'
 import { type ConnectionOptions, withCluster } from '../../../cluster/connection.ts'
-import { decodeText } from '../../../input/file-text.ts'
-import { parseJsonText } from '../../../input/json-text.ts'
 import { nearest } from '../../../input/suggestions.ts'
 import {
-  type AclDocument,
   type Acls,
   type Action,
   aclsOfPolicy,
@@ -19,6 +15,7 @@ import {
   parseAcls,
 } from '../../../security/acl/index.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { readAcls } from '../../options/acl-file.ts'
 import { command } from '../../options/command.ts'
 
 export const canCommand = command({
@@ -90,23 +87,4 @@ async function aclsOfCluster(options: ConnectionOptions): Promise<Acls> {
   const acls = get_acls.policy ? aclsOfPolicy(get_acls.policy) : parseAcls(get_acls.acls)
   if (acls.ok) return acls.value
   throw commandError('INVALID_REPLY', { problem: `acls: ${acls.error}` })
-}
-
-/**
- * @param path `-` for standard input
- * @throws CommandError USAGE, whose message begins with `prefix`
- */
-export function readAcls(path: string, prefix = ''): { document: AclDocument; acls: Acls } {
-  const place = `${prefix}${path === '-' ? 'standard input' : path}`
-  let document: AclDocument
-  try {
-    const text = decodeText(readFileSync(path === '-' ? 0 : path))
-    if (!text.ok) throw new Error(text.error)
-    document = parseJsonText(text.value) as AclDocument
-  } catch (error) {
-    throw usage(`${place}: ${(error as Error).message}`)
-  }
-  const acls = parseAcls(document)
-  if (!acls.ok) throw usage(`${place}: ${acls.error}`)
-  return { document, acls: acls.value }
 }

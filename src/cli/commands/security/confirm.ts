@@ -2,13 +2,13 @@
 import Type from 'typebox'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { namesIn } from '../../../cluster/ids.ts'
+import { directorySetting, placeOf } from '../../../host/authority/place.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
 import { decideLogins, waitingLogins } from '../../../security/servers/restore.ts'
 import { yesSetting } from '../../../settings/shared-settings.ts'
 import { renderFacts } from '../../../terminal/listing.ts'
 import { command } from '../../options/command.ts'
 import { loginFacts } from './logins.ts'
-import { directorySetting, placeOf } from './place.ts'
 
 export const confirmCommand = command({
   name: 'confirm',

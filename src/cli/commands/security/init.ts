@@ -5,14 +5,18 @@ import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { hostOf } from '../../../adapters/nats/address.ts'
 import { usage } from '../../../base/command-error.ts'
 import { checkCluster } from '../../../cluster/connection.ts'
+import {
+  checkLine,
+  checkName,
+  directorySetting,
+  serverWith,
+} from '../../../host/authority/place.ts'
 import { Authority, type NewAuthority } from '../../../security/broker/authority.ts'
 import type { Broker } from '../../../security/broker/brokers.ts'
+import { withOpenssl } from '../../../security/broker/openssl.ts'
 import { reservedClusterNames } from '../../../security/broker/roles.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
 import { command } from '../../options/command.ts'
-import { withOpenssl } from './openssl.ts'
-
-import { checkLine, checkName, directorySetting, serverWith } from './place.ts'
 import { copyLine, steps } from './steps.ts'
 
 const defaultBroker = '127.0.0.1'

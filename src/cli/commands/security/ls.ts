@@ -1,4 +1,5 @@
 import Type from 'typebox'
+import { directorySetting, placeOf } from '../../../host/authority/place.ts'
 import type { Issued } from '../../../security/broker/authority.ts'
 import type { Credential } from '../../../security/http/credentials.ts'
 import { readTokens, tokenFileOf } from '../../../security/http/token-file.ts'
@@ -6,7 +7,6 @@ import { outputSettings } from '../../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-import { directorySetting, placeOf } from './place.ts'
 
 export const lsCommand = command({
   name: 'ls',

@@ -1,12 +1,10 @@
-import { EndSessions } from '../../../../protocol/operator/index.ts'
 import { commandError } from '../../../base/command-error.ts'
-import { withCluster } from '../../../cluster/connection.ts'
-import { readTokens, removeToken, tokenFileOf } from '../../../security/http/token-file.ts'
+import { directorySetting, placeOf } from '../../../host/authority/place.ts'
+import { revokeNames } from '../../../host/authority/revoking.ts'
+import { readTokens, tokenFileOf } from '../../../security/http/token-file.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
-import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
-import { findingsOf, reloadLine } from './brokers.ts'
-import { directorySetting, type Place, placeOf } from './place.ts'
+import { findingsOf } from './brokers.ts'
 
 export const revokeCommand = command({
   name: 'revoke',
@@ -41,28 +39,3 @@ export const revokeCommand = command({
       )
   },
 })
-
-/** Ends the logins, tokens and shells of these names. */
-export async function revokeNames(
-  place: Place,
-  names: readonly string[],
-  { note }: Terminal,
-): Promise<void> {
-  const logins = await place.change((authority) => {
-    const issued = names.filter((name) => authority.issued.some((each) => each.name === name))
-    for (const name of issued) authority.revoke(name, new Date())
-    for (const name of names) removeToken(tokenFileOf(authority), name)
-    return issued
-  })
-  const { host } = place
-  if (host !== undefined) {
-    // A shell also ends by itself, 20 s after its client has gone. So a failure is not an error.
-    await withCluster(host.connection, async (client) => {
-      for (const principal of names)
-        await client.master(EndSessions, { end_sessions: { principal } })
-    }).catch(({ message }: Error) => note(`Open shells may go on for half a minute: ${message}`))
-  } else if (logins.length > 0) {
-    note(`The brokers have not applied this yet, so ${logins.join(', ')} can still log in.`)
-    note(reloadLine(place.open()))
-  }
-}

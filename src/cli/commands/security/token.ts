@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import Type from 'typebox'
 import { loginTags } from '../../../../protocol/teams.ts'
 import { commandError } from '../../../base/command-error.ts'
+import { checkName, directorySetting, placeOf } from '../../../host/authority/place.ts'
 import { Authority } from '../../../security/broker/authority.ts'
 import {
   newToken,
@@ -13,7 +14,6 @@ import {
 } from '../../../security/http/token-file.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-import { checkName, directorySetting, placeOf } from './place.ts'
 
 const defaultFile = 'meseta-security/http.json'
 

@@ -5,9 +5,9 @@ import { CommandError } from '../../../base/command-error.ts'
 import { execInTask } from '../../../cluster/exec.ts'
 import { findRunningTask } from '../../../cluster/tasks.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { aboutExec, execOf, execSettings } from '../../options/exec.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
 
 /** The best first. One that is starting may run an init task or a sidecar. */
 const states = ['available', 'running', 'starting']

@@ -7,8 +7,8 @@ import { notFound } from '../../../cluster/ids.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { aboutExport, type Document, renderDocuments } from '../../../submit/exporting.ts'
+import { resolveWorkloads } from '../../../submit/names.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { resolveWorkloads } from '../../workloads/names.ts'
 
 export const serviceExport = clusterCommand({
   name: 'export',

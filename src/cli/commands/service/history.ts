@@ -1,14 +1,13 @@
 /** `meseta service history`: the versions of a service, and their differences. */
 import { GetVersions, type WorkVersion } from '../../../../protocol/work/index.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
 import { withFileChanges } from '../../../submit/file-changes.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { type FieldChange, fieldChanges, renderFieldChanges } from '../../../submit/planning.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
-import { describeService } from './info.ts'
 
 interface Entry extends WorkVersion {
   readonly current: boolean

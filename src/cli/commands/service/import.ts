@@ -2,7 +2,16 @@
 import { relative } from 'node:path'
 import { usage } from '../../../base/command-error.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
+import {
+  type ComposeOptions,
+  composeSettings,
+  convert,
+  projectIn,
+  roleOfProject,
+  siteOf,
+} from '../../../submit/application/project.ts'
 import { roleSetting } from '../../../submit/client.ts'
+import { openForeignFiles } from '../../../submit/reading.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import {
@@ -13,15 +22,6 @@ import {
 import { type Imported, importDocuments } from '../../../workloads/import/index.ts'
 import { tomlTable, tomlValue } from '../../../workloads/toml-text.ts'
 import { command } from '../../options/command.ts'
-import {
-  type ComposeOptions,
-  composeSettings,
-  convert,
-  projectIn,
-  roleOfProject,
-  siteOf,
-} from '../../workloads/compose.ts'
-import { openForeignFiles } from '../../workloads/reading.ts'
 
 export const serviceImport = command({
   name: 'import',

@@ -18,7 +18,8 @@ import {
   yesSetting,
 } from '../../../settings/shared-settings.ts'
 import { applyWork, renderChanges } from '../../../submit/applying.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { fromSubmitter } from '../../../submit/submitter.ts'
 import { documentHints, documentSettings, readOptions } from '../../../submit/tasks/document.ts'
 import { wordsOf } from '../../../submit/variables.ts'
@@ -26,16 +27,15 @@ import { type Listing, printOrWatch, renderListing } from '../../../terminal/lis
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
+import { transferCommands } from '../../transfers/commands.ts'
 import { serviceExec } from './exec.ts'
 import { serviceExport } from './export.ts'
 import { history } from './history.ts'
 import { serviceImport } from './import.ts'
-import { describeService, info } from './info.ts'
+import { info } from './info.ts'
 import { serviceLogs } from './logs.ts'
 import { storage, wipe } from './storage.ts'
 import { routes, traffic } from './traffic.ts'
-import { transferCommands } from './transfers.ts'
 import { promote, rebalance, restart, revert, update } from './updates.ts'
 
 const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }

@@ -3,7 +3,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import {
   GetInstances,
-  GetService,
   type ServiceCompletion,
   type ServiceFailure,
   type ServiceState,
@@ -15,8 +14,9 @@ import { idOf } from '../../../client/task-files.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { silentAgents } from '../../../cluster/health/work.ts'
 import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
 import { failedChecks, renderFailedCheck } from '../../../submit/failed-checks.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { lastOutput } from '../../../submit/sandboxes.ts'
 import { nameFacts } from '../../../submit/service-names.ts'
 import {
@@ -34,7 +34,6 @@ import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { describeStorage } from '../../../workloads/storage.ts'
 import { suspectTasks } from '../../../workloads/unhealthy-tasks.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
 
 export const info = clusterCommand({
   name: 'info',
@@ -47,10 +46,6 @@ export const info = clusterCommand({
     await printOrWatch(options, terminal, () => renderInfo(client, name, options.output, terminal))
   },
 })
-
-export async function describeService(client: ClusterClient, name: string) {
-  return (await callScheduler(client, GetService, { get_service: { name } })).get_service
-}
 
 async function renderInfo(
   client: ClusterClient,

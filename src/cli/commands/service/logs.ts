@@ -9,6 +9,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { resolveTask } from '../../../cluster/tasks.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import { type ListedTask, printTask, printTasks } from '../../../submit/task-output.ts'
 import { command } from '../../options/command.ts'
 import {
@@ -18,7 +19,6 @@ import {
   requirePart,
   withPart,
 } from '../../options/logs.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
 
 type ServiceTask = IndexedTask & { readonly hasFailed?: boolean }
 

@@ -16,7 +16,8 @@ import { availabilityText, shownState } from '../../../client/service-state.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
+import { resolveWorkload } from '../../../submit/names.ts'
 import {
   exactName,
   fieldChanges,
@@ -24,15 +25,13 @@ import {
   renderFieldChanges,
   visibleAgents,
 } from '../../../submit/planning.ts'
+import { readWork } from '../../../submit/reading.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { percent } from '../../../workloads/fields.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
 import { routesOf } from '../../../workloads/traffic.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
-import { resolveWorkload } from '../../workloads/names.ts'
-import { readWork } from '../../workloads/reading.ts'
-import { describeService } from './info.ts'
 
 export const update = command({
   name: 'update',

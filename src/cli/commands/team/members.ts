@@ -9,26 +9,26 @@ import {
   type ConnectionOptions,
   credentialsFileOf,
 } from '../../../cluster/connection.ts'
-import { webAddress } from '../../../host/daemon/web-address.ts'
-import { authorityOf } from '../../../host/doctor/authority.ts'
-import type { Authority } from '../../../security/broker/authority.ts'
-import { newToken, readTokens, setToken, tokenFileOf } from '../../../security/http/token-file.ts'
-import { copiedLoginsWarning } from '../../../submit/copied-logins.ts'
-import type { Terminal } from '../../../terminal/terminal.ts'
-import { parseDuration } from '../../../terminal/times.ts'
-import { clusterCommand } from '../../options/cluster-command.ts'
-import { noun } from '../../options/command.ts'
-import { reloadLine } from '../security/brokers.ts'
-import { encodeJoinToken } from '../security/join-token.ts'
+import { teamsOf } from '../../../cluster/teams.ts'
 import {
   checkName,
   defaultDirectory,
   directorySetting,
   type Place,
   placeOf,
-} from '../security/place.ts'
-import { revokeNames } from '../security/revoke.ts'
-import { findTeam, teamsOf } from './teams.ts'
+} from '../../../host/authority/place.ts'
+import { reloadLine, revokeNames } from '../../../host/authority/revoking.ts'
+import { webAddress } from '../../../host/daemon/web-address.ts'
+import { authorityOf } from '../../../host/doctor/authority.ts'
+import type { Authority } from '../../../security/broker/authority.ts'
+import { encodeJoinToken } from '../../../security/broker/join-token.ts'
+import { newToken, readTokens, setToken, tokenFileOf } from '../../../security/http/token-file.ts'
+import { copiedLoginsWarning } from '../../../submit/copied-logins.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { parseDuration } from '../../../terminal/times.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { noun } from '../../options/command.ts'
+import { findTeam } from './teams.ts'
 
 const ttlSetting = {
   ttl: Type.String({

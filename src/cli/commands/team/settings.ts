@@ -9,7 +9,7 @@ import { allCapabilities } from '../../../containers/images/index.ts'
 import { parseAmount } from '../../../resources/amount.ts'
 import type { Values } from '../../../settings/settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
-import { parseAmounts, warnOfUnknownResources } from '../quota.ts'
+import { parseAmounts, warnOfUnknownResources } from '../../options/amounts.ts'
 
 const text = (description: string, placeholder: string) =>
   Type.Optional(Type.String({ description, placeholder }))

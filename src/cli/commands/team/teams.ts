@@ -1,26 +1,13 @@
 /** The teams of a cluster, with the shares of their roles. */
-import { GetRoles, GetTeams, type TeamState } from '../../../../protocol/operator/index.ts'
+import { GetRoles, type TeamState } from '../../../../protocol/operator/index.ts'
 import type { Role } from '../../../../protocol/v1/state.ts'
-import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { teamsOf } from '../../../cluster/teams.ts'
 import { nearest } from '../../../input/suggestions.ts'
 
 export interface TeamRow extends TeamState, Pick<Role, 'quota'> {
   readonly weight: number
-}
-
-/** @throws CommandError CONFLICT if the master is too old */
-export async function teamsOf(client: ClusterClient) {
-  const { get_teams } = await client.master(GetTeams).catch((error) => {
-    if (codeOf(error) !== 'INVALID_MESSAGE') throw error
-    const problem = 'the leading master does not know teams: it runs a release before 0.4.0'
-    throw new CommandError(
-      'CONFLICT',
-      problem,
-      'Upgrade the cluster; see docs/operate/upgrading.md.',
-    )
-  })
-  return get_teams
 }
 
 export async function teamRowsOf(client: ClusterClient): Promise<TeamRow[]> {

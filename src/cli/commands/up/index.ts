@@ -22,6 +22,7 @@ import { type SecuredBrokers, startSecured } from '../../../host/up/secure.ts'
 import { agentNames, masterNames, resourcesOf } from '../../../host/up/shares.ts'
 import { temporaryPrefix } from '../../../host/up/up-file.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
+import { withOpenssl } from '../../../security/broker/openssl.ts'
 import {
   connectionSettings,
   defaultNatsUrl,
@@ -29,7 +30,6 @@ import {
 } from '../../../settings/shared-settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
-import { withOpenssl } from '../security/openssl.ts'
 import { runDemo } from './demo.ts'
 
 const defaultHttpPort = 5050

@@ -1,10 +1,11 @@
 /** Replaces the keys of a cluster that was set up by hand. */
+
+import type { Place } from '../../../../host/authority/place.ts'
 import { replaceAuthority } from '../../../../security/broker/replacement.ts'
 import { confirmed } from '../../../../settings/shared-settings.ts'
 import { renderFacts } from '../../../../terminal/listing.ts'
 import type { Terminal } from '../../../../terminal/terminal.ts'
 import { loginFacts } from '../logins.ts'
-import type { Place } from '../place.ts'
 import { copyLine, steps } from '../steps.ts'
 import { afterwards, formerTokens, tokenLine } from './advice.ts'
 

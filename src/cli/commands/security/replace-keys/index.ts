@@ -1,9 +1,10 @@
 /** `meseta security replace-keys`. Guide: docs/operate/keys.md. */
+
+import { directorySetting, placeOf } from '../../../../host/authority/place.ts'
 import { launchSettings } from '../../../../host/daemon/launch.ts'
+import { withOpenssl } from '../../../../security/broker/openssl.ts'
 import { yesSetting } from '../../../../settings/shared-settings.ts'
 import { command } from '../../../options/command.ts'
-import { withOpenssl } from '../openssl.ts'
-import { directorySetting, placeOf } from '../place.ts'
 import { replaceInDirectory } from './directory.ts'
 import { replaceOnServer } from './server.ts'
 

@@ -1,0 +1,117 @@
+/** `meseta join` with a token that contains credentials, for clusters that are set up by hand. */
+import { spawnSync } from 'node:child_process'
+import { chownSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { rewrite, syncToDisk, writeWhole } from '../../../adapters/storage/whole-file.ts'
+import { usage } from '../../../base/command-error.ts'
+import { bindToMachine } from '../../../host/machine/record.ts'
+import {
+  configurationOf,
+  readConfiguration,
+  settingIn,
+} from '../../../security/broker/configuration.ts'
+import { decodeJoinToken, type JoinToken } from '../../../security/broker/join-token.ts'
+import { systemConfigDirectory, userConfigDirectory } from '../../../settings/config-file.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+
+/** @param dir for the files; empty: the default place of the configuration */
+export function joinWithCredentials(text: string, dir: string, terminal: Terminal): void {
+  const joinToken = decodeJoinToken(text)
+  if (!joinToken.ok)
+    throw usage(joinToken.error, 'Copy the complete output of "meseta security issue --join".')
+  const { name, cluster, credentials, role } = joinToken.value
+  const usual = process.getuid?.() === 0 ? systemConfigDirectory : userConfigDirectory(terminal.env)
+  const directory = resolve(dir || usual)
+  mkdirSync(directory, { recursive: true })
+  const nats_credentials = join(directory, `${name}.creds`)
+  const { config, present, mode } = configTargetFor(joinToken.value, nats_credentials, terminal)
+  writeFileSync(nats_credentials, credentials, { mode: 0o600 })
+  syncToDisk(nats_credentials)
+  if (['master', 'agent', 'node', 'proxy'].includes(role)) bindToMachine(nats_credentials)
+  if (['master', 'node', 'proxy'].includes(role)) giveToService(nats_credentials)
+  rewrite(config, configurationOf(joinToken.value, nats_credentials, present), mode)
+  const isFound = dir === '' && config.endsWith('config.toml')
+  const unit = unitOf(joinToken.value)
+  const next =
+    unit !== undefined && directory === systemConfigDirectory
+      ? `${isFound ? '' : `echo MESETA_CONFIG=${config} >/etc/default/${unit} && `}systemctl enable --now ${unit}`
+      : `${isFound ? '' : `MESETA_CONFIG=${config} `}meseta ${useOf(joinToken.value)}`
+  terminal.out(`${name} can use ${cluster}: ${next}\n`)
+  const { http_token, web } = joinToken.value
+  if (http_token === undefined) return
+  const tokenFile = join(directory, `${name}.token`)
+  writeWhole(tokenFile, `${http_token}\n`, 0o600)
+  if (web !== undefined) terminal.out(`The web UI is at ${web}\n`)
+  terminal.out(
+    `Sign in to the web UI with this token, which is also in ${tokenFile}:\n${http_token}\n`,
+  )
+}
+
+/** The unit of the Debian package for it, if that is installed. */
+function unitOf({ role, name }: JoinToken): string | undefined {
+  const units: Readonly<Record<string, string>> = {
+    master: 'meseta-master',
+    agent: 'meseta-agent',
+    proxy: 'meseta@proxy',
+    node: `meseta@${moduleOf(name)}`,
+  }
+  return existsSync('/lib/systemd/system/meseta-agent.service') ? units[role] : undefined
+}
+
+/** A guess at what a login of the role `node` is for. */
+function moduleOf(name: string): string {
+  return /^(?:proxy|scheduler|state)/.exec(name)?.[0] ?? 'gateway'
+}
+
+/** The package's units run all but agents as the user `meseta`, who must be able to read them. */
+function giveToService(path: string): void {
+  const { status, stdout } = spawnSync('id', ['-u', 'meseta'], { encoding: 'utf8' })
+  if (process.getuid?.() === 0 && status === 0) chownSync(path, Number(stdout), 0)
+}
+
+interface ConfigTarget {
+  readonly config: string
+  /** The settings to keep. */
+  readonly present: string
+  /** Of the file that they come from, which may hold secrets. */
+  readonly mode?: number
+}
+
+/**
+ * The place for the configuration: the default file if it has no settings, like the one in the
+ * package, or those of this login. Otherwise a file of its own, which starts with the settings of
+ * the host, unless they are for another node or cluster.
+ */
+function configTargetFor(
+  { name, cluster }: JoinToken,
+  credentials: string,
+  { note }: Terminal,
+): ConfigTarget {
+  const usual = join(dirname(credentials), 'config.toml')
+  const own = join(dirname(credentials), `${name}.toml`)
+  const ownTarget = () => ({ config: own, present: readConfiguration(own) })
+  let present: string
+  try {
+    present = readConfiguration(usual)
+  } catch (error) {
+    note(`Not using ${usual}: ${(error as Error).message}`)
+    return ownTarget()
+  }
+  const node = settingIn(present, 'start', 'name')
+  const login = settingIn(present, undefined, 'nats_credentials')
+  const isEmpty = !/^\s*[^#\s]/m.test(present)
+  if (node === name || login === credentials || (isEmpty && !existsSync(own)))
+    return { config: usual, present }
+  const isOfAnother =
+    (node ?? login) !== undefined ||
+    (settingIn(present, undefined, 'cluster') ?? cluster) !== cluster
+  if (isOfAnother || existsSync(own)) return ownTarget()
+  note(`${own} starts with a copy of the settings in ${usual}.`)
+  return { config: own, present, mode: statSync(usual).mode }
+}
+
+/** What the user does next. */
+function useOf({ role, name }: JoinToken): string {
+  if (['master', 'agent', 'proxy'].includes(role)) return `start ${role}`
+  return role === 'node' ? `start ${moduleOf(name)}` : 'status'
+}

@@ -1,0 +1,243 @@
+/** `meseta status`: the cluster on one screen. */
+
+import { GetMaster, GetState, type MasterState } from '../../../../protocol/operator/index.ts'
+import type { Resource } from '../../../../protocol/v1/resources.ts'
+import { isTerminal } from '../../../../protocol/v1/status.ts'
+import { lacksInstances } from '../../../client/service-state.ts'
+import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
+import { judge, readFacts } from '../../../cluster/health/index.ts'
+import { readWork, type Work } from '../../../cluster/health/work.ts'
+import {
+  connectionSettings,
+  outputSettings,
+  watchSettings,
+} from '../../../settings/shared-settings.ts'
+import { amountsOf, number, sumAmounts } from '../../../terminal/amounts.ts'
+import { printOrWatch, renderFacts, renderJson, renderTable } from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { age } from '../../../terminal/times.ts'
+import { command } from '../../options/command.ts'
+
+/** Shown first, in this order; other names follow. */
+const usualNames = ['cpus', 'mem', 'disk', 'ports', 'gpus']
+
+export const statusCommand = command({
+  name: 'status',
+  summary: 'Show an overview of the cluster.',
+  about:
+    'Shows the leader, agents, frameworks, tasks, services, jobs and resource usage, and each problem with its next step. A cluster is healthy if it works, and survives as many failures as its size promises. Exits with 4 if there is no leader.',
+  examples: [
+    ['meseta status', 'on one screen'],
+    ['meseta status --watch', 'refreshed every two seconds'],
+    ['meseta status -o json', 'as JSON'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings, ...watchSettings },
+  async run({ options, terminal }) {
+    // Not `withCluster`, which would end if the broker does not let this login ask the scheduler.
+    const client = await connectCluster(options)
+    try {
+      return await printOrWatch(options, terminal, async () => {
+        if (options.output === 'name')
+          return `${(await client.master(GetMaster)).get_master.master_info?.id ?? ''}\n`
+        const summary = await summarise(client, options.cluster)
+        return options.output === 'json' ? renderJson(summary) : render(summary, terminal)
+      })
+    } catch (error) {
+      // Loaded late, because a cluster that answers needs none of the servers' code.
+      const { explainSilence } = await import('./silent-leader.ts')
+      throw await explainSilence(error, client, options)
+    } finally {
+      await client.close()
+    }
+  },
+})
+
+type Summary = Awaited<ReturnType<typeof summarise>>
+
+/** The output of `-o json`. */
+async function summarise(client: ClusterClient, cluster: string) {
+  const state = client.master(GetState)
+  const [{ get_master }, { get_state }, facts, work] = await Promise.all([
+    client.master(GetMaster),
+    state,
+    readFacts(client.master),
+    state.then(({ get_state }) => readWork(client, get_state.get_frameworks.frameworks)),
+  ])
+  const { master_info, elected_time } = get_master
+  const counts = countsOf(get_state)
+  const { healthy, problems, notices, logs } = judge({ ...facts, scheduler: work.scheduler })
+  const unreachable = facts.agents.agents.filter(({ state }) => state === 'unreachable').length
+  return {
+    cluster,
+    healthy,
+    problems: problems.map(({ cause }) => cause),
+    health: [...problems, ...notices],
+    logs: logs.map(({ log, kind, quorum, members }) => ({ log, kind, quorum, members })),
+    leader: {
+      id: master_info?.id ?? '',
+      hostname: master_info?.hostname ?? '',
+      ...(elected_time !== undefined && { elected_time }),
+    },
+    ...counts,
+    ...(unreachable > 0 && { unreachable_agents: unreachable }),
+    scheduler: work.scheduler,
+    ...(work.scheduler === 'up' && workOf(work)),
+    resources: resourcesOf(get_state),
+  }
+}
+
+/** How many there are, and the names of those that need attention. */
+function workOf({ services, jobs }: Extract<Work, { scheduler: 'up' }>) {
+  const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
+  const hasFailed = (state: string | undefined) => state === 'failed' || state === 'missed'
+  return {
+    services: {
+      total: services.length,
+      incomplete: names(services.filter(lacksInstances)),
+    },
+    jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => hasFailed(last?.state))) },
+  }
+}
+
+function countsOf({ get_agents, get_frameworks, get_tasks }: MasterState) {
+  const tasks: Record<string, number> = {}
+  const active = get_tasks.tasks.filter(({ state }) => !isTerminal(state))
+  for (const { state } of [...active, ...get_tasks.unreachable_tasks]) {
+    tasks[state] = (tasks[state] ?? 0) + 1
+  }
+  const { agents, recovered_agents } = get_agents
+  const { frameworks, completed_frameworks } = get_frameworks
+  return {
+    agents: {
+      active: agents.filter(({ active }) => active).length,
+      inactive: agents.filter(({ active }) => !active).length,
+      recovered: recovered_agents.length,
+    },
+    frameworks: {
+      connected: frameworks.filter(({ connected }) => connected).length,
+      disconnected: frameworks.filter(({ connected }) => !connected).length,
+      completed: completed_frameworks.length,
+    },
+    tasks: {
+      ...tasks,
+      completed: get_tasks.completed_tasks.length + get_tasks.tasks.length - active.length,
+    },
+  }
+}
+
+/** Totals over all agents, in units of the resource. */
+function resourcesOf({ get_agents: { agents } }: MasterState) {
+  const sum = (pick: (agent: (typeof agents)[number]) => readonly Resource[] | undefined) =>
+    sumAmounts(agents.map((agent) => amountsOf(pick(agent))))
+  const total = sum(({ total_resources }) => total_resources)
+  const used = sum(({ allocated_resources }) => allocated_resources)
+  const offered = sum(({ offered_resources }) => offered_resources)
+  const names = [...usualNames, ...[...total.keys()].filter((name) => !usualNames.includes(name))]
+  return names
+    .filter((name) => total.has(name))
+    .map((name) => ({
+      name,
+      total: (total.get(name) ?? 0) / 1000,
+      used: (used.get(name) ?? 0) / 1000,
+      offered: (offered.get(name) ?? 0) / 1000,
+    }))
+}
+
+function render(summary: Summary, terminal: Terminal): string {
+  const { leader, agents, frameworks, tasks, resources, cluster } = summary
+  const { color } = terminal
+  const elected = leader.elected_time
+  const since = elected === undefined ? '' : `, for ${age(elected * 1000)}`
+  const { problems } = summary
+  const health = problems.length === 0 ? color.green('healthy') : color.yellow(problems.join('; '))
+  const counted = Object.entries(tasks)
+    .map(([state, count]) => `${count} ${state.replace('TASK_', '').toLowerCase()}`)
+    .join(', ')
+  const facts = renderFacts(
+    [
+      ['cluster', `${cluster}: ${health}`],
+      ['leader', `${leader.id}${leader.hostname === '' ? '' : ` on ${leader.hostname}`}${since}`],
+      [
+        'agents',
+        listed(
+          [agents.active, 'active'],
+          [agents.inactive, 'inactive'],
+          [agents.recovered, 'awaited'],
+          [summary.unreachable_agents ?? 0, 'unreachable'],
+        ),
+      ],
+      [
+        'frameworks',
+        listed(
+          [frameworks.connected, 'connected'],
+          [frameworks.disconnected, 'disconnected'],
+          [frameworks.completed, 'completed'],
+        ),
+      ],
+      ['tasks', counted],
+      ...workFacts(summary, terminal),
+    ],
+    terminal,
+  )
+  const omitted =
+    agents.recovered === 0 ? '' : '\nThe tasks and resources of awaited agents are not counted.\n'
+  const advice = adviceOf(summary, terminal)
+  if (resources.length === 0) return `${facts}${omitted}${advice}`
+  const table = renderTable(
+    ['RESOURCE', 'USED', 'OFFERED', 'TOTAL', ''].map((title) => color.dim(title)),
+    resources.map(({ name, used, offered, total }) => [
+      name,
+      ...[used, offered, total].map((amount) => number(amount * 1000)),
+      bar(used, offered, total),
+    ]),
+    [false, true, true, true],
+  )
+  return `${facts}\n${table}${omitted}${advice}`
+}
+
+function adviceOf({ health }: Summary, { color }: Terminal): string {
+  return health
+    .filter(({ severity }) => severity !== 'notice')
+    .map(
+      ({ code, cause, next }) => `\n${color.yellow(cause)} ${color.dim(`(${code})`)}\n  ${next}\n`,
+    )
+    .join('')
+}
+
+const namesShown = 5
+
+function workFacts(
+  { scheduler, services, jobs }: Summary,
+  { color }: Terminal,
+): Array<[string, string]> {
+  const line = (total: number, names: readonly string[], what: string, command: string) => {
+    if (names.length === 0) return String(total)
+    const shown = [...names.slice(0, namesShown), ...(names.length > namesShown ? ['...'] : [])]
+    const trouble = color.yellow(`${names.length} ${what}: ${shown.join(', ')}`)
+    return `${total}, ${trouble} ${color.dim(`(see: meseta ${command} info ${names[0]})`)}`
+  }
+  if (services !== undefined && jobs !== undefined)
+    return [
+      ['services', line(services.total, services.incomplete, 'incomplete', 'service')],
+      ['jobs', line(jobs.total, jobs.failed, 'failed', 'job')],
+    ]
+  if (scheduler !== 'silent') return []
+  return ['services', 'jobs'].map((name) => [name, 'unknown without the scheduler'])
+}
+
+/** Always shows the first count, and the others where they are not 0. */
+function listed(...counts: ReadonlyArray<readonly [count: number, what: string]>): string {
+  return counts
+    .filter(([count], index) => index === 0 || count > 0)
+    .map(([count, what]) => `${count} ${what}`)
+    .join(', ')
+}
+
+const barWidth = 20
+
+function bar(used: number, offered: number, total: number): string {
+  if (total === 0) return ''
+  const filled = Math.round((used / total) * barWidth)
+  const held = Math.min(barWidth - filled, Math.round((offered / total) * barWidth))
+  return `${'#'.repeat(filled)}${'+'.repeat(held)}${'.'.repeat(barWidth - filled - held)}`
+}

@@ -1,0 +1,217 @@
+/** `save`, `restore`, `move` and `adopt` of `meseta service` and `meseta storage`: data that outlives its host. */
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import Type from 'typebox'
+import type { WorkTransfer } from '../../../protocol/work/index.ts'
+import * as storage from '../../backup/storage/index.ts'
+import { titleOf } from '../../backup/storage/index.ts'
+import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
+import { onStopSignals } from '../../base/signals.ts'
+import { findAgent, idOf } from '../../cluster/agents.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
+import { roleSetting } from '../../submit/client.ts'
+import { sizeText } from '../../terminal/amounts.ts'
+import { LiveLines } from '../../terminal/live.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { clusterCommand } from '../options/cluster-command.ts'
+import { outputFile } from '../options/output-file.ts'
+import { instanceSubject, type Subject } from './subjects.ts'
+
+const REDRAW_MS = 200
+/** Between two lines, where they cannot be redrawn. */
+const LOG_MS = 10_000
+
+export const fileSetting = (description: string) =>
+  Type.String({ description, default: '', placeholder: 'FILE' })
+const to = (description: string) => Type.String({ description, default: '', placeholder: 'HOST' })
+
+function saveCommand({ operands, help, find }: Subject) {
+  return clusterCommand({
+    ...{ name: 'save', operands, ...help.save },
+    shared: roleSetting,
+    own: { file: fileSetting('the file to write') },
+    async run({ client, options, operands, terminal }) {
+      const path = outputFile(pathOf(options.file))
+      const { instance } = await find(client, operands, { verb: 'save', yes: false, terminal })
+      return withProgress(terminal, async (progress) => {
+        const { transfer, bytes } = await storage.save({ ...instance, progress }, path)
+        return summary(
+          `saved ${titleOf(instance)} to ${options.file} (${bytesText(bytes)})`,
+          transfer,
+        )
+      })
+    },
+  })
+}
+
+function restoreCommand({ operands, help, find }: Subject) {
+  return clusterCommand({
+    ...{ name: 'restore', operands, ...help.restore },
+    shared: { ...roleSetting, ...yesSetting },
+    own: {
+      file: fileSetting('a file of "meseta service save" or "meseta storage save"'),
+      to: to('the host that gets the data (default: the present one, if it has room)'),
+    },
+    async run({ client, options, operands, terminal }) {
+      const path = pathOf(options.file)
+      const stat = statSync(path, { throwIfNoEntry: false })
+      if (stat === undefined) throw new CommandError('NOT_FOUND', `there is no file ${path}`)
+      if (!stat.isFile()) throw usage(`--file: ${path} is not a regular file`)
+      const found = await find(client, operands, { verb: 'restore', yes: options.yes, terminal })
+      const { locations, folders, sharers } = found
+      const instance = { ...found.instance, to: await agentIdFor(client, options.to) }
+      const also = sharers.length > 0 ? `, also for ${sharers.join(', ')}` : ''
+      for (const { agent_id, hostname } of locations)
+        if (await findAgent(client, agent_id).catch(() => undefined))
+          confirmed(options, `this replaces the data of ${titleOf(instance)} on ${hostname}${also}`)
+      return withProgress(terminal, async (progress) => {
+        const { volumes } = await storage.checkArchive(path, progress)
+        const saved = volumes.map(({ folder }) => folder)
+        const matched = matchVolumes(saved, folders)
+        const transfer = await storage.restore({ ...instance, progress }, path, matched)
+        const whose = instance.isNamed ? 'storage' : 'service'
+        const notes = saved
+          .filter((folder) => !matched.has(folder))
+          .map((folder) => `the ${whose} has no volume ${folder}, so that one was left out`)
+        const done = `restored ${titleOf(instance)} on ${transfer.to}`
+        return summary(done, { ...transfer, notes: [...transfer.notes, ...notes] })
+      })
+    },
+  })
+}
+
+function moveCommand({ operands, help, find }: Subject) {
+  return clusterCommand({
+    ...{ name: 'move', operands, ...help.move },
+    shared: roleSetting,
+    own: { to: to('the host that gets the data (default: the scheduler chooses)') },
+    async run({ client, options, operands, terminal }) {
+      const { instance } = await find(client, operands, { verb: 'move', yes: false, terminal })
+      const agent = await agentIdFor(client, options.to)
+      return withProgress(terminal, async (progress) => {
+        const transfer = await storage.move({ ...instance, to: agent, progress })
+        const title = titleOf(instance)
+        if (transfer.to === undefined) return [`${title} is already on ${transfer.from}`]
+        return summary(`moved ${title} from ${transfer.from} to ${transfer.to}`, transfer)
+      })
+    },
+  })
+}
+
+function adoptCommand({ operands, help, find }: Subject) {
+  return clusterCommand({
+    ...{ name: 'adopt', operands, ...help.adopt },
+    shared: roleSetting,
+    own: {
+      volume: Type.String({
+        description: 'an id from "meseta volume ls"',
+        default: '',
+        placeholder: 'ID',
+      }),
+    },
+    async run({ client, options: { volume }, operands, terminal }) {
+      if (volume === '') throw usage('--volume: is required')
+      const { instance } = await find(client, operands, { verb: 'adopt', yes: false, terminal })
+      return withProgress(terminal, async (progress) => {
+        const { notes } = await storage.adopt({ ...instance, progress }, volume)
+        return [`${titleOf(instance)} has adopted ${volume}`, ...notes]
+      })
+    },
+  })
+}
+
+export function transferCommandsFor(subject: Subject) {
+  return [saveCommand, restoreCommand, moveCommand, adoptCommand].map((make) => make(subject))
+}
+
+export const transferCommands = transferCommandsFor(instanceSubject)
+
+export function pathOf(given: string): string {
+  if (given === '') throw usage('--file: is required')
+  if (given === '-') throw usage('--file: must be a file, because it is read back to be verified')
+  return resolve(given)
+}
+
+async function agentIdFor(client: ClusterClient, given: string): Promise<string | undefined> {
+  return given === '' ? undefined : idOf(await findAgent(client, given))
+}
+
+/** By name, or the only one to the only one. */
+function matchVolumes(saved: readonly string[], own: readonly string[]): Map<string, string> {
+  if (saved.length === 1 && own.length === 1) return new Map([[saved[0]!, own[0]!]])
+  const missing = own.filter((folder) => !saved.includes(folder))
+  if (missing.length === 0) return new Map(own.map((folder) => [folder, folder]))
+  throw new CommandError(
+    'CONFLICT',
+    `the file has no data for the volume ${missing.join(', ')}, only for ${saved.join(', ')}`,
+    'Give the service the same "storage" as the one that was saved. With "meseta storage pack", name all volumes: VOLUME=DIRECTORY.',
+  )
+}
+
+export function bytesText(bytes: number): string {
+  return sizeText(Math.ceil(bytes / 2 ** 20))
+}
+
+function summary(done: string, { stopped_seconds: seconds, notes }: WorkTransfer): string[] {
+  return [
+    seconds === undefined ? done : `${done}; it was held for ${seconds.toFixed(1)} s`,
+    ...notes,
+  ]
+}
+
+/** @param work resolves with a line for standard output, and notes */
+export async function withProgress(
+  terminal: Terminal,
+  work: (progress: storage.Progress) => Promise<readonly string[]>,
+): Promise<number | undefined> {
+  const lines = terminal.live ? new LiveLines(terminal) : undefined
+  const interruption = new Error('interrupted')
+  let isInterrupted = false
+  const stopListening = onStopSignals(() => {
+    if (isInterrupted) process.exit(exitCodes.interrupted)
+    isInterrupted = true
+  })
+  let last = { doing: '', turnMs: 0, shownMs: 0 }
+  const progress: storage.Progress = async (doing, bytes, total) => {
+    const nowMs = performance.now()
+    if (isInterrupted) throw interruption
+    if (doing === last.doing && nowMs - last.turnMs < REDRAW_MS) return
+    const hasAmount = total > 0 && ['copying', 'writing', 'checking'].includes(doing)
+    const isDue =
+      lines !== undefined || doing !== last.doing || (hasAmount && nowMs - last.shownMs > LOG_MS)
+    last = { doing, turnMs: nowMs, shownMs: isDue ? nowMs : last.shownMs }
+    const line = hasAmount
+      ? `${doing}: ${bytesText(Math.min(bytes, total))} of ${bytesText(total)}`
+      : doing
+    if (lines !== undefined) lines.draw([line])
+    else if (isDue) terminal.note(line)
+    // Signals arrive only between turns.
+    await nextTurn()
+  }
+  try {
+    const [done, ...notes] = await work(progress).finally(() => lines?.clear())
+    terminal.out(`${done}\n`)
+    for (const note of notes) terminal.note(note)
+    return undefined
+  } catch (error) {
+    if (error !== interruption) throw fileError(error)
+    terminal.note('cancelled; nothing has changed')
+    return exitCodes.interrupted
+  } finally {
+    stopListening()
+  }
+}
+
+function fileError(error: unknown): unknown {
+  const { code, syscall, message } = error as NodeJS.ErrnoException
+  if (syscall === undefined) return error
+  return code === 'ENOSPC' || code === 'EDQUOT'
+    ? new CommandError(
+        'NO_SPACE',
+        'the disk of the file is full',
+        'Free some space, or choose another --file.',
+      )
+    : usage(message, '')
+}

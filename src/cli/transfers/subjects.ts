@@ -1,0 +1,183 @@
+/** What the commands of transfers.ts work on: an instance of a service, or named storage. */
+
+import { GetStorage } from '../../../protocol/work/index.ts'
+import { qualifyName, shortName } from '../../../protocol/work/names.ts'
+import type { Instance } from '../../backup/storage/index.ts'
+import { usage } from '../../base/command-error.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { callScheduler, describeService } from '../../submit/client.ts'
+import { resolveWorkload } from '../../submit/names.ts'
+import {
+  findNamedStorage,
+  type Location,
+  locationOf,
+  readNamedStorage,
+} from '../../submit/storage.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import type { Place } from '../../workloads/spec.ts'
+import { namedStorage, ownStorage } from '../../workloads/storage.ts'
+
+export type Verb = 'save' | 'restore' | 'move' | 'adopt'
+
+export interface Found {
+  readonly instance: Pick<Instance, 'client' | 'name' | 'index' | 'isNamed'>
+  /** Where its data is now. */
+  readonly locations: readonly Location[]
+  /** The names of its volumes in a saved file. */
+  readonly folders: readonly string[]
+  /** Others that mount some of it. */
+  readonly sharers: readonly string[]
+}
+
+export interface Subject {
+  readonly operands: string
+  readonly help: Readonly<
+    Record<
+      Verb,
+      {
+        readonly summary: string
+        readonly about: string
+        readonly examples: ReadonlyArray<readonly [string, string]>
+      }
+    >
+  >
+  find(
+    client: ClusterClient,
+    operands: ReadonlyArray<string | undefined>,
+    context: { readonly verb: Verb; readonly yes: boolean; readonly terminal: Terminal },
+  ): Promise<Found>
+}
+
+const ARCHIVE = 'The file is a tar archive. It replaces an existing one only when it is complete.'
+const MOVING =
+  'It takes along all that must be on the same host. The former volumes are deleted when the new ones are verified. Ctrl-C cancels the move. If the command ends in another way, the move goes on.'
+
+export const instanceSubject: Subject = {
+  operands: '<name> [index]',
+  help: {
+    save: {
+      summary: "Save the storage of a service's instance to a file.",
+      about: `It copies the data while the instance runs, and stops the instance only to copy the last changes. That includes its named storage, and all that mounts it. ${ARCHIVE}`,
+      examples: [
+        ['meseta service save db --file db.tar', 'all volumes of its only instance'],
+        ['meseta service save kafka 2 --file kafka-2.tar', 'those of instance 2'],
+      ],
+    },
+    restore: {
+      summary: "Replace the storage of a service's instance with a saved one.",
+      about:
+        'The file may come from another service or cluster. The instance keeps running until the new data is complete and verified. If its host is lost, it gets new volumes on another one.',
+      examples: [
+        [
+          'meseta service restore db --file db.tar --yes',
+          'on its host, or another if that is lost',
+        ],
+        ['meseta service restore db --file db.tar --to host4 --yes', 'on this host'],
+      ],
+    },
+    move: {
+      summary: "Move a service's instance and its storage to another host.",
+      about: `It copies the data while the instance runs, and stops the instance only to copy the last changes. ${MOVING}`,
+      examples: [
+        ['meseta service move db', 'to a host that has room'],
+        ['meseta service move kafka 2 --to host4', 'instance 2, to this host'],
+      ],
+    },
+    adopt: {
+      summary: "Give a service's instance back the volumes that it has left on a host.",
+      about:
+        'A cluster that is restored from a backup does not know the volumes that an instance got later. This command copies and deletes nothing. An instance that runs is restarted.',
+      examples: [
+        [
+          'meseta service adopt db --volume db-0-15e0d473-data',
+          'with all volumes that belong to this one',
+        ],
+      ],
+    },
+  },
+  async find(client, [given = '', text], { verb, yes, terminal }) {
+    if (text !== undefined && !/^\d{1,4}$/.test(text))
+      throw usage(`the index must be a number, not ${text}`)
+    const name = await resolveWorkload(client, 'service', given, { yes, terminal, strict: true })
+    const { service, document } = await describeService(client, name)
+    const own = Object.keys(ownStorage(document) ?? {})
+    const named = [...namedStorage(document).keys()]
+    const movesGroup =
+      verb === 'move' && named.length + Number(!!(document.place as Place).same_host) > 0
+    if (own.length + named.length === 0 && !movesGroup) throw usage(`${name} has no storage`, '')
+    const { homes } = (await callScheduler(client, GetStorage, { get_storage: { name } }))
+      .get_storage
+    const isAmbiguous = service.count > 1 || (service.count === 0 && homes.length > 1)
+    if (text === undefined && isAmbiguous && own.length > 0 && !movesGroup)
+      throw usage(
+        `${name} has several instances, so give the index of one`,
+        `"meseta service storage ${name}" lists them.`,
+      )
+    const index = Number(text ?? (service.count === 0 ? homes[0]?.index : 0) ?? 0)
+    const all = named.length > 0 ? (await readNamedStorage(client)).all : []
+    const mounted = all.filter(
+      (each) => each.services.includes(service.name) && named.includes(shortName(each.name)),
+    )
+    const users = mounted.flatMap(({ services, jobs }) => [...services, ...jobs])
+    return {
+      instance: { client, name, index },
+      locations: [
+        ...homes.filter((each) => each.index === index),
+        ...mounted.flatMap((each) => locationOf(each) ?? []),
+      ],
+      folders: [...own, ...named.map((each) => `@${each}`)],
+      sharers: [...new Set(users)].filter((each) => each !== service.name),
+    }
+  },
+}
+
+const LAST_CHANGES =
+  'It copies the data while tasks use it, and stops them only to copy the last changes.'
+
+export const namedStorageSubject: Subject = {
+  operands: '<name>',
+  help: {
+    save: {
+      summary: 'Save named storage to a file.',
+      about: `${LAST_CHANGES} ${ARCHIVE}`,
+      examples: [['meseta storage save shop/media --file media.tar', 'only this storage']],
+    },
+    restore: {
+      summary: 'Replace the data of named storage with saved data.',
+      about:
+        'Its tasks keep running until the new data is complete and verified. If its host is lost, it gets a new volume on another one.',
+      examples: [
+        [
+          'meseta storage restore shop/media --file media.tar --yes',
+          'on its host, or another if that is lost',
+        ],
+      ],
+    },
+    move: {
+      summary: 'Move named storage and all that mounts it to another host.',
+      about: `${LAST_CHANGES} ${MOVING}`,
+      examples: [['meseta storage move shop/media --to host4', 'to this host']],
+    },
+    adopt: {
+      summary: 'Give named storage back a volume that it has left on a host.',
+      about:
+        'A cluster that is restored from a backup does not know a volume that the storage got later. This command copies and deletes nothing. Its tasks are restarted.',
+      examples: [
+        [
+          'meseta storage adopt media --volume media.named-0-15e0d473-data',
+          'in place of its present one',
+        ],
+      ],
+    },
+  },
+  async find(client, [given = '']) {
+    const storage = await findNamedStorage(client, given)
+    return {
+      // Without a role, the name would get that of the login.
+      instance: { client, name: qualifyName(storage.name, '*'), index: 0, isNamed: true },
+      locations: [locationOf(storage) ?? []].flat(),
+      folders: [`@${shortName(storage.name)}`],
+      sharers: [...storage.services, ...storage.jobs],
+    }
+  },
+}

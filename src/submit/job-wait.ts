@@ -1,0 +1,260 @@
+/** Waits for runs of jobs, shows their progress, and fetches their results. */
+
+import { accessSync, constants, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import Type from 'typebox'
+import {
+  GetJob,
+  GetJobs,
+  GetRun,
+  GetRunTasks,
+  type RunState,
+  type RunTask,
+} from '../../protocol/work/index.ts'
+import { shortName } from '../../protocol/work/names.ts'
+import { codeOf, exitCodes, usage } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { oneLine, ownCodes } from '../terminal/plain-text.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import type { JobDocument } from '../workloads/spec.ts'
+import { advisedName, callScheduler } from './client.ts'
+import { isActive, progressText, runSentence } from './job-listings.ts'
+import { exactName } from './planning.ts'
+import { fetchResults } from './results.ts'
+
+const LOOK_MS = 500
+/** For each run beyond the first, so that a long queue does not keep the scheduler busy. */
+const LOOK_MS_PER_RUN = 5
+/** Between two lines of progress, unless they replace each other on a terminal. */
+const REPORT_MS = 5000
+const FAILURES_SHOWN = 10
+const timeIsUp = 'the time is up; the work goes on'
+/** Errors that pass when another scheduler or master has taken over. */
+const passing = ['NO_SCHEDULER', 'TIMEOUT', 'NO_LEADER']
+
+export const resultsSetting = {
+  results: Type.String({
+    description: 'wait, then copy the output and the new files of each task to DIR/INDEX',
+    default: '',
+    placeholder: 'DIR',
+  }),
+}
+
+/** For commands that start a run. */
+export const waitSettings = {
+  wait: Type.Boolean({
+    description: 'show the progress until the run ends, and exit with its result',
+    default: false,
+  }),
+  ...resultsSetting,
+}
+
+export interface RunId {
+  readonly name: string
+  readonly run: number
+}
+
+interface WaitOptions {
+  readonly results: string
+  /** 0: none. */
+  readonly timeout_ms?: number
+}
+
+/** Finds out before the work is done whether its results can be stored. @throws CommandError USAGE */
+export function prepareResults({ results }: WaitOptions): void {
+  if (results === '') return
+  try {
+    mkdirSync(results, { recursive: true })
+    accessSync(results, constants.W_OK)
+  } catch (error) {
+    throw usage(`--results: ${(error as Error).message}`)
+  }
+}
+
+/** Resolves with the last state of each run, and the exit code of the command. */
+export async function waitForRuns(
+  client: ClusterClient,
+  ids: readonly RunId[],
+  { results, timeout_ms = 0 }: WaitOptions,
+  terminal: Terminal,
+): Promise<{ readonly runs: RunState[]; readonly code: number }> {
+  const endMs = deadlineOf(timeout_ms)
+  const progress = new Progress(terminal)
+  const states = new Map<RunId, RunState>()
+  const left = new Set(ids)
+  const runs = () => ids.flatMap((id) => states.get(id) ?? [])
+  let code: number = exitCodes.ok
+  const ended: Array<readonly [RunId, readonly RunTask[]]> = []
+  while (left.size > 0) {
+    try {
+      for (const id of left) {
+        const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
+        states.set(id, run)
+        if (isActive(run) || run.stopping) continue
+        const tasks = await tasksOfEnded(client, id, run, results !== '')
+        left.delete(id)
+        ended.push([id, tasks])
+        progress.clear()
+        code = Math.max(code, report(advisedName(client, id.name), run, tasks, terminal))
+      }
+      const active = [...left].map((id) => ({ ...id, state: states.get(id) as RunState }))
+      const shown = active.find(({ state }) => state.state === 'running') ?? active[0]
+      if (shown !== undefined) progress.show(statusLine(shown.name, shown.state, left.size - 1))
+    } catch (error) {
+      if (!passing.includes(codeOf(error))) throw error
+      progress.show('waiting for a scheduler')
+    }
+    if (left.size === 0) break
+    if (performance.now() >= endMs) {
+      progress.clear()
+      terminal.note(timeIsUp)
+      return { runs: runs(), code: exitCodes.timeout }
+    }
+    await pause(Math.min(LOOK_MS + LOOK_MS_PER_RUN * (left.size - 1), endMs - performance.now()))
+  }
+  for (const [{ name, run }, tasks] of results === '' ? [] : ended) {
+    const directory = ids.length === 1 ? results : join(results, `${shortName(name)}-${run}`)
+    if (!(await fetchResults(client, tasks, directory, terminal))) code ||= exitCodes.failure
+  }
+  return { runs: runs(), code }
+}
+
+function deadlineOf(timeoutMs: number): number {
+  return timeoutMs > 0 ? performance.now() + timeoutMs : Number.POSITIVE_INFINITY
+}
+
+/**
+ * While jobs that it follows are at work, waits until they start the job. Resolves with an exit code
+ * if it has waited in vain.
+ */
+export async function waitForParents(
+  client: ClusterClient,
+  given: string,
+  timeoutMs: number,
+  terminal: Terminal,
+): Promise<number | undefined> {
+  const endMs = deadlineOf(timeoutMs)
+  // Lists have full names, also for the members of a team, who give short ones.
+  const { name } = (await callScheduler(client, GetJob, { get_job: { name: given } })).get_job.job
+  const ancestors = await ancestorsOf(client, name)
+  if (ancestors.size === 0) return undefined
+  const progress = new Progress(terminal)
+  const end = (code?: number, why?: string) => {
+    progress.clear()
+    if (why !== undefined) terminal.note(why)
+    return code
+  }
+  let before: number | undefined
+  // A child starts a moment after its parent has ended, so one look at idle jobs proves nothing.
+  for (let idle = 0, hasWaited = false; ; await pause(LOOK_MS)) {
+    try {
+      const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
+      const working = jobs
+        .filter(({ running, waiting, stopping }) => running || waiting || stopping)
+        .map((job) => job.name)
+      const own = jobs.find((job) => job.name === name)
+      const last = own?.last?.number ?? 0
+      before ??= last
+      if (last > before || own?.running || own?.waiting) return end()
+      const awaited = working.filter((each) => ancestors.has(each))
+      hasWaited ||= awaited.length > 0
+      idle = awaited.length > 0 ? 0 : idle + 1
+      if (idle === 0) progress.show(`${name} waits for ${awaited.join(', ')}`)
+      else if (idle > 1 && !hasWaited) return end()
+      else if (idle > 1)
+        return end(
+          exitCodes.failure,
+          `${name} did not run: the jobs that it follows ended without starting it. To see how: meseta job ls`,
+        )
+    } catch (error) {
+      if (!passing.includes(codeOf(error))) throw error
+      idle = 0
+      progress.show('waiting for a scheduler')
+    }
+    if (idle === 0 && performance.now() >= endMs) return end(exitCodes.timeout, timeIsUp)
+  }
+}
+
+/** The jobs that a job follows, directly or not. */
+async function ancestorsOf(client: ClusterClient, job: string): Promise<Set<string>> {
+  const found = new Set([job])
+  for (const name of found) {
+    try {
+      const get_job = { name: exactName(client, name) }
+      const { document } = (await callScheduler(client, GetJob, { get_job })).get_job
+      for (const parent of (document as JobDocument).after) found.add(parent.job)
+    } catch (error) {
+      if (codeOf(error) !== 'NOT_FOUND') throw error
+    }
+  }
+  found.delete(job)
+  return found
+}
+
+async function tasksOfEnded(client: ClusterClient, id: RunId, run: RunState, wantsAll: boolean) {
+  if (!wantsAll && run.state === 'finished') return []
+  const get_run_tasks = { ...id, ...(!wantsAll && { state: 'failed' as const }) }
+  return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
+}
+
+function statusLine(name: string, run: RunState, others: number): string {
+  const isArray = run.state === 'running' && (run.progress?.count ?? 1) > 1
+  const own = isArray
+    ? `run ${run.number} of ${name}: ${progressText(run)}`
+    : runSentence(name, run) + (run.stopping ? '; waiting for its tasks to end' : '')
+  return others === 0 ? own : `${own} (and ${others} more ${others === 1 ? 'run' : 'runs'})`
+}
+
+/** Says how a run ended. Returns its exit code: the highest of its failed tasks. */
+function report(name: string, run: RunState, tasks: readonly RunTask[], terminal: Terminal) {
+  const isArray = (run.progress?.count ?? 1) > 1
+  const failed = tasks.filter(({ state }) => state === 'failed')
+  const isExplained = run.state === 'finished' || (isArray && /^\d+ of \d+ /.test(run.reason ?? ''))
+  const ending = run.state === 'finished' || run.state === 'failed' ? run.state : `was ${run.state}`
+  const details = [isArray && progressText(run), !isExplained && run.reason].filter(Boolean)
+  terminal.note([`run ${run.number} of ${name} ${ending}`, ...details].join(': '))
+  if (run.state === 'finished') return exitCodes.ok
+  const id = `${name} ${run.number}`
+  for (const { index, item, hostname, reason } of isArray ? failed.slice(0, FAILURES_SHOWN) : [])
+    terminal.note(
+      `  task ${index}${item === undefined ? '' : ` (${item})`} on ${hostname}: ${reason}`,
+    )
+  if (failed.length > FAILURES_SHOWN)
+    terminal.note(`To list all: meseta job tasks ${id} --state failed`)
+  if (failed[0] !== undefined)
+    terminal.note(`To see why: meseta job logs ${id} ${failed[0].index} --stderr`)
+  terminal.note(`To repeat what did not finish: meseta job retry ${id}`)
+  return failed.reduce<number>(
+    (code, task) => Math.max(code, task.exit_code ?? 0),
+    exitCodes.failure,
+  )
+}
+
+const clearLine = ownCodes('\r\x1b[K')
+
+/** One line that is redrawn on a terminal, and an occasional line in a log. */
+class Progress {
+  readonly #terminal: Terminal
+  #shown = ''
+  #shownMs = Number.NEGATIVE_INFINITY
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal
+  }
+
+  show(line: string): void {
+    const terminal = this.#terminal
+    if (line === this.#shown) return
+    if (terminal.live) terminal.out(clearLine + oneLine(line).slice(0, terminal.columns() - 1))
+    else if (performance.now() - this.#shownMs >= REPORT_MS) terminal.note(oneLine(line))
+    else return
+    this.#shown = line
+    this.#shownMs = performance.now()
+  }
+
+  clear(): void {
+    if (this.#terminal.live && this.#shown !== '') this.#terminal.out(clearLine)
+    this.#shown = ''
+  }
+}

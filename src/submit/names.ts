@@ -1,0 +1,98 @@
+/** Finds a service or job by what the user typed. */
+
+import { GetJobs, GetServices } from '../../protocol/work/index.ts'
+import {
+  type Namespaces,
+  namespaceOf,
+  qualifyName,
+  roleOfName,
+  shortName,
+} from '../../protocol/work/names.ts'
+import { CommandError } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { type Caution, confirmMatch, notFound, resolveId } from '../cluster/ids.ts'
+import { visibleTeams } from '../cluster/teams.ts'
+import { isWithin } from '../security/acl/index.ts'
+import { callScheduler, roleOf } from './client.ts'
+import { exactName } from './planning.ts'
+
+/**
+ * The full name for a name or a unique prefix. It looks in one role only: that in the name, else
+ * that of `--role`, else that of the login's team, else the default role. A role in the name may
+ * begin below that of `--role` or of the team, as the role of a Compose project does, unless it
+ * belongs to a team that the login sees.
+ * @param caution for irreversible commands
+ * @throws CommandError NOT_FOUND, AMBIGUOUS_ID or USAGE
+ */
+export async function resolveWorkload(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  given: string,
+  caution?: Caution<{ readonly id: string }>,
+): Promise<string> {
+  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  const [named, own] = [roleOfName(given), namespaceOf(roleOf(client), namespaces)]
+  const hasNames = (role: string | undefined) => names.some((name) => roleOfName(name) === role)
+  const whole = named === undefined ? own : namespaceOf(named, namespaces)
+  const below = own && named && `${own}/${named}`
+  const isBelow =
+    below &&
+    !hasNames(whole) &&
+    hasNames(below) &&
+    !isWithin((await visibleTeams(client)).names, named)
+  const namespace = isBelow ? below : whole
+  const candidates = names.filter((name) => roleOfName(name) === namespace).map((id) => ({ id }))
+  const wanted = qualifyName(shortName(given), namespace)
+  if (shortName(given) === '' || !candidates.some(({ id }) => id.startsWith(wanted))) {
+    const error = notFound(kind, wanted, candidates)
+    const [, service = ''] = /^(.+)-\d+$/.exec(wanted) ?? []
+    if (kind === 'service' && names.includes(service))
+      throw new CommandError(
+        error.code,
+        error.message,
+        `Did you mean ${service}? The commands of "meseta task" take the name of an instance.`,
+      )
+    const elsewhere = names.find((name) => shortName(name) === shortName(given))
+    if (elsewhere === undefined) throw error
+    const full = qualifyName(elsewhere, '*')
+    throw new CommandError(error.code, error.message, `Did you mean ${full}, in another role?`)
+  }
+  const { id } = resolveId(kind, wanted, candidates)
+  // A login outside the teams can use any role, so it may have meant the one that it typed.
+  const isGuess = isBelow && namespaces.login_role === undefined
+  if (caution !== undefined) await confirmMatch(kind, isGuess ? given : wanted, { id }, caution)
+  // Later calls must not move a name of the default role into that of --role.
+  return own === undefined ? id : qualifyName(id, '*')
+}
+
+/** Without any given name, all. */
+export async function resolveWorkloads(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  given: readonly string[],
+): Promise<string[]> {
+  if (given.length > 0) return Promise.all(given.map((each) => resolveWorkload(client, kind, each)))
+  const all =
+    kind === 'job'
+      ? (await callScheduler(client, GetJobs, {})).get_jobs.jobs
+      : (await callScheduler(client, GetServices, {})).get_services.services
+  return all.map(({ name }) => exactName(client, name))
+}
+
+/** The short names of the services or jobs in a role. */
+export async function namesInRole(
+  client: ClusterClient,
+  kind: 'service' | 'job',
+  role: string,
+): Promise<string[]> {
+  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  return names.filter((name) => roleOfName(name) === namespaceOf(role, namespaces)).map(shortName)
+}
+
+async function listNames(client: ClusterClient, kind: 'service' | 'job') {
+  const answer = await (kind === 'job'
+    ? callScheduler(client, GetJobs, {})
+    : callScheduler(client, GetServices, {}))
+  const all = 'get_jobs' in answer ? answer.get_jobs.jobs : answer.get_services.services
+  return { names: all.map(({ name }) => name), namespaces: answer as Namespaces }
+}

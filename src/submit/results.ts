@@ -1,0 +1,174 @@
+/** `--results`: copies the files that the tasks of a run have written from their sandboxes. */
+import { constants } from 'node:fs'
+import { mkdir, open } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { ListFiles } from '../../protocol/operator/index.ts'
+import type { RunTask } from '../../protocol/work/index.ts'
+import { readParts } from '../client/sandbox-file.ts'
+import { groupSandboxOf, type Sandbox } from '../client/task-files.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { followCall } from '../cluster/sandbox.ts'
+import { fetchedBy, fetchedRecord, type IsFetched } from '../containers/fetcher/record.ts'
+import { notePathOf, previousPathOf } from '../runtime/output-rotation.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { SHARED } from '../workloads/task-info.ts'
+import { findSandbox } from './sandboxes.ts'
+
+const TASKS_AT_ONCE = 16
+/** An agent lists no more entries of a directory. */
+const LISTED_MAX = 10_000
+const PROBLEMS_SHOWN = 10
+const PATHS_SHOWN = 20
+
+const omissions = {
+  link: 'symbolic links are left out',
+  special: 'pipes, sockets and devices are left out',
+  empty: 'empty folders are left out',
+  name: 'warning: files and folders whose names are not UTF-8 are left out; let the task pack them',
+  rotated: 'warning: the beginning of long output was dropped; raise --output-max to keep it',
+}
+type Omission = keyof typeof omissions
+
+/** Fills `directory/INDEX` for each task. Resolves with whether nothing is missing. */
+export async function fetchResults(
+  client: ClusterClient,
+  tasks: readonly RunTask[],
+  directory: string,
+  terminal: Terminal,
+): Promise<boolean> {
+  let incomplete = 0
+  const omitted = new Map<Omission, string[]>()
+  const queue = tasks.values()
+  const work = async () => {
+    for (const task of queue) {
+      try {
+        await copyTask(client, task, join(directory, `${task.index}`), omitted)
+      } catch (error) {
+        if (++incomplete <= PROBLEMS_SHOWN)
+          terminal.note(
+            `the results of task ${task.index} are incomplete: ${(error as Error).message}`,
+          )
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: TASKS_AT_ONCE }, work))
+  for (const [why, paths] of omitted) {
+    const others = paths.length > PATHS_SHOWN ? ` and ${paths.length - PATHS_SHOWN} more` : ''
+    terminal.note(`${omissions[why]}: ${paths.sort().slice(0, PATHS_SHOWN).join(', ')}${others}`)
+  }
+  const complete = tasks.length - incomplete
+  const share = incomplete === 0 ? `${complete}` : `only ${complete} of ${tasks.length}`
+  terminal.note(
+    `the results of ${share} ${tasks.length === 1 ? 'task' : 'tasks'} are in ${directory}`,
+  )
+  return incomplete === 0
+}
+
+/** @throws if its results are incomplete */
+async function copyTask(
+  client: ClusterClient,
+  task: RunTask,
+  to: string,
+  omitted: Map<Omission, string[]>,
+): Promise<void> {
+  const sandbox = await findSandbox(client, task)
+  const group = groupSandboxOf(sandbox, task)
+  let lacksFiles = false
+  const omit = (why: Omission, path: string) => {
+    // The task has only a link or a mount point. The files come from the group's sandbox.
+    if (group !== undefined && path === SHARED) return
+    if (!omitted.has(why)) omitted.set(why, [])
+    omitted.get(why)?.push(join(to, path))
+    lacksFiles ||= why === 'name'
+  }
+  const copy = { client, to, omit, isFetched: () => false }
+  await copyTree({ ...copy, sandbox }, '.', 0o777)
+  if (group !== undefined) await copyTree({ ...copy, sandbox: group }, '.', 0o777, SHARED)
+  if (task.state === 'running') throw new Error('it has not ended, and may still write')
+  if (lacksFiles) throw new Error('some names are not UTF-8')
+}
+
+interface Copy {
+  readonly client: ClusterClient
+  readonly sandbox: Sandbox
+  readonly to: string
+  readonly omit: (why: Omission, path: string) => void
+  isFetched: IsFetched
+}
+
+/**
+ * Leaves out sent and downloaded files that are unchanged, and links, which may lead to volumes and secrets.
+ * @param allowed the permissions that the directories above leave to a file
+ * @param only the one entry to copy; default: all
+ */
+async function copyTree(
+  copy: Copy,
+  directory: string,
+  allowed: number,
+  only?: string,
+): Promise<void> {
+  const { client, sandbox, to, omit } = copy
+  const { agentId } = sandbox
+  const at = (path: string) => ({ agentId, path: posix.join(sandbox.path, path) })
+  const { path } = at(directory)
+  const { list_files } = await client.agent(agentId, ListFiles, { list_files: { path } })
+  const { file_infos: entries = [] } = list_files
+  const record = entries.find((each) => posix.basename(each.path) === fetchedRecord)
+  if (directory === '.' && record !== undefined) {
+    const parts = readParts(followCall({ client, agentId }), { path: at(fetchedRecord).path })
+    copy.isFetched = fetchedBy(await text(parts), msOf(record.mtime))
+  }
+  if (entries.length === 0) omit('empty', directory)
+  const names = entries.map((each) => posix.basename(each.path))
+  // The agent reads a rotated output together with its previous file.
+  const ofRotation = ['stdout', 'stderr']
+    .filter((output) => names.includes(output) && names.includes(notePathOf(output)))
+    .flatMap((output) => [notePathOf(output), previousPathOf(output)])
+  for (const { path: given, mode = 0, size = 0, mtime, ctime } of entries) {
+    const name = posix.basename(given)
+    const own = posix.join(directory, name)
+    if (['', '.', '..'].includes(name) || own === fetchedRecord) continue
+    if (ofRotation.includes(own) || (only !== undefined && name !== only)) continue
+    if (copy.isFetched(own, { size, mtimeMs: msOf(mtime), ctimeMs: msOf(ctime) })) continue
+    const kind = mode & constants.S_IFMT
+    const readers = allowed & (0o700 | (mode & 0o040 ? 0o070 : 0) | (mode & 0o004 ? 0o007 : 0))
+    if (kind === constants.S_IFDIR) await copyTree(copy, own, readers)
+    else if (kind === constants.S_IFLNK) omit('link', own)
+    else if (kind === constants.S_IFREG) {
+      await mkdir(join(to, directory), { recursive: true })
+      const missing = await copyFile(
+        client,
+        at(own),
+        join(to, own),
+        readers & (mode & 0o100 ? 0o777 : 0o666),
+      )
+      if (missing > 0) omit('rotated', `${own} (${missing} bytes)`)
+    } else omit(mode === 0 ? 'name' : 'special', own)
+  }
+  if (entries.length >= LISTED_MAX)
+    throw new Error(`agents list only ${LISTED_MAX} files of a directory; let the task pack them`)
+}
+
+function msOf(time: { readonly nanoseconds: number } | undefined): number {
+  return (time?.nanoseconds ?? 0) / 1e6
+}
+
+/** Resolves with the number of bytes that rotations have removed. */
+async function copyFile(client: ClusterClient, from: Sandbox, to: string, mode: number) {
+  const file = await open(to, 'w', mode)
+  try {
+    // An earlier copy may be open to more users. Only its owner can close it, and not on every file system.
+    await file.chmod((await file.stat()).mode & (mode | 0o711)).catch(() => {})
+    const call = followCall({ client, agentId: from.agentId })
+    let missing = 0
+    const skipped = (bytes: number) => {
+      missing += bytes
+    }
+    for await (const part of readParts(call, { path: from.path, skipped }))
+      await file.appendFile(part)
+    return missing
+  } finally {
+    await file.close()
+  }
+}
