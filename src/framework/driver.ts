@@ -10,6 +10,7 @@ import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
@@ -19,18 +20,7 @@ const REQUEST_TIMEOUT_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
 const DECLINE_MAX = 5000
 
-/** Why a framework has ended. */
-export class CallError extends Error {
-  readonly code: string
-  /** What to do about it. */
-  readonly advice: string
-  constructor(code: string, message: string, advice: string) {
-    super(message)
-    this.name = 'CallError'
-    this.code = code
-    this.advice = advice
-  }
-}
+export { CallError }
 
 /** Runs a function as a turn of the scheduler's actor. */
 export type RunInTurn = (run: () => void) => void

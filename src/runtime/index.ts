@@ -1,4 +1,5 @@
 /** The actor runtime, a separate library. Its contract: docs/develop/runtime.md. */
+export type { Accepts } from './actor/accepted.ts'
 export { child, type Handlers, type Hooks, type TableOptions, table } from './actor/behaviour.ts'
 export type {
   AskOptions,
@@ -25,7 +26,6 @@ export { deepFreeze } from './actor/freeze.ts'
 export { Ring } from './actor/ring.ts'
 export { inSlices } from './actor/slices.ts'
 export {
-  type Accepts,
   type StatechartInput,
   type StatechartOptions,
   statechart,
@@ -37,6 +37,8 @@ export {
   type SupervisorOptions,
   supervisor,
 } from './actor/supervisor.ts'
+export { type Actors, actorsOf, type RequestOptions, type Target } from './asking.ts'
+export { CallError } from './call-error.ts'
 export { ownCgroups } from './cgroup-folders.ts'
 export { GroupChanged, joinGroup, watchGroup } from './groups/group.ts'
 export { singleton } from './groups/singleton.ts'

@@ -33,7 +33,7 @@ import {
 import { type ExitReason, NORMAL } from './exit.ts'
 import { Timers } from './timers.ts'
 
-const ASK_TIMEOUT_MS = 5000
+export const ASK_TIMEOUT_MS = 5000
 
 /** A recorded effect: an envelope to route, or a function to call. */
 type Effect = Envelope | (() => void)

@@ -1,6 +1,7 @@
 /** Actors that are XState machines. Guide: docs/develop/statecharts.md. */
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import type { Message } from '../../../protocol/message.ts'
+import { admissionOf } from './accepted.ts'
 import {
   behaviourOf,
   dispatcher,
@@ -44,11 +45,6 @@ export interface StatechartInput<A = undefined> {
   readonly args: A
 }
 
-/** Carried by a state's `meta`. */
-export interface Accepts {
-  readonly accepts: readonly string[]
-}
-
 /** An actor that is a statechart, with handler tables for the conversations that its states accept. */
 export function statechart<S, const Ms extends readonly Message[], A = undefined>(
   options: StatechartOptions<S, Ms>,
@@ -76,7 +72,7 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
     const { cx } = scope.system as unknown as System
     const state = stateOf<S>(snapshot)
     const message = declared.get(event.type)
-    if (message !== undefined && !accepted(snapshot).has(event.type)) {
+    if (message !== undefined && admissionOf(snapshot, event.type) !== 'accepted') {
       if (options.refused) cx.watch(options.refused(state, event.type, cx))
       else cx.unhandled(event, 'NOT_ACCEPTED')
       return snapshot
@@ -130,16 +126,4 @@ function watchActions(scope: AnyActorScope, cx: RuntimeContext): void {
     const { exec } = action
     execute(exec ? { ...action, exec: (info, params) => cx.watch(exec(info, params)) } : action)
   }
-}
-
-const acceptedNames = new WeakMap<AnyMachineSnapshot, ReadonlySet<string>>()
-
-/** The union of `meta.accepts` over the active states; computed once per state. */
-function accepted(snapshot: AnyMachineSnapshot): ReadonlySet<string> {
-  const known = acceptedNames.get(snapshot)
-  if (known !== undefined) return known
-  const metas = Object.values(snapshot.getMeta()) as Array<Partial<Accepts> | undefined>
-  const names = new Set(metas.flatMap((meta) => meta?.accepts ?? []))
-  acceptedNames.set(snapshot, names)
-  return names
 }

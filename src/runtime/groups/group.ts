@@ -43,6 +43,12 @@ export function watchGroup(cx: Context, group: string): Pid {
   return start(cx, group, false)
 }
 
+/** The group of the nodes that may run a singleton. Each service or job has its own. */
+export function singletonGroup(cx: Context, id: string, service?: string): string {
+  const { MESETA_SERVICE, MESETA_JOB } = cx.host.env()
+  return `singleton/${service ?? MESETA_SERVICE ?? MESETA_JOB ?? ''}/${id}`
+}
+
 function start(cx: Context, group: string, isMember: boolean): Pid {
   const id = `group-${cx.newId().slice(0, 13)}`
   return cx.spawn({ id, behaviour, args: { group, owner: cx.self, isMember } })
