@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { Double, named } from '../schema.ts'
 import { answered, identified, Table } from './fields.ts'
+import { Finding } from './reasons.ts'
 
 const change = Type.Object({
   kind: Type.Enum(['service', 'job']),
@@ -35,5 +36,11 @@ export const ApplyWork = answered(
     }),
     ...identified,
   },
-  { apply_work: Type.Object({ changes: Type.Array(WorkChange) }) },
+  {
+    apply_work: Type.Object({
+      changes: Type.Array(WorkChange),
+      /** Those of all changes, with their codes. Schedulers up to 0.4.0 leave it out. */
+      warnings: Type.Optional(Type.Array(Finding)),
+    }),
+  },
 )

@@ -5,6 +5,7 @@ import { list } from '../paging.ts'
 import { Double, mapOf, named, Uint32 } from '../schema.ts'
 import { answered, identified, name, Table } from './fields.ts'
 import { GetFile, SendFile } from './files.ts'
+import { failureFields, reasons } from './reasons.ts'
 import { RunUsage, taskUsageFields } from './task-usage.ts'
 
 const recordedTask = {
@@ -27,6 +28,7 @@ const runTask = Type.Object({
   preemptions: Type.Optional(Uint32),
   /** Of its last attempt, if that failed, was preempted or is unreachable. */
   reason: Type.Optional(Type.String()),
+  ...failureFields,
   exit_code: Type.Optional(Uint32),
   ...taskUsageFields,
   /** Its line of the run's list. */
@@ -67,6 +69,7 @@ const runState = Type.Object({
   ended: Type.Optional(Double),
   /** What it waits for, or why it ended this way. */
   reason: Type.Optional(Type.String()),
+  reasons,
   /** Number of failed tasks. Each was retried if attempts were left. */
   failures: Uint32,
   /** How often it lost a task to another role. That is not a failure. Absent: never. */

@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { list } from '../paging.ts'
 import { Double, named, Uint32 } from '../schema.ts'
+import { reasons } from './reasons.ts'
 
 const queueEntry = Type.Object({
   /** Among all work that waits for resources, from 1. Absent: it waits for something else. */
@@ -26,6 +27,7 @@ const queueEntry = Type.Object({
   /** By when the time limits of running jobs have made room for it. */
   starts_by: Type.Optional(Double),
   reason: Type.String(),
+  reasons,
 })
 /** A service, or a run of a job, with tasks that wait. */
 export interface QueueEntry extends Static<typeof queueEntry> {}

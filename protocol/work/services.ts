@@ -7,6 +7,7 @@ import { Double, mapOf, named, Uint32 } from '../schema.ts'
 import { author } from './apply.ts'
 import { answered, identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
+import { failureFields, reasons } from './reasons.ts'
 
 const deployment = Type.Object({
   /** From 1. */
@@ -39,6 +40,7 @@ const serviceState = Type.Object({
   state: Type.Enum(['running', 'starting', 'updating', 'canary', 'reverting', 'paused', 'stopped']),
   /** What it waits for, or the last error. */
   reason: Type.Optional(Type.String()),
+  reasons,
   /** The instance that failed last and is to start again. */
   failing: Type.Optional(Uint32),
   /** An instance has failed several times in a row, and is not available. */
@@ -88,6 +90,7 @@ export const ServiceCompletion = named<ServiceCompletion>('Work.Completion', ser
 const serviceFailure = Type.Object({
   ...endedTask.properties,
   reason: Type.String(),
+  ...failureFields,
   /** As in a shell: 128 + n after signal n. Absent if it is unknown, or the program did not start. */
   exit_code: Type.Optional(Uint32),
 })

@@ -1,0 +1,135 @@
+/**
+ * Why work waits or has failed, and why a document is refused or gets a warning. Programs decide by
+ * the code and the fields, because a message may be reworded. They must accept codes that they do not
+ * know. Schedulers up to 0.4.0 give only texts (older-wording.ts).
+ */
+import Type, { type Static } from 'typebox'
+import { named, Uint32 } from '../schema.ts'
+
+/** Each code, with what it means. The names in braces are its fields. */
+export const reasonCodes = {
+  AGENT_SILENT: 'the agents of some tasks do not answer',
+  PREEMPTED: 'it has lost tasks to another role',
+  UPDATE_PAUSED: 'its update is paused',
+  AWAITS_SERVICES: 'it waits for the {services} in its after',
+  AWAITS_JOB: 'it waits for the {job} in its after',
+  AWAITS_PART: 'the instance {index} waits for an init task or a sidecar',
+  AWAITS_HEALTH: 'the instance {index} has not passed its first health check',
+  UNHEALTHY: 'the instance {index} fails its health check',
+  INSTANCE_FAILED: 'the instance {index} has failed, and will start again',
+  UNFIT_HOSTS: 'a global service has no hosts, or does not fit on some',
+  MOVING: 'instances move to other hosts',
+  SCALING_FAILED: 'a command of scale fails',
+  IDLE: 'it starts on demand',
+  PORT_UNSERVED: 'a proxy cannot open one of its ports',
+
+  AWAITS_TURN: 'the run waits for other runs of its job, or for its own tasks to end',
+  BACKOFF: 'the run pauses after a failure',
+  TASK_FAILED: 'a task of the run has failed',
+  TASKS_FAILED: 'all tasks of an array have ended, and some have failed',
+  RUN_ENDED: 'the run was missed, skipped or stopped, or has run out of time',
+
+  AWAITS_OFFER: 'nothing is known to stand in its way',
+  ROLE_REFUSED: 'the masters refuse its role',
+  QUOTA_REACHED: 'its next task would exceed the quota of its role',
+  FITS_NOWHERE: 'no agent could run it, even if it were idle',
+  NO_ROOM: 'no agent has room for it now',
+  NO_ROOM_BESIDE: 'the new instance {index} does not fit beside the old one',
+  HOLDS_RESOURCES: 'it is next, and keeps what comes free',
+  QUEUED_BEHIND: 'other work is before it',
+  OFFERS_HELD: 'another framework leaves its offers unanswered',
+  AWAITS_HEADROOM: 'a driver lacks room for its executors',
+  AWAITS_SECRET_KEY: 'the key to the {secret} is missing',
+  AWAITS_LOGIN: 'its tasks cannot get a login now',
+  TIED_TO_HOST: 'it must run on the {host} of its data or its group, and does not fit there',
+
+  DATA_IN_USE: 'the task {task_id} on a {host} still writes to its {storage} or {path}',
+  DATA_IN_TRANSFER: 'its {storage}, or the data of the instance {index}, is being copied',
+  DATA_IN_DOUBT: 'there may be newer data than a restored backup describes',
+  DATA_UNREACHABLE: 'the {host} with its data is down or out of service',
+  DATA_LOST: 'its data is no longer on its {host}',
+  DATA_SPLIT: 'the data of its group is on several hosts',
+  STORAGE_MISSING: 'its {storage} does not exist',
+
+  // Refusals of documents.
+  INVALID_FIELD: 'the {field} cannot have this value',
+  NOT_PERMITTED: 'the login lacks the {action} that the {field}, or its {path}, needs',
+  BEYOND_TEAM: 'the settings of the team do not allow the {field}',
+  ROUTE_REFUSED: 'a route or a name would take traffic from another role',
+  SHARE_EXCEEDED: 'the team would hold more than its share',
+  DEPENDENCY_CYCLE: 'services or jobs would wait for each other',
+  FILE_MISSING: 'the scheduler does not have a file that it needs',
+  LOGIN_UNAVAILABLE: 'its tasks could never get their logins',
+
+  // Warnings about documents.
+  SECOND_WRITER: 'the {service}, of a {project}, already writes to its {storage} or {path}',
+  SECRET_MISSING: 'the {secret} is not set',
+  DEPENDENCY_MISSING: 'a {service} or {job} that it names does not exist',
+  ROUTE_SHADOWED: 'the {service} had one of its routes first',
+  CERTIFICATE: 'the certificate of a route has a problem',
+  STORAGE_LEFT: 'it no longer gets data that it had',
+  STORAGE_KEPT: 'its storage keeps its size, or its files keep their owner',
+  GROUP_UNFIT: 'it has no room on the host of its group',
+  NEVER_STARTS: 'its schedule, its scale or its ulimits may keep it from starting',
+  OTHER_OWNER: 'it replaces the document of another login',
+} as const
+
+export type ReasonCode = keyof typeof reasonCodes
+
+const text = Type.Optional(Type.String())
+
+const reason = Type.Object({
+  code: Type.Unsafe<ReasonCode>(Type.String()),
+  /** For people. */
+  message: Type.String(),
+  /** Of an instance. */
+  index: Type.Optional(Uint32),
+  task_id: text,
+  host: text,
+  /** A path of a host. */
+  path: text,
+  /** These are full names. */
+  service: text,
+  services: Type.Optional(Type.Array(Type.String())),
+  job: text,
+  secret: text,
+  storage: text,
+  /** Of Compose. */
+  project: text,
+})
+export interface Reason extends Static<typeof reason> {}
+export const Reason = named<Reason>('Work.Reason', reason)
+
+/** Beside a field `reason`, which has their messages, joined by semicolons. */
+export const reasons = Type.Optional(Type.Array(Reason))
+
+const finding = Type.Object({
+  ...reason.properties,
+  /** The document. Absent: it is about the whole call. */
+  kind: Type.Optional(Type.Enum(['service', 'job'])),
+  name: text,
+  /** Its place in the document, as in `user` or `sidecar.proxy.volumes`. */
+  field: text,
+  /** Of the ACLs, as in `run_tasks`. */
+  action: text,
+})
+/** A refusal of a document, or a warning about it. */
+export interface Finding extends Static<typeof finding> {}
+export const Finding = named<Finding>('Work.Finding', finding)
+
+/** In the `details` of an error of APPLY_WORK. */
+export interface RefusalDetails {
+  readonly refusals?: readonly Finding[]
+}
+
+export const failureFields = {
+  /** A health check has failed: that of the task, or that of `failed_part`. */
+  unhealthy: Type.Optional(Type.Boolean()),
+  /** The init task or sidecar whose end has caused it. */
+  failed_part: text,
+  /** The id of a volume whose directory the agent did not find. */
+  missing_volume: text,
+}
+const failureCause = Type.Object(failureFields)
+/** What is known about the failure of a task, beside the text of its `reason`. */
+export type FailureCause = Static<typeof failureCause>
