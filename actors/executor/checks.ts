@@ -9,6 +9,7 @@ import type { CheckStatusInfo } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { lastPlainLines } from '../../src/client/check-failure.ts'
 import type { Context, Ports } from '../../src/runtime/index.ts'
+import { READY_FILE } from '../../src/workloads/module.ts'
 import { type ContainerPaths, type Program, probe, runCheck } from '../containers/index.ts'
 import { CheckFailureFile, type Failed } from './check-failure.ts'
 import { argvOf, commandVariables } from './environment.ts'
@@ -60,7 +61,13 @@ export function startChecks(checked: CheckedTask, cx: Context): void {
     const isOver = () => isUnhealthy || checked.isOver()
     repeat('health', { ...checked, isOver }, health_check, cx, (attempt) => {
       const succeeded = isHealthy(attempt.found, health_check)
-      const verdict = applyCheckResult(health, succeeded, cx.monotonic(), health_check)
+      const verdict = applyCheckResult(
+        health,
+        succeeded,
+        cx.monotonic(),
+        health_check,
+        attempt.isUnready,
+      )
       if (succeeded) file.passed()
       else file.failed(failureOf(attempt, health_check), verdict.kill)
       if (verdict.tell) checked.tell('health')
@@ -92,6 +99,7 @@ interface Attempt {
   found?: Found
   error?: string
   output?: string
+  isUnready?: boolean
 }
 
 /**
@@ -140,6 +148,10 @@ async function checkOnce(
   ports: Ports,
   signal: AbortSignal,
 ): Promise<Found> {
+  if ((given as HealthCheck).needs_ready_file) {
+    attempt.isUnready = (await ports.disk.stat(`${run.sandbox}/${READY_FILE}`)) === undefined
+    if (attempt.isUnready) throw new Error('the node is not ready')
+  }
   if (given.type === 'HTTP' && given.http !== undefined) {
     const { scheme = 'http', port, path = '' } = given.http as NonNullable<HealthCheck['http']>
     const from = { port, path: path || '/', address }

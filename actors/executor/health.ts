@@ -16,12 +16,16 @@ export interface HealthAction {
   readonly kill: boolean
 }
 
-/** Updates the health with a result. */
+/**
+ * Updates the health with a result.
+ * @param isUnready the failure does not count: a node that waits for others would gain nothing from a restart
+ */
 export function applyCheckResult(
   health: Health,
   succeeded: boolean,
   nowMs: number,
   check: HealthCheck,
+  isUnready = false,
 ): HealthAction {
   const { consecutive_failures = 3 } = check
   if (succeeded) {
@@ -31,7 +35,9 @@ export function applyCheckResult(
     return { tell: isNews, kill: false }
   }
   if (isInGrace(health, nowMs, check)) return { tell: false, kill: false }
+  const isNews = health.healthy !== false
   health.healthy = false
+  if (isUnready) return { tell: isNews, kill: false }
   health.failures++
   return { tell: true, kill: health.failures >= consecutive_failures }
 }

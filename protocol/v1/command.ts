@@ -71,6 +71,8 @@ const healthCheck = Type.Object({
   grace_period_seconds: Type.Optional(Type.Number({ default: 10 })),
   /** Not in Mesos. The interval until the first success, while the grace period lasts. */
   start_interval_seconds: Type.Optional(Type.Number({ minimum: 0 })),
+  /** Not in Mesos. While its sandbox has no file `.ready`, the task is unhealthy, but is not killed for that. */
+  needs_ready_file: Type.Optional(Type.Boolean()),
   type: Type.Optional(CheckType),
   command: Type.Optional(CommandInfo),
   http: Type.Optional(

@@ -1,12 +1,28 @@
 /** Requests to actors from a separate program, which joins the cluster as a node with a single actor. */
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
-import { type Actors, Asker } from '../runtime/asking.ts'
-import { type NodeOptions, type Pid, type Ports, startNode } from '../runtime/index.ts'
+import { type Actors, Asker, type Target } from '../runtime/asking.ts'
+import {
+  CallError,
+  type NodeOptions,
+  type Pid,
+  type Ports,
+  startNode,
+  TransportError,
+} from '../runtime/index.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
+import { type LeasedLogin, leaseLogin } from './leased-login.ts'
+
+/** The scheduler answers when the brokers accept a new login, which may take 20 s. */
+const LEASE_MS = 25_000
 
 export interface ActorsConnectOptions extends ClusterOptions {
   /** Of the program's node. A login with the role `node` allows only its own name. Default: a random one. */
   readonly name?: string
+  /**
+   * Reaches the actors of this service's role, as a member of its team or an administrator may. It is also the
+   * default for singletons. A task needs none for its own role.
+   */
+  readonly service?: string
 }
 
 export interface ActorsClient {
@@ -24,8 +40,38 @@ export interface ActorsClient {
  * await actors.close()
  */
 export async function connectActors(options: ActorsConnectOptions = {}): Promise<ActorsClient> {
-  const { asker, close } = await join({ ...clusterOf(options), name: options.name })
-  return { ask: asker.ask, close }
+  const { ports, cluster } = clusterOf(options)
+  const { name, service } = options
+  if (service === undefined) {
+    const { asker, close } = await join({ ports, cluster, name }).catch(explainDenial)
+    return { ask: asker.ask, close }
+  }
+  const own = await connectAsker(ports, cluster, { reachable: false })
+  let login: LeasedLogin | undefined
+  const leave = () => {
+    login?.stop()
+    return own.close()
+  }
+  try {
+    login = await leaseLogin(ports, cluster, service, (...call) => own.request(...call, LEASE_MS))
+    const { transport, service: full } = login
+    const { asker, close } = await join({ ports: { ...ports, transport }, cluster, name })
+    const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })
+    return {
+      ask: (to, ...rest) => asker.ask(inService(to), ...rest),
+      close: () => close().finally(leave),
+    }
+  } catch (error) {
+    await leave()
+    throw error
+  }
+}
+
+function explainDenial(error: unknown): never {
+  if (!(error instanceof TransportError) || error.code !== 'DENIED') throw error
+  const advice =
+    "name a service, as in connectActors({ service: 'shop' }), or give a node's login its name"
+  throw new CallError('DENIED', `this login reaches no actors by itself: ${advice}`, '')
 }
 
 /** Like `Actors.ask`, for the SDK's clients and the command. */

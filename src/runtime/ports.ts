@@ -133,6 +133,8 @@ export interface Expiry {
 export interface ConnectOptions {
   /** Shown in the broker's connection list. */
   readonly name: string
+  /** Replaces the transport's login. It returns the content of a credentials file, at each login. */
+  readonly credentials?: () => Uint8Array
 }
 
 /** A broker to connect to. Each call of `connect` opens a new connection. */

@@ -273,3 +273,8 @@ function unknownField(name: string, names: readonly string[]): string {
 function below(name: string, errors: readonly FieldError[]): FieldError[] {
   return errors.map(({ path, problem }) => ({ path: [name, ...path], problem }))
 }
+
+/** `none` lifts a limit that would apply by default. */
+export function orNone(limit: Field<number>): Field<number | 'none'> {
+  return { read: (value) => (/^none$/i.test(String(value)) ? ok('none') : limit.read(value)) }
+}

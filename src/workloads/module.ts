@@ -4,7 +4,7 @@
  */
 import { posix } from 'node:path'
 import { ok } from '../../protocol/result.ts'
-import { type Field, integer, text, withRule } from './fields.ts'
+import { duration, type Field, integer, orNone, text, withRule } from './fields.ts'
 import { isTable, plainValue } from './literal.ts'
 import { isBelow, type TaskFiles } from './task-files.ts'
 import { withShortForm } from './traffic.ts'
@@ -62,6 +62,26 @@ export function healthOf<Health>(
   template: { readonly health?: Health | undefined } & WithModule,
 ): Health | typeof readiness | undefined {
   return template.health ?? (template.module === undefined ? undefined : readiness)
+}
+
+/** Whether the document's own check must wait for the node's replica too. */
+export function needsReadyFile(template: object): boolean {
+  const { health, state_replicas } = template as Partial<StateParts>
+  return health !== undefined && state_replicas !== undefined
+}
+
+export const hangTimeout = orNone(
+  withRule(duration(), (seconds) => (seconds < 1 ? 'must be at least 1s, or "none"' : undefined)),
+)
+
+/** Tells a node when to give up. Unlike an option, a variable does no harm on an older agent. */
+export function hangVariables(
+  { hang_timeout }: { readonly hang_timeout?: number | 'none' | undefined },
+  kind: 'service' | 'job',
+): Record<string, string> {
+  // A job may well compute for hours in one turn.
+  const seconds = hang_timeout ?? (kind === 'service' ? 30 : 'none')
+  return seconds === 'none' ? {} : { MESETA_START_HANG_TIMEOUT_MS: `${Math.round(seconds * 1000)}` }
 }
 
 interface StateParts extends WithModule {

@@ -1,5 +1,5 @@
 /** The fields that the documents of services and jobs share (spec.ts). */
-import { err, ok } from '../../protocol/result.ts'
+import { err } from '../../protocol/result.ts'
 import { sourceOf } from '../containers/fetcher/index.ts'
 import { imageAdvice, imageSource } from '../containers/images/index.ts'
 import { referenceProblem } from '../security/secrets/index.ts'
@@ -14,6 +14,7 @@ import {
   mapOf,
   oneOf,
   optional,
+  orNone,
   type Read,
   table,
   text,
@@ -128,11 +129,6 @@ const secrets = mapOf(
   ),
   { takes: 'free of "="', key: /^[^=\0]+$/ },
 )
-
-/** `none` lifts a limit that the agent would otherwise derive from the request. */
-function orNone(limit: Field<number>): Field<number | 'none'> {
-  return { read: (value) => (/^none$/i.test(String(value)) ? ok('none') : limit.read(value)) }
-}
 
 export const outputMax = orNone(amount('disk'))
 

@@ -82,6 +82,19 @@ test('a task whose health command fails too often is killed with the reason', sl
   assert.not(existsSync(`${task.sandbox}.setup`))
 })
 
+test('a node that is not ready is unhealthy, but only its own check kills it', slow, async () => {
+  const lab = await start()
+  const command = { value: 'test ! -e ill' }
+  const health_check = { ...strict, type: 'COMMAND', command, needs_ready_file: true } as const
+  const task = await lab.run('t', 'exec sleep 600', { health_check })
+  await until(() => task.statuses.at(-1)?.healthy === false, { what: 'its first check' })
+  await until(() => failureOf(task)?.problem === 'the node is not ready', { what: 'the cause' })
+  writeFileSync(join(task.sandbox, '.ready'), '')
+  await until(() => task.statuses.at(-1)?.healthy, { what: 'its health' })
+  writeFileSync(join(task.sandbox, 'ill'), '')
+  assert.is((await task.ended()).state, 'TASK_KILLED')
+})
+
 test('a command that takes too long has failed, and is killed', slow, async () => {
   const lab = await start()
   const health_check = {

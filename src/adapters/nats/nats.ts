@@ -132,13 +132,13 @@ const reasonsToldMax = 5
 export function natsTransport(options: NatsTransportOptions): Transport {
   return {
     /** @throws TransportError `CONNECT_FAILED` with the addresses and advice */
-    async connect({ name }: ConnectOptions): Promise<Connection> {
+    async connect(wanted: ConnectOptions): Promise<Connection> {
       const problem = options.servers.map(addressProblem).find((each) => each !== undefined)
       if (problem !== undefined) throw new TransportError('CONNECT_FAILED', problem)
       const { connectTimeoutMs = 0, reconnectWaitMs = defaultReconnectWaitMs } = options
       // Loaded on demand, because not every command connects.
       const library = await import('./nats-client.ts')
-      const ofClient = clientOptions(options, name, library)
+      const ofClient = clientOptions(options, wanted, library)
       const { known } = ofClient
       const deadline = performance.now() + connectTimeoutMs
       let retries = options.credentials || options.credentialsFile ? retriesAfterReload : 0
@@ -168,7 +168,7 @@ export function natsTransport(options: NatsTransportOptions): Transport {
 
 function clientOptions(
   options: NatsTransportOptions,
-  name: string,
+  { name, credentials: replacement }: ConnectOptions,
   { credsAuthenticator, nkeyAuthenticator }: typeof import('./nats-client.ts'),
 ): NatsClientOptions {
   const { servers, credentials, credentialsFile, nkeySeed, attemptTimeoutMs: ms } = options
@@ -188,7 +188,7 @@ function clientOptions(
     servers: addresses.map(({ address }) => address),
     ignoreClusterUpdates: options.ignoreClusterUpdates ?? false,
     known: follows ? new KnownBrokers(credentialsFile, servers, () => tls.ca!) : undefined,
-    authenticators,
+    authenticators: replacement ? [credsAuthenticator(replacement)] : authenticators,
     user,
     pass,
     token,

@@ -35,12 +35,14 @@ import {
 import { reportReadiness } from './ready-file.ts'
 import { watchRivals } from './rivals.ts'
 import { type ServiceManager, serviceManager } from './systemd.ts'
+import { killWhenHung } from './watchdog.ts'
 
 export interface NodeSettings extends ConnectionOptions {
   readonly log_level: LogLevel
   readonly log_format: 'auto' | 'json' | 'pretty'
   readonly name: string
   readonly ready_file?: string
+  readonly hang_timeout_ms?: number
 }
 
 export interface NodeToServe {
@@ -86,6 +88,10 @@ export async function serve(given: readonly NodeToServe[]): Promise<void> {
   process.on('uncaughtExceptionMonitor', (error, origin) =>
     first.log.write('fatal', outsideOfActors[origin], { error: String(error) }),
   )
+  if (first.settings.hang_timeout_ms)
+    killWhenHung(first.settings.hang_timeout_ms, (problem) =>
+      first.log.write('warn', `nothing will notice if this node hangs: ${problem}`),
+    )
   const systemd = serviceManager(process.env, (problem) => first.log.write('warn', problem))
   let stopAll: (why: string) => void = () => {}
   const ending = Promise.race([endOfProcess(), new Promise<string>((end) => (stopAll = end))])

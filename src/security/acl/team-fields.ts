@@ -177,6 +177,7 @@ export const taskInfoFields: Classification<TaskInfo> = {
     consecutive_failures: free,
     grace_period_seconds: free,
     start_interval_seconds: free,
+    needs_ready_file: free,
     type: free,
     command: checkCommand,
     http: { protocol: free, scheme: free, port: free, path: free, statuses: free },

@@ -7,6 +7,7 @@ import { imageSource } from '../../containers/images/index.ts'
 import { imageOptionIn } from '../../containers/linux-options.ts'
 import type { TaskSpec } from '../../framework/index.ts'
 import { hasContainerNames } from '../host-names.ts'
+import { needsReadyFile } from '../module.ts'
 import { hasPrivatePort, networkOf } from '../network.ts'
 import { partsOf, tasksOf } from '../parts.ts'
 import type { JobDocument, Template } from '../spec.ts'
@@ -77,6 +78,7 @@ export function featuresOf(template: Template | JobDocument): readonly Feature[]
     if (hasContainerNames(template)) features = [...features, 'container_names']
     if (tasksOf(template).some(({ health }) => health?.start_interval !== undefined))
       features = [...features, 'start_interval']
+    if (needsReadyFile(template)) features = [...features, 'ready_file']
     if (partsOf(template).some(({ task }) => task.after_main))
       features = [...features, 'after_main']
     if ('warn_signal' in template && template.warn_signal !== undefined)

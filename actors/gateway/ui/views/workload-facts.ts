@@ -23,6 +23,7 @@ const seconds: ReadonlySet<string> = new Set([
   'drain',
   'give_back_after',
   'grace',
+  'hang_timeout',
   'healthy_after',
   'interval',
   'kill_grace',

@@ -66,6 +66,12 @@ export const startCommand: CliCommand = command({
       default: '',
       placeholder: 'FILE',
     }),
+    hang_timeout_ms: Type.Integer({
+      description: 'kill the process if it hangs for this long, in milliseconds; 0: never',
+      default: 0,
+      minimum: 0,
+      placeholder: 'MS',
+    }),
     nats_discovery: Type.Boolean({
       description: 'also use the brokers that those in --nats announce',
       default: true,

@@ -1,0 +1,45 @@
+/**
+ * `--hang-timeout-ms`: kills this process when its event loop stands still, so that whoever runs it can replace it.
+ * A stopped process has no thread that could notice, so a shell listens to its pulse.
+ */
+import { spawn } from 'node:child_process'
+import type { Socket } from 'node:net'
+
+const STEP_MS_MAX = 3000
+
+/**
+ * Counts silent steps instead of reading a clock, so a host that was suspended loses at most one. `timeout` exits
+ * with 124, or 143 in BusyBox. Any other status means that the node has ended, or that a program is missing.
+ */
+const script = `silent=0
+while [ "$silent" -lt "$2" ]; do
+  pulse=$(timeout "$1" cat)
+  case $? in 124 | 143) ;; *) exit ;; esac
+  if [ -n "$pulse" ]; then silent=0; else silent=$((silent + 1)); fi
+done
+echo "$3" >&2
+kill -KILL "$PPID"`
+
+/** @param fail hears why nothing watches any more */
+export function killWhenHung(timeoutMs: number, fail: (problem: string) => void): void {
+  const steps = Math.max(4, Math.ceil(timeoutMs / STEP_MS_MAX))
+  const stepMs = Math.ceil(timeoutMs / steps)
+  const why = `the node is killed because it has hung for ${timeoutMs / 1000} s: its code has blocked the event loop, or its process was stopped`
+  const args = ['-c', script, 'meseta-watchdog', String(stepMs / 1000), String(steps), why]
+  const shell = spawn('/bin/sh', args, {
+    env: { PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}` },
+    stdio: ['pipe', 'ignore', 'inherit'],
+    // A signal to the node's process group must not stop it too.
+    detached: true,
+  })
+  const pulse = setInterval(() => shell.stdin.write('.'), stepMs / 2).unref()
+  shell.on('error', ({ message }) => fail(message))
+  shell.on('exit', (code, signal) => {
+    clearInterval(pulse)
+    // A task that stops may signal all its processes.
+    if (signal === null) fail(`its shell has exited with ${code}`)
+  })
+  shell.stdin.on('error', () => clearInterval(pulse))
+  ;(shell.stdin as Socket).unref()
+  shell.unref()
+}
