@@ -7,6 +7,7 @@
  */
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { statusLabels } from '../../protocol/work/reasons.ts'
 import type { TaskRecord } from './group-sandboxes.ts'
 
 /** What the executor says about a task that has no command executor to do so. */
@@ -101,9 +102,9 @@ export class GroupOrder {
     const [late] = this.#awaited()
     if (late === undefined) return status
     const { healthy: _, ...rest } = status
-    const message = `waits for ${titleOf(late.task)}`
+    const waiting = { ...rest, ...waitingFor(late.task, status) }
     // It may have been ready before the restart, so the last verdict stands.
-    return late.wasRunning ? { ...rest, message } : { ...rest, message, healthy: false }
+    return late.wasRunning ? waiting : { ...waiting, healthy: false }
   }
 
   /** @param last another task's status. It supplies the shared network if the agent has restarted */
@@ -159,10 +160,10 @@ export class GroupOrder {
     const { container_status } = this.#running ?? {}
     if (this.#main === undefined || (this.#main.phase !== 'waiting' && !container_status))
       return [start]
-    const message = `waits for ${titleOf(entry.task)}`
+    const waiting = waitingFor(entry.task)
     const status: Report = container_status
-      ? { state: 'TASK_RUNNING', healthy: false, message, container_status }
-      : { state: 'TASK_STARTING', message }
+      ? { state: 'TASK_RUNNING', healthy: false, ...waiting, container_status }
+      : { state: 'TASK_STARTING', ...waiting }
     return [{ type: 'report', id: idOf(this.#main), status }, start]
   }
 
@@ -219,13 +220,25 @@ function titleOf({ lifecycle, name }: TaskInfo): string {
   return `the ${lifecycle?.type === 'INIT' ? 'init task' : 'sidecar'} ${name}`
 }
 
+function waitingFor(task: TaskInfo, { labels }: Pick<TaskStatus, 'labels'> = {}) {
+  const label = { key: statusLabels.waitsFor, value: titleOf(task) }
+  return {
+    message: `waits for ${label.value}`,
+    labels: { labels: [...(labels?.labels ?? []), label] },
+  }
+}
+
 function causeOf(task: TaskInfo, { state, reason, message, labels }: TaskStatus): Report {
   // This reason would blame the health check of the main task.
   const isAboutHealth = reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED'
+  const added = [
+    { key: statusLabels.failedTask, value: task.task_id.value },
+    ...(isAboutHealth ? [{ key: statusLabels.unhealthy }] : []),
+  ]
   return {
     state: state === 'TASK_DROPPED' || state === 'TASK_LOST' ? state : 'TASK_FAILED',
     message: `${titleOf(task)} ended: ${message ?? state}`,
     ...(reason !== undefined && !isAboutHealth && { reason }),
-    ...(labels !== undefined && { labels }),
+    labels: { labels: [...(labels?.labels ?? []), ...added] },
   }
 }

@@ -18,6 +18,7 @@ import type { Logins } from './logins/list.ts'
 import type { Names } from './names/table.ts'
 import { Colocations } from './placement/colocation.ts'
 import { Holders } from './placement/holders.ts'
+import type { Misfit } from './placement/misfit.ts'
 import type { Surveyor } from './placement/survey.ts'
 import type { Hold, Wait } from './placement/waiting.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
@@ -82,7 +83,7 @@ export interface SchedulerState {
   /** The last plan of each workload. */
   readonly plans: Map<string, Plan>
   /** By group, and then by host: why its next task does not fit there. */
-  readonly placementFailures: Map<string, ReadonlyMap<string, string>>
+  readonly placementFailures: Map<string, ReadonlyMap<string, Misfit>>
   readonly feasibility: Feasibility
   /** By task id. */
   readonly tasks: Map<string, { readonly workload: Workload; readonly task: TaskRecord }>

@@ -1,6 +1,11 @@
 /** The scheduler's records of tasks. */
 import type { TaskLogin } from '../../protocol/task-logins.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
+import type { FailureCause } from '../../protocol/work/index.ts'
+import { splitTaskId } from '../../protocol/work/names.ts'
+import { awaitedPartInText } from '../../protocol/work/older-wording.ts'
+import { statusLabels } from '../../protocol/work/reasons.ts'
+import { defined } from '../../src/base/defined.ts'
 import { backoff } from '../../src/base/time.ts'
 
 /** A task from the moment it is recorded until it has ended. */
@@ -65,7 +70,7 @@ export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number)
           : task.state
   const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && task.leaving !== true
   if (isLeaving) task.leaving = true
-  const [, awaited] = /^waits for (the (?:init task|sidecar) \S+)$/.exec(status.message ?? '') ?? []
+  const awaited = labelOf(status, statusLabels.waitsFor)?.value ?? awaitedPartInText(status.message)
   const hasMoved = awaited !== task.waits_for
   if (awaited === undefined) delete task.waits_for
   else task.waits_for = awaited
@@ -76,6 +81,20 @@ export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number)
   if (status.healthy === true && task.healthy !== true) task.healthy_ms = nowMs
   if (status.healthy !== undefined) task.healthy = status.healthy
   return true
+}
+
+/** What the last status of a failed task says beside its message. */
+export function causeOfFailure(status: TaskStatus): FailureCause {
+  const isChecked = status.reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED'
+  return defined({
+    unhealthy: isChecked || labelOf(status, statusLabels.unhealthy) ? true : undefined,
+    failed_part: splitTaskId(labelOf(status, statusLabels.failedTask)?.value ?? '').part,
+    missing_volume: labelOf(status, statusLabels.missingVolume)?.value,
+  })
+}
+
+function labelOf({ labels }: TaskStatus, key: string) {
+  return labels?.labels?.find((each) => each.key === key)
 }
 
 /** Back-off before a failed task is launched again, ms. */

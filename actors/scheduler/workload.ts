@@ -1,7 +1,8 @@
 /** What services and jobs have in common, as evaluation and placement see them. */
 
 import type { TaskStatus } from '../../protocol/v1/index.ts'
-import type { Template } from '../../src/workloads/spec.ts'
+import type { Reason } from '../../protocol/work/index.ts'
+import type { Template, WorkloadDocuments } from '../../src/workloads/spec.ts'
 import type { TaskGroup } from './placement/groups.ts'
 import type { VolumeBinding } from './services/storage/storage.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -73,8 +74,7 @@ export interface HeldWork {
   readonly run?: number
   readonly tasks: number
   readonly submittedMs: number
-  /** As in "waits for run 3 to end". */
-  readonly reason: string
+  readonly reasons: readonly Reason[]
 }
 
 /** The result of an evaluation: tasks to launch and to kill. It is never stored. */
@@ -82,4 +82,16 @@ export interface Plan {
   readonly groups: readonly TaskGroup[]
   readonly kills: readonly TaskRecord[]
   readonly nextEvaluationMs: number
+}
+
+/** The documents of a call, services first. */
+export function eachDocument({ service, job }: WorkloadDocuments) {
+  return [
+    ...Object.entries(service).map(([name, document]) => ({
+      kind: 'service' as const,
+      name,
+      document,
+    })),
+    ...Object.entries(job).map(([name, document]) => ({ kind: 'job' as const, name, document })),
+  ]
 }

@@ -133,3 +133,15 @@ export const failureFields = {
 const failureCause = Type.Object(failureFields)
 /** What is known about the failure of a task, beside the text of its `reason`. */
 export type FailureCause = Static<typeof failureCause>
+
+/** Keys of the labels with which executors and agents say in a status what its message says. */
+export const statusLabels = {
+  /** Its value is the title of an init task or sidecar, as in `the sidecar web.proxy`. */
+  waitsFor: 'waits_for',
+  /** The id of the task of its group whose end has caused this one. */
+  failedTask: 'failed_task',
+  /** That task had failed its health check. */
+  unhealthy: 'unhealthy',
+  /** The id of the volume. */
+  missingVolume: 'missing_volume',
+} as const

@@ -126,7 +126,15 @@ export function containerPathProblem(
   return undefined
 }
 
-export class MissingVolume extends Error {}
+export class MissingVolume extends Error {
+  /** Absent if the directory is there, but cannot be used. */
+  readonly volume: string | undefined
+
+  constructor(message: string, volume?: string) {
+    super(message)
+    this.volume = volume
+  }
+}
 
 /**
  * The disk of a volume may not be mounted. A task must not start on an empty directory instead, nor
@@ -142,7 +150,7 @@ export async function requireVolumes(
     const { path } = volumeLocation(workDir, volume)
     const id = volume.disk?.persistence?.id
     if ((await disk.stat(path)) === undefined)
-      throw new MissingVolume(`the directory of the volume ${id} is missing: ${path}`)
+      throw new MissingVolume(`the directory of the volume ${id} is missing: ${path}`, id)
     const mark = undeletedMark(workDir, path)
     if ((await disk.stat(mark)) === undefined) continue
     if ((await disk.list(path)).length > 0)

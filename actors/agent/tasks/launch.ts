@@ -6,6 +6,7 @@ import type { RunTasks } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
+import { statusLabels } from '../../../protocol/work/reasons.ts'
 import { needsCheckpoint, resources as resourcesOf } from '../../../src/resources/index.ts'
 import {
   type Context,
@@ -257,7 +258,9 @@ function failWithoutSandbox(state: AgentState, task: AgentTask, failure: Error, 
   if (failure instanceof MissingVolume) {
     // Not dropped: frameworks launch those again at once, and only this agent has the volume.
     const reason = 'REASON_CONTAINER_LAUNCH_FAILED'
-    endTask(state, task, { state: 'TASK_FAILED', reason, message: failure.message }, cx)
+    const { message, volume } = failure
+    const labels = volume && { labels: [{ key: statusLabels.missingVolume, value: volume }] }
+    endTask(state, task, { state: 'TASK_FAILED', reason, message, ...(labels && { labels }) }, cx)
     return
   }
   const status = {

@@ -11,7 +11,8 @@ import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator/index.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { WorkCall } from '../../../protocol/work/index.ts'
+import type { RefusalDetails, WorkCall } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   aclsTimeoutMs,
@@ -24,6 +25,7 @@ import {
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import type { SeesFramework } from '../placement/holders.ts'
+import { because, withRefusals } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'
@@ -38,10 +40,7 @@ import {
 } from './needs.ts'
 import { refusalOfShares } from './shares.ts'
 import { lacksOfSettings } from './team-documents.ts'
-import { type Lack, messageOf } from './team-refusals.ts'
-
-export { existingJob, existingService } from './needs.ts'
-export { namesIn }
+import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 const LOGGED_MAX = 10
 
@@ -72,22 +71,26 @@ export function refusalOfCall(
   const inRoles = namesIn(call).map((name): Permission => ['use_role', roleOf(caller, name)])
   const foreign = refusalOf(guarded, asker, inRoles, state.cx)
   if (foreign !== undefined) {
-    const message = foreign.message.replace(
-      /use_role (.*)\.$/,
-      'use the role $1, which is outside the team.',
-    )
-    return { ...foreign, message }
+    const message = `${caller.principal} may not use the role ${foreign.details?.object}, which is outside the team.`
+    return withRefusals({ ...foreign, message }, [
+      { code: 'NOT_PERMITTED', message, action: 'use_role' },
+    ])
   }
   // Before the other checks, whose work grows with the size of the documents.
   const full = isInTeam(caller) && refusalOfShares(state, caller.acls, call)
-  if (full) return full
+  if (full) return withRefusals(full, [because('SHARE_EXCEEDED', full.message)])
   const taken = isInTeam(caller)
     ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name), caller.reservedPorts)
     : undefined
   const other = refusalOfNeeds(state, caller, call)
   if (taken === undefined) return other
   const refusal = failure('DENIED', { principal: caller.principal, action: taken })
-  return other ? { ...refusal, message: `${refusal.message}\n${other.message}` } : refusal
+  const others = (other?.details as RefusalDetails | undefined)?.refusals ?? []
+  const message = other ? `${refusal.message}\n${other.message}` : refusal.message
+  return withRefusals({ ...refusal, message }, [
+    because('ROUTE_REFUSED', refusal.message),
+    ...others,
+  ])
 }
 
 function refusalOfNeeds(
@@ -95,19 +98,28 @@ function refusalOfNeeds(
   caller: Caller,
   call: WorkCall,
 ): Failure | undefined {
-  // A member may have to ask an administrator, so she learns of all that her documents lack.
-  const wantsAll = isInTeam(caller) && call.type === 'APPLY_WORK'
   const refused: Refused[] = []
   for (const each of refusedNeeds(state, caller, call)) {
     const isHidden = each.present !== undefined && !maySee(caller, each.present)
     if (isHidden && refused.length === 0) return hiddenRefusal(caller, call, each.subject)
     if (!isHidden) refused.push(each)
-    if (!wantsAll) break
+    if (call.type !== 'APPLY_WORK') break
   }
   if (refused[0] === undefined) return undefined
-  const settings = wantsAll ? lacksOfSettings(call, caller.acls, caller.defaultRole) : []
-  const lacks = refused.map((each) => lackOf(caller, each))
-  return { ...refused[0].refusal, message: messageOf([...lacks, ...settings]) }
+  const lacks = [
+    ...refused.map((each) => ({ ...lackOf(caller, each), about: placeOf(each) })),
+    ...lacksOfSettings(call, caller.acls, caller.defaultRole),
+  ]
+  // A member may have to ask an administrator, so she reads all that her documents lack.
+  const message = messageOf(isInTeam(caller) ? lacks : lacks.slice(0, 1))
+  return withRefusals({ ...refused[0].refusal, message }, findingsOf(lacks))
+}
+
+function placeOf({ subject, need: [[action], field, path] }: Refused): Lack['about'] {
+  const [kind, ...name] = subject.split('.')
+  const document =
+    (kind === 'service' || kind === 'job') && ({ kind, name: name.join('.') } as const)
+  return { code: 'NOT_PERMITTED', ...document, ...defined({ action, field, path }) }
 }
 
 interface Refused {
@@ -134,7 +146,7 @@ function* refusedNeeds(state: SchedulerState, caller: Caller, call: WorkCall): G
 }
 
 /** A member reads what she asked for. Other logins read the action, which is the name of a rule. */
-function lackOf(caller: Caller, { subject, need, refusal }: Refused): Lack {
+function lackOf(caller: Caller, { subject, need, refusal }: Refused): Omit<Lack, 'about'> {
   const [[action, object = ''], field, path] = need
   const place = field === undefined ? subject : `${subject}.${field}`
   const mayNot = `${place}: ${caller.principal} may not`

@@ -2,7 +2,7 @@
 
 import { isAudited, type Person, personOf } from '../../../protocol/audit.ts'
 import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
+import { errorReply, type Failure } from '../../../protocol/errors.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
@@ -18,28 +18,30 @@ import {
   objectsText,
 } from '../../../src/security/audit/index.ts'
 import { jobCalls } from '../jobs/calls.ts'
-import { problemOfJobs } from '../jobs/changes.ts'
-import { problemOfSources } from '../jobs/files.ts'
-import { problemOfLogins } from '../logins/launching.ts'
+import { jobRefusals } from '../jobs/changes.ts'
+import { sourceRefusals } from '../jobs/files.ts'
+import { loginRefusals } from '../logins/launching.ts'
 import type { Wait } from '../placement/waiting.ts'
+import { because, invalid, withRefusals } from '../reasons.ts'
 import { secretCalls } from '../secrets/calls.ts'
 import { serviceCalls } from '../services/calls.ts'
+import { findDependencyCycle } from '../services/dependencies.ts'
 import { namedStorageCalls } from '../services/storage/named-calls.ts'
-import { declareStorage, hasTies, problemOfStorage } from '../services/storage/named-changes.ts'
+import { declareStorage, hasTies, storageRefusals } from '../services/storage/named-changes.ts'
 import { storageCalls } from '../services/storage/storage-calls.ts'
 import { transferCalls } from '../services/storage/transfers/calls.ts'
 import { answerCertificateCall } from '../services/traffic/certificates.ts'
 import { trafficCalls } from '../services/traffic/traffic-calls.ts'
-import { problemOfServices } from '../services/updates/changes.ts'
+import { serviceRefusals } from '../services/updates/changes.ts'
 import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
-import { namesIn, refusalOfCall } from './access.ts'
+import { refusalOfCall } from './access.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
-import { changesOf, findDependencyCycle } from './diff.ts'
+import { changesOf } from './diff.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
 import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
-import { isInTeam } from './needs.ts'
+import { isInTeam, namesIn } from './needs.ts'
 import { serveProxies } from './proxies.ts'
 import { queueCalls } from './queue.ts'
 import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
@@ -52,23 +54,23 @@ const handlers: Handlers = {
     } = call
     const documents = documentsOf(call)
     const cycle = findDependencyCycle(state, documents)
-    if (cycle !== undefined) {
-      answer.refused(invalid(`each of these services waits for the next one: ${cycle}`).error)
-      return
-    }
     const coming = unsent && new Set(unsent)
-    const problem =
-      problemOfSources(state, documents, (sha256) => plan && (coming?.has(sha256) ?? true)) ??
-      problemOfServices(state, documents.service) ??
-      problemOfJobs(state, documents.job) ??
-      problemOfLogins(state, documents)
-    if (problem !== undefined) {
-      answer.refused(invalid(problem).error)
-      return
-    }
     const all = changesOf(state, documents, caller, author)
-    const conflict = problemOfStorage(state, documents, all)
-    if (conflict !== undefined) return answer.refused(invalid(conflict).error)
+    const refusals = [
+      ...(cycle
+        ? [because('DEPENDENCY_CYCLE', `each of these services waits for the next one: ${cycle}`)]
+        : []),
+      ...sourceRefusals(state, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
+      ...serviceRefusals(state, documents.service),
+      ...jobRefusals(state, documents.job),
+      ...loginRefusals(state, documents),
+      ...storageRefusals(state, documents, all),
+    ]
+    if (refusals[0] !== undefined)
+      return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
+    const warnings = all.flatMap(({ summary: { kind, name }, warnings }) =>
+      warnings.map((each) => ({ ...each, kind, name })),
+    )
     const storage = plan ? [] : declareStorage(state, documents, caller?.principal)
     const changes = all.map((change) => {
       const { summary, workload, document } = change
@@ -82,7 +84,7 @@ const handlers: Handlers = {
     whenSaved(
       state,
       [...all.map(({ workload }) => workload), ...storage.map((record) => ({ record }))],
-      () => answer.done({ apply_work: { changes } }),
+      () => answer.done({ apply_work: { changes, warnings } }),
     )
   },
   GET_SCHEDULER(state, { get_scheduler }, answer) {
@@ -120,7 +122,7 @@ export function serveCalls(
       if (reply !== undefined) cx.publish(reply, encodeAnswer(body, format, cx))
     }
     const decoded = decode(data)
-    if (!decoded.ok) return respond(invalid(decoded.error))
+    if (!decoded.ok) return respond(err(invalid(decoded.error)))
     const principal = login ?? forPrincipalOf(decoded.value.value)
     const person = personOf(principal, decoded.value.value)
     const certificate = answerCertificateCall(state, decoded.value.value, principal)
@@ -255,8 +257,4 @@ function dispatch(
     caller?: Caller,
   ) => void
   handle(state, call, answer, caller)
-}
-
-function invalid(problem: string) {
-  return fail('INVALID_MESSAGE', { problem })
 }

@@ -4,12 +4,13 @@
  * no traffic changes hands. Only what a call adds is checked.
  */
 import { domainNameOf, serviceDomain } from '../../../protocol/domains.ts'
-import { type Failure, failure } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { isBelow } from '../../../src/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
+import { conflict, withRefusals } from '../reasons.ts'
 import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import type { SchedulerState } from '../state.ts'
@@ -86,8 +87,11 @@ export function refusalOfCapture(
         (isMember ? gain(taking, other) : undefined) ??
         loss(own, other, isMember)
       // The catalogue would cut a long command short.
-      if (problem !== undefined)
-        return { ...failure('CONFLICT', { problem }), message: `service.${name}: ${problem}.` }
+      if (problem === undefined) continue
+      const message = `service.${name}: ${problem}.`
+      return withRefusals({ ...conflict(problem), message }, [
+        { code: 'ROUTE_REFUSED', message, kind: 'service', name },
+      ])
     }
   }
   return undefined

@@ -1,5 +1,6 @@
 /** Finds out what a document changes. */
 
+import type { Reason } from '../../../protocol/work/index.ts'
 import { boundsOf } from '../../../src/workloads/linux-spec.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type {
@@ -8,15 +9,14 @@ import type {
   WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
 import { jobChanges } from '../jobs/changes.ts'
+import { because } from '../reasons.ts'
 import { secretWarnings } from '../secrets/calls.ts'
 import { storageWarnings } from '../services/storage/named-changes.ts'
 import { serviceChanges } from '../services/updates/changes.ts'
 import type { SchedulerState } from '../state.ts'
-import { type Change, warned } from './change.ts'
+import type { Change } from './change.ts'
 import type { Caller } from './handlers.ts'
 import { isInTeam } from './needs.ts'
-
-export { findDependencyCycle } from '../services/dependencies.ts'
 
 /**
  * @param caller owns the services and jobs that do not exist yet
@@ -42,30 +42,30 @@ export function changesOf(
   ]
   const ofStorage = storageWarnings(state, { service, job }, changes)
   return changes.map((change) => {
-    const { kind, name, warnings = [] } = change.summary
+    const { kind, name } = change.summary
     const document = { service, job }[kind][name]
     const missing = document === undefined ? [] : secretWarnings(state, name, document)
     const limits =
       document === undefined || change.summary.change === 'none' ? [] : ulimitWarnings(document)
-    const all = [
-      ...warnings,
+    const warnings = [
+      ...change.warnings,
       ...missing,
       ...limits,
       ...(ofStorage.get(change.workload.record) ?? []),
     ]
-    return { ...change, summary: { ...change.summary, ...warned(all) } }
+    const texts = warnings.length > 0 && { warnings: warnings.map(({ message }) => message) }
+    return { ...change, warnings, summary: { ...change.summary, ...texts } }
   })
 }
 
 /** The kernel's default for `fs.nr_open`. Only an agent knows the value of its host. */
 const USUAL_OPEN_FILES_MAX = 2 ** 20
 
-function ulimitWarnings(document: ServiceDocument | JobDocument): string[] {
+function ulimitWarnings(document: ServiceDocument | JobDocument): Reason[] {
   const isHigh = tasksOf(document)
     .flatMap(({ ulimits = {} }) => Object.entries(ulimits))
     .some(([name, limit]) => /^nofile$/i.test(name) && boundsOf(limit)[1] > USUAL_OPEN_FILES_MAX)
   if (!isHigh) return []
-  return [
-    `cannot start on a host whose sysctl fs.nr_open is below its ulimit nofile: ask for at most ${USUAL_OPEN_FILES_MAX}, which hosts usually allow`,
-  ]
+  const message = `cannot start on a host whose sysctl fs.nr_open is below its ulimit nofile: ask for at most ${USUAL_OPEN_FILES_MAX}, which hosts usually allow`
+  return [because('NEVER_STARTS', message)]
 }

@@ -1,8 +1,8 @@
 /** Resolves the names in a call (protocol/work/names.ts), so that handlers get only full names. */
 
-import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { WorkCall } from '../../../protocol/work/index.ts'
+import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
 import {
   inRole,
   type Namespaces,
@@ -16,6 +16,7 @@ import { defaultTeamOf } from '../../../src/security/acl/index.ts'
 import { pathText } from '../../../src/workloads/fields.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
+import { because, invalid, withRefusals } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Caller } from './handlers.ts'
 
@@ -47,10 +48,12 @@ export function resolveNames(given: WorkCall, namespaces: Namespaces): Result<Wo
   if (call.type !== 'APPLY_WORK') return ok(withName(call, canonical))
   const read = readWork(call.apply_work.work)
   if (!read.ok)
-    return invalid(read.error.map(({ path, problem }) => `${pathText(path)} ${problem}`))
+    return refused(
+      read.error.map(({ path, problem }) => badField(path, `${pathText(path)} ${problem}`)),
+    )
   const documents = renamed(read.value, canonical)
   const problems = [...duplicates(read.value, canonical), ...foreignDependencies(documents)]
-  if (problems.length > 0) return invalid(problems)
+  if (problems.length > 0) return refused(problems)
   return ok({ ...call, apply_work: { ...call.apply_work, work: { ...documents } } })
 }
 
@@ -62,22 +65,27 @@ export function documentsOf(call: Extract<WorkCall, { type: 'APPLY_WORK' }>): Wo
 function* duplicates(
   documents: WorkloadDocuments,
   canonical: (name: string) => string,
-): Iterable<string> {
+): Iterable<Finding> {
   for (const kind of ['service', 'job'] as const) {
     const seen = new Set<string>()
     for (const name of Object.keys(documents[kind]).map(canonical)) {
-      if (seen.has(name)) yield `${kind}.${name} is given twice`
+      if (seen.has(name)) yield badField([kind, name], `${kind}.${name} is given twice`)
       seen.add(name)
     }
   }
 }
 
 /** A team could learn the state of another's work by waiting for it. */
-function foreignDependencies({ service, job }: WorkloadDocuments): string[] {
+function foreignDependencies({ service, job }: WorkloadDocuments): Finding[] {
   const foreign = (kind: string, name: string, after: readonly string[]) =>
     after
       .filter((other) => roleOfName(other) !== roleOfName(name))
-      .map((other) => `${kind}.${name}.after names ${other}, which is in another role`)
+      .map((other) =>
+        badField(
+          [kind, name, 'after'],
+          `${kind}.${name}.after names ${other}, which is in another role`,
+        ),
+      )
   return [
     ...Object.entries(service).flatMap(([name, { after }]) =>
       foreign('service', name, after.map(dependencyName)),
@@ -92,6 +100,12 @@ function foreignDependencies({ service, job }: WorkloadDocuments): string[] {
   ]
 }
 
-function invalid(problems: readonly string[]) {
-  return fail('INVALID_MESSAGE', { problem: problems.join('; ') })
+function badField([kind, name, ...keys]: readonly string[], message: string): Finding {
+  const refusal = because('INVALID_FIELD', message)
+  if ((kind !== 'service' && kind !== 'job') || name === undefined) return refusal
+  return { ...refusal, kind, name, ...(keys.length > 0 && { field: keys.join('.') }) }
+}
+
+function refused(all: readonly Finding[]) {
+  return err(withRefusals(invalid(all.map(({ message }) => message).join('; ')), all))
 }

@@ -1,15 +1,17 @@
 /** Tells who waits, in what order, and why. */
-import type { QueueEntry } from '../../../protocol/work/index.ts'
+import type { QueueEntry, Reason } from '../../../protocol/work/index.ts'
 import { JobWorkload } from '../jobs/workload.ts'
 import { inOrder } from '../placement/assign.ts'
-import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import { explainWait } from '../placement/failures.ts'
 import { Shares, waitersOf } from '../placement/order.ts'
+import { because, explained, maybe } from '../reasons.ts'
 import { rolesOfName } from '../roles.ts'
 import type { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Workload } from '../workload.ts'
-import { existingJob, existingService, frameworksSeenBy, maySee } from './access.ts'
+import { frameworksSeenBy, maySee } from './access.ts'
 import type { Caller, Handlers } from './handlers.ts'
+import { existingJob, existingService } from './needs.ts'
 import { findStarved } from './starved.ts'
 
 /** Somebody who has just changed a weight or a quota expects to see it. */
@@ -39,6 +41,7 @@ function queueOf(
         ? existingJob(workload.document)
         : existingService(workload as ServiceWorkload),
     )
+  const why = (all: ReadonlyArray<Reason | undefined>) => explained(all) ?? { reason: '' }
   const about = (workload: Workload, run: number | undefined, submittedMs: number) => {
     const { name, owner } = workload.document
     const role = rolesOfName(state.roles, name).main
@@ -58,10 +61,8 @@ function queueOf(
     const { group, workload, wait } = waiter
     if (!isSeen(workload)) return []
     const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
-    const reason =
-      explainQuota(state, group, shares) ??
-      explainPlacementFailure(state, group.name, frameworksSeenBy(caller)) ??
-      'waits for free resources'
+    const known = explainWait(state, group, frameworksSeenBy(caller), shares)
+    const reasons = known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
     const entry = {
       position: index + 1,
       ...about(workload, group.run, wait.submittedMs),
@@ -69,21 +70,27 @@ function queueOf(
       running: group.members.length,
       ...(group.together && { together: true }),
       ...(startMs !== undefined && { starts_by: startMs / 1000 }),
-      reason: group.preempted === undefined ? reason : `${group.preempted}; ${reason}`,
+      ...why([maybe('PREEMPTED', group.preempted), ...reasons]),
     }
     return [entry]
   })
   const held = [...state.workloads.values()].filter(isSeen).flatMap((workload) =>
-    (workload.held?.(state.cx.now()) ?? []).map(({ run, submittedMs, tasks, reason }) => {
-      return { ...about(workload, run, submittedMs), waiting: tasks, running: 0, reason }
+    (workload.held?.(state.cx.now()) ?? []).map(({ run, submittedMs, tasks, reasons }) => {
+      return { ...about(workload, run, submittedMs), waiting: tasks, running: 0, ...why(reasons) }
     }),
   )
   const drivers = [...starved].flatMap(([taskId, frameworkId]) => {
     const { workload, task } = state.tasks.get(taskId) ?? {}
     if (!(workload instanceof JobWorkload) || task === undefined || !isSeen(workload)) return []
     const run = workload.document.runs.find(({ members }) => members.includes(task))
-    const reason = `its driver waits for an executor; see: meseta framework why ${frameworkId}`
-    return { ...about(workload, run?.number, task.launched_ms), waiting: 1, running: 1, reason }
+    const message = `its driver waits for an executor; see: meseta framework why ${frameworkId}`
+    const reasons = [because('AWAITS_HEADROOM', message)]
+    return {
+      ...about(workload, run?.number, task.launched_ms),
+      waiting: 1,
+      running: 1,
+      ...why(reasons),
+    }
   })
   return [...inLine, ...[...held, ...drivers].sort((a, b) => a.submitted - b.submitted)]
 }

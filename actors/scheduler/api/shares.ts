@@ -3,7 +3,7 @@
  * is refused, so a team that is beyond its limit keeps what it has, and can still update it.
  */
 
-import { type Failure, failure } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
@@ -15,6 +15,7 @@ import { isActive, type Job } from '../jobs/job.ts'
 import { PENDING_MAX } from '../jobs/reconciler.ts'
 import { JobWorkload, jobOf } from '../jobs/workload.ts'
 import { addresses } from '../names/addresses.ts'
+import { conflict } from '../reasons.ts'
 import { rolesOfName } from '../roles.ts'
 import { TOTAL_BYTES_MAX as SECRETS_BYTES, type StoredSecret } from '../secrets/store.ts'
 import { type Service, versionOf } from '../services/service.ts'
@@ -221,7 +222,7 @@ export function refusalOfShares(
       const may = kind.isBytes ? `store ${text(limit)} of` : `have ${text(limit)}`
       const problem = `The team ${team} may ${may} ${kind.what}. That leaves ${text(Math.max(0, limit - used))}, but this needs ${text(wanted)}. ${kind.advice(team, acls)}`
       // The catalogue would cut the advice short.
-      return { ...failure('CONFLICT', { problem }), message: problem }
+      return { ...conflict(problem), message: problem }
     }
   }
   return undefined

@@ -1,5 +1,5 @@
 /** What the settings of a team mean for the documents that are applied in its role. */
-import { type Failure, failure } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
@@ -8,9 +8,11 @@ import { isTable } from '../../../src/workloads/literal.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import { taskFieldsOfTeams } from '../../../src/workloads/team-fields.ts'
+import { invalid, withRefusals } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
+import { eachDocument } from '../workload.ts'
 import { documentsOf } from './namespaces.ts'
-import { type Lack, messageOf } from './team-refusals.ts'
+import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 type Table = Readonly<Record<string, unknown>>
 
@@ -57,27 +59,26 @@ export function refusalOfSettings(
   const lacks = lacksOfSettings(call, acls, defaultRole)
   if (lacks[0] === undefined) return undefined
   // The catalogue would cut a long list short.
-  return { ...failure('INVALID_MESSAGE', { problem: lacks[0].line }), message: messageOf(lacks) }
+  return withRefusals({ ...invalid(lacks[0].line), message: messageOf(lacks) }, findingsOf(lacks))
 }
 
 export function lacksOfSettings(call: WorkCall, acls: Acls, defaultRole: string): Lack[] {
   if (call.type !== 'APPLY_WORK') return []
-  return (['service', 'job'] as const).flatMap((kind) =>
-    Object.entries(documentsOf(call)[kind]).flatMap(([name, document]) => {
-      const team = teamOfRole(acls, roleOfName(name) ?? defaultRole)
-      if (team === undefined) return []
-      const lacksOf = (task: TaskDocument, at: string) =>
-        excessesOf(task, team).map(({ field, problem, ...grant }) => ({
-          ...grant,
-          ...(Object.keys(grant).length > 0 && { team }),
-          line: `${kind}.${name}.${at}${field}: ${problem}.`,
-        }))
-      return [
-        ...lacksOf(document, ''),
-        ...partsOf(document).flatMap((part) => lacksOf(part.task, `${part.kind}.${part.name}.`)),
-      ]
-    }),
-  )
+  return eachDocument(documentsOf(call)).flatMap(({ kind, name, document }) => {
+    const team = teamOfRole(acls, roleOfName(name) ?? defaultRole)
+    if (team === undefined) return []
+    const lacksOf = (task: TaskDocument, at: string) =>
+      excessesOf(task, team).map(({ field, problem, ...grant }) => ({
+        ...grant,
+        ...(Object.keys(grant).length > 0 && { team }),
+        line: `${kind}.${name}.${at}${field}: ${problem}.`,
+        about: { code: 'BEYOND_TEAM' as const, kind, name, field: at + field },
+      }))
+    return [
+      ...lacksOf(document, ''),
+      ...partsOf(document).flatMap((part) => lacksOf(part.task, `${part.kind}.${part.name}.`)),
+    ]
+  })
 }
 
 function excessesOf(task: TaskDocument, team: Team): Excess[] {

@@ -1,10 +1,12 @@
 /** The message for all that a call was refused: a line for each, and one command that allows them. */
 import type { Team } from '../../../protocol/teams.ts'
+import type { Finding } from '../../../protocol/work/index.ts'
 import type { Grant } from '../../../src/security/acl/index.ts'
 
 /** With the team and its setting, if one would allow it. */
 export interface Lack extends Grant {
   readonly line: string
+  readonly about: Omit<Finding, 'message'>
   readonly team?: Team | undefined
 }
 
@@ -33,4 +35,8 @@ function optionsFor(team: Team, grants: readonly Grant[]): string {
   }
   const options = new Set(grants.flatMap(({ option }) => option ?? []))
   return [...list('users'), ...list('capabilities'), ...options].join(' ')
+}
+
+export function findingsOf(lacks: readonly Lack[]): Finding[] {
+  return [...new Map(lacks.map(({ line, about }) => [line, { ...about, message: line }])).values()]
 }

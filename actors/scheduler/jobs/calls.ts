@@ -1,12 +1,13 @@
 /** Calls about jobs. */
 
-import { failure } from '../../../protocol/errors.ts'
 import type { JobState, workJobCalls } from '../../../protocol/work/index.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { existingJob, frameworksSeenBy, maySee } from '../api/access.ts'
+import { frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Handlers } from '../api/handlers.ts'
+import { existingJob } from '../api/needs.ts'
 import { loginsState } from '../logins/list.ts'
 import type { SeesFramework } from '../placement/holders.ts'
+import { conflict, invalid, notFound } from '../reasons.ts'
 import { forgetPlan, removeWorkload, type SchedulerState } from '../state.ts'
 import { awaitedParents, currentRun, followLastRuns } from './awaiting.ts'
 import { documentOfRun, sharedDocument } from './changes.ts'
@@ -67,12 +68,12 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
   START_JOB(state, { start_job: { name, env = {}, document: given } }, answer, caller) {
     withJob(state, name, answer, (workload) => {
       const job = workload.document
-      const invalid = (problem: string) => answer.refused(failure('INVALID_MESSAGE', { problem }))
+
       const read = documentOfRun(job, given)
-      if (!read.ok) return invalid(read.error)
+      if (!read.ok) return answer.refused(invalid(read.error))
       const document = read.value
       const problem = problemOfFiles(state, name, document)
-      if (problem !== undefined) return invalid(`job.${name} ${problem}`)
+      if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
       if (refusedAsFull(job, answer)) return
       const nowMs = state.cx.now()
       const round = roundToRepair(job)
@@ -99,11 +100,9 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       const { settings, retry = false } = update_run
       if (retry && refusedRetry(job, run, answer)) return
       if (!retry && !isActive(run))
-        return answer.refused(
-          failure('NOT_FOUND', { kind: 'active run', id: `${job.name} ${run.number}` }),
-        )
+        return answer.refused(notFound('active run', `${job.name} ${run.number}`))
       const changed = withSettings(run, settings)
-      if (!changed.ok) return answer.refused(failure('INVALID_MESSAGE', { problem: changed.error }))
+      if (!changed.ok) return answer.refused(invalid(changed.error))
       if (changed.value.mem !== run.document.mem) forgetPlan(state, workload.record)
       changeDocument(run, sharedDocument(job, changed.value, job.runs[job.runs.indexOf(run) - 1]))
       if (retry) retryRun(run)
@@ -120,7 +119,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
         const problem = job.paused
           ? `${name} is paused, so it follows no runs. Resume it first.`
           : `${name} follows no other job.`
-        return answer.refused(failure('CONFLICT', { problem }))
+        return answer.refused(conflict(problem))
       }
       const run = followLastRuns(job, lookUp, state.cx.now())
       giveTurns(job, state.cx.now())
@@ -147,7 +146,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
     withJob(state, name, answer, (workload) => {
       const run = workload.document.runs.find((each) => each.number === number && isActive(each))
       if (run === undefined) {
-        answer.refused(failure('NOT_FOUND', { kind: 'active run', id: `${name} ${number}` }))
+        answer.refused(notFound('active run', `${name} ${number}`))
         return
       }
       endRun(run, 'stopped', 'stopped by an operator', state.cx.now())
@@ -170,7 +169,7 @@ function withJob(
 ): void {
   const workload = jobOf(state, name)
   if (workload !== undefined) then(workload)
-  else answer.refused(failure('NOT_FOUND', { kind: 'job', id: name }))
+  else answer.refused(notFound('job', name))
 }
 
 function withRun(
@@ -182,14 +181,14 @@ function withRun(
   withJob(state, name, answer, (workload) => {
     const run = workload.document.runs.find((each) => each.number === number)
     if (run !== undefined) then(workload, run)
-    else answer.refused(failure('NOT_FOUND', { kind: 'run', id: `${name} ${number}` }))
+    else answer.refused(notFound('run', `${name} ${number}`))
   })
 }
 
 function refusedRetry(job: Job, run: Run, answer: Answer): boolean {
   if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0)) {
     const problem = `Run ${run.number} of ${job.name} is ${run.state}, and has no failed tasks.`
-    answer.refused(failure('CONFLICT', { problem }))
+    answer.refused(conflict(problem))
     return true
   }
   return !isActive(run) && refusedAsFull(job, answer)
@@ -198,9 +197,7 @@ function refusedRetry(job: Job, run: Run, answer: Answer): boolean {
 function refusedAsFull(job: Job, answer: Answer): boolean {
   const problem = problemOfQueue(job)
   if (problem !== undefined)
-    answer.refused(
-      failure('CONFLICT', { problem: `The queue of ${job.name} is full: ${problem}.` }),
-    )
+    answer.refused(conflict(`The queue of ${job.name} is full: ${problem}.`))
   return problem !== undefined
 }
 

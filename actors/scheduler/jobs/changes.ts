@@ -1,12 +1,13 @@
 /** What documents change about jobs, and which documents are refused. */
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { WorkCall } from '../../../protocol/work/index.ts'
+import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
 import {
   type JobDocument,
   job as jobField,
   type WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
-import { type Change, warned } from '../api/change.ts'
+import type { Change } from '../api/change.ts'
+import { because, maybe, refusalAbout } from '../reasons.ts'
 import { differences } from '../services/updates/updates.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { problemOfInputs } from './files.ts'
@@ -18,17 +19,21 @@ import { JobWorkload, jobOf, nextDueTimes, scheduleOf } from './workload.ts'
 
 type JobDocuments = WorkloadDocuments['job']
 
-/** Why these documents cannot be applied; undefined if they can. */
-export function problemOfJobs(state: SchedulerState, jobs: JobDocuments): string | undefined {
+export function jobRefusals(state: SchedulerState, jobs: JobDocuments): Finding[] {
   const cycle = findCycle(Object.keys(jobs), (name) =>
     Object.hasOwn(jobs, name) ? jobs[name] : jobOf(state, name)?.document.document,
   )
-  if (cycle !== undefined) return `each of these jobs runs after the next one: ${cycle}`
-  for (const [name, document] of Object.entries(jobs)) {
-    const problem = problemOfInputs(state, name, document)
-    if (problem !== undefined) return `job.${name} ${problem}`
-  }
-  return undefined
+  const ofInputs = Object.entries(jobs).flatMap(([name, document]) =>
+    refusalAbout(
+      { kind: 'job', name },
+      maybe('FILE_MISSING', problemOfInputs(state, name, document)),
+    ),
+  )
+  if (cycle === undefined) return ofInputs
+  return [
+    because('DEPENDENCY_CYCLE', `each of these jobs runs after the next one: ${cycle}`),
+    ...ofInputs,
+  ]
 }
 
 /** Enough due times to spot most mistakes in a schedule. */
@@ -48,17 +53,25 @@ export function jobChanges(
     const next = nextDueTimes(scheduleOf(document, job.anchor_ms), nowMs, NEXT_SHOWN)
     const warnings = document.after
       .filter((other) => !Object.hasOwn(jobs, other.job) && others(other.job) === undefined)
-      .map((other) => `runs after the job ${other.job}, which does not exist`)
+      .map(({ job }) =>
+        because('DEPENDENCY_MISSING', `runs after the job ${job}, which does not exist`, { job }),
+      )
     if (document.schedule !== undefined && next.length === 0)
-      warnings.push('never runs by itself: all times of its schedule are over')
+      warnings.push(
+        because('NEVER_STARTS', 'never runs by itself: all times of its schedule are over'),
+      )
     // The members of a team share its names, and two of them easily choose the same one.
     if (change === 'change' && job.owner && owned.owner && job.owner !== owned.owner)
       warnings.push(
-        `belongs to ${job.owner}, whose document this replaces; for a job of your own, choose another name`,
+        because(
+          'OTHER_OWNER',
+          `belongs to ${job.owner}, whose document this replaces; for a job of your own, choose another name`,
+        ),
       )
     const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
     return {
-      summary: { ...fixed, ...(next.length > 0 && { next }), ...warned(warnings) },
+      summary: { ...fixed, ...(next.length > 0 && { next }) },
+      warnings,
       workload,
       document: job,
       apply() {

@@ -2,12 +2,13 @@
  * The elements of a run: one for each index, with its own attempts and pauses. No operation that
  * happens for each task takes longer in a larger array.
  */
+import type { FailureCause } from '../../../protocol/work/index.ts'
 import type { PendingTask } from '../placement/groups.ts'
 import type { TaskRecord } from '../task-records.ts'
 import type { StoredUsage } from '../task-usage.ts'
 
 /** An element with its last task that has ended. */
-export interface Element {
+export interface Element extends FailureCause {
   readonly index: number
   readonly task_id: string
   readonly host: string

@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto'
 import { decode, encode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
+import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import {
@@ -15,6 +15,7 @@ import {
   sentFileOf,
   validateFileCall,
 } from '../../../protocol/work/files.ts'
+import type { Finding } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { COUNT_MAX } from '../../../src/workloads/job-spec.ts'
@@ -22,11 +23,12 @@ import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
 import type { Handlers } from '../api/handlers.ts'
+import { conflict, invalid, maybe, notFound, refusalAbout } from '../reasons.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState, SentFile } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
 import { type Splittable, split } from '../store-parts.ts'
-import type { Workload } from '../workload.ts'
+import { eachDocument, type Workload } from '../workload.ts'
 import type { Job } from './job.ts'
 
 const filePrefix = 'file/'
@@ -92,13 +94,13 @@ export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
     const file = completeFile(state, keyOf(name, sha256))
     const data = file?.chunks[chunk]
     if (file === undefined || data === undefined || ![...state.workloads.values()].some(hasIt))
-      answer.refused(failure('NOT_FOUND', { kind: 'sent file', id: sha256 }))
+      answer.refused(notFound('sent file', sha256))
     else answer.done({ get_file: { size: file.size, data } })
   },
 
   SEND_FILE(state, { send_file: { name, sha256, size, offset, data } }, answer) {
     const { files, records, cx } = state
-    const invalid = (problem: string) => answer.refused(failure('INVALID_MESSAGE', { problem }))
+
     const key = keyOf(name, sha256)
     const present = files.get(key)
     const refusal = present?.size === size ? undefined : refusalOfFile(state, key, size)
@@ -112,26 +114,27 @@ export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
     // A repeated chunk, or one that was meant for the last leader.
     if (offset !== received(file)) return done()
     const length = Math.min(CHUNK_BYTES, size - offset)
-    if (data.length !== length) return invalid(`send_file.data must have ${length} bytes`)
+    if (data.length !== length)
+      return answer.refused(invalid(`send_file.data must have ${length} bytes`))
     // A copy, because the data is a view into a buffer of the connection.
     file.chunks.push(new Uint8Array(data))
     if (received(file) < size) return done()
     if (hashOf(file) === sha256) return records.put(filePrefix + key, recordOf(file), done)
     files.delete(key)
-    invalid('send_file.sha256 is not that of the data')
+    answer.refused(invalid('send_file.sha256 is not that of the data'))
   },
 }
 
 function refusalOfFile(state: SchedulerState, key: string, size: number): Failure | undefined {
   if (size === 0 || size > SENT_FILE_BYTES_MAX || completeFile(state, key) !== undefined) {
     const problem = `send_file.size must be that of the file, from 1 to ${SENT_FILE_BYTES_MAX} bytes`
-    return failure('INVALID_MESSAGE', { problem })
+    return invalid(problem)
   }
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
   if (total() > STORED_BYTES_MAX) removeUnusedFiles(state)
   if (total() <= STORED_BYTES_MAX) return undefined
   const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / mebibyte} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
-  return failure('CONFLICT', { problem })
+  return conflict(problem)
 }
 
 /** False for the further chunks of a file, and for one that its role has already. */
@@ -207,21 +210,18 @@ export function linesOf(
 }
 
 /**
- * Why the `files` of these documents cannot be used; undefined if they can.
+ * Why the `files` of these documents cannot be used.
  * @param isComing whether a file may be missing: a plan changes nothing, so its files are not sent
  */
-export function problemOfSources(
+export function sourceRefusals(
   state: SchedulerState,
   documents: WorkloadDocuments,
   isComing: (sha256: string) => boolean,
-): string | undefined {
-  for (const kind of ['service', 'job'] as const) {
-    for (const [name, document] of Object.entries<Template | JobDocument>(documents[kind])) {
-      const problem = problemOfSource(state, name, document, isComing)
-      if (problem !== undefined) return `${kind}.${name} ${problem}`
-    }
-  }
-  return undefined
+): Finding[] {
+  return eachDocument(documents).flatMap((each) => {
+    const problem = problemOfSource(state, each.name, each.document, isComing)
+    return refusalAbout(each, maybe('FILE_MISSING', problem), 'files')
+  })
 }
 
 function problemOfSource(

@@ -6,6 +6,7 @@
  * A head without parts also has the fields that release 0.2.0 reads, and its records open as such heads.
  */
 import { pack } from '../../../protocol/codec.ts'
+import { blamesTask } from '../../../protocol/work/older-wording.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredRecord } from '../store.ts'
 import { Parts, type SplitDocument, type Splittable, split } from '../store-parts.ts'
@@ -207,7 +208,7 @@ function elementsOf({ done, tasks }: Page, run: StoredRun, document: JobDocument
     const isDone = finished.has(task.index)
     const failures = count === 1 ? run.failures : isDone ? 0 : Math.min(run.failures, 1)
     if (isDone) return { ...task, state: 'finished', failures }
-    const isCause = count === 1 || run.reason?.startsWith(`task ${task.index}:`) === true
+    const isCause = count === 1 || blamesTask(run.reason, task.index)
     if (run.state === 'failed' && isCause) return { ...task, state: 'failed', failures }
     const isPaused = !together && run.retried === undefined
     return { ...task, state: 'waiting', failures, ...(isPaused && { retry_ms: run.retry_ms }) }

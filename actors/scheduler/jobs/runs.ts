@@ -1,5 +1,7 @@
 /** The life of a run: its request, the ends of its tasks, a retry, and its removal from the list. */
 
+import type { FailureCause } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import { preemptionText, withPreemption } from '../preemptions.ts'
@@ -123,6 +125,7 @@ export interface TaskEnd {
   /** `lost`: nobody knows whether it did its work. */
   readonly outcome: 'finished' | 'never ran' | 'moved' | 'preempted' | 'failed' | 'lost'
   readonly reason: string
+  readonly cause?: FailureCause
   readonly exitCode?: number | undefined
   readonly used?: StoredUsage | undefined
   /** Its revocable resources were reclaimed. */
@@ -194,11 +197,7 @@ function elementFailed(run: Run, element: Element, end: TaskEnd, nowMs: number):
   const { failures, forgiven = 0 } = together ? run : element
   const attempts = failures - forgiven
   const retry_ms = nowMs + backoff(RETRY_MS, RETRY_MS_MAX, attempts - 1)
-  const failed = {
-    ...element,
-    reason,
-    ...(end.exitCode !== undefined && { exit_code: end.exitCode }),
-  }
+  const failed = { ...element, reason, ...end.cause, ...defined({ exit_code: end.exitCode }) }
   if (isLost || attempts > retries) run.elements.set(failed)
   else if (together) {
     run.elements.set({ ...failed, state: 'waiting' })

@@ -1,10 +1,13 @@
 /** Describes runs and their tasks to operators. */
 
-import type { RunState, RunTask } from '../../../protocol/work/index.ts'
-import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import type { Reason, ReasonCode, RunState, RunTask } from '../../../protocol/work/index.ts'
+import { causeInText } from '../../../protocol/work/older-wording.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { explainPlacementFailure, explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { Shares } from '../placement/order.ts'
 import { preemptionText } from '../preemptions.ts'
+import { because, explained, maybe } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { usageFrom, usageOfRun } from '../task-usage.ts'
@@ -12,7 +15,7 @@ import type { HeldWork } from '../workload.ts'
 import { awaitedParents } from './awaiting.ts'
 import type { JobLookup } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
-import { isQueued, runsWithTurn } from './reconciler.ts'
+import { isQueued, limitMs, runsWithTurn } from './reconciler.ts'
 import { ownSettings } from './settings.ts'
 
 /** Maximum number of tasks in one answer, which must fit into a message. */
@@ -41,7 +44,7 @@ export class RunDescriber {
   readonly #sees: SeesFramework | undefined
   #room: number
   #shares: Shares | undefined
-  readonly #queueReasons = new Map<Job, string>()
+  readonly #queueReasons = new Map<Job, Reason[]>()
 
   constructor(state: SchedulerState, sees?: SeesFramework, room = TASKS_MAX) {
     this.#sees = sees
@@ -51,11 +54,11 @@ export class RunDescriber {
 
   describe(job: Job, run: Run): RunState {
     const { number, due_ms, cause, begun_ms, ended_ms, failures, elements } = run
-    const own = this.#waitReason(job, run) ?? run.reason
-    const preempted = preemptionsOf(run)
+    const waits = this.#waitReasons(job, run)
+    const own = waits.length > 0 ? waits : [maybe(codeOfResult(run), run.reason)]
+    const preempted = maybe('PREEMPTED', preemptionsOf(run))
     // Why it failed or was stopped matters more.
-    const reasons = isActive(run) ? [preempted, own] : [own ?? preempted]
-    const reason = reasons.filter((each) => each !== undefined).join('; ')
+    const reasons = isActive(run) ? [preempted, ...own] : [own[0] ?? preempted]
     const fits = elements.count <= Math.max(this.#room, FIRST_TASKS)
     const tasks = [...tasksOf(run, fits ? elements.count : FIRST_TASKS)]
     this.#room -= tasks.length
@@ -69,55 +72,64 @@ export class RunDescriber {
       ...(isStopping(run) && { stopping: true }),
       ...(begun_ms !== undefined && { begun: begun_ms / 1000 }),
       ...(ended_ms !== undefined && { ended: ended_ms / 1000 }),
-      ...(reason !== '' && { reason }),
+      ...explained(reasons),
       failures,
       ...(run.preemptions !== undefined && { preemptions: run.preemptions.count }),
       ...(settings && { settings }),
       progress: progressOf(run),
       ...(usage && { usage }),
-      tasks: tasks.map(({ index, task_id, agent_id, hostname }) => ({
-        ...{ index, task_id, hostname },
-        ...(agent_id !== undefined && { agent_id }),
-      })),
+      tasks: tasks.map(({ index, task_id, agent_id, hostname }) =>
+        defined({ index, task_id, hostname, agent_id }),
+      ),
       ...(!fits && { tasks_omitted: true }),
     }
   }
 
-  #quotaReason(name: string): string | undefined {
-    const wait = this.#state.waits.get(name)
-    if (wait === undefined || wait.lack !== undefined) return undefined
-    this.#shares ??= new Shares(this.#state)
-    return explainQuota(this.#state, wait.group, this.#shares)
-  }
-
-  #waitReason(job: Job, run: Run): string | undefined {
-    if (!isActive(run)) return undefined
-    if (run.members.length > 0) return unreachableReason(run.members)
-    if (!isQueued(run)) {
-      const name = groupName(job, run)
-      return this.#quotaReason(name) ?? explainPlacementFailure(this.#state, name, this.#sees)
+  #waitReasons(job: Job, run: Run): Reason[] {
+    if (!isActive(run)) return []
+    if (run.members.length > 0) return unreachableReasons(run.members)
+    if (isQueued(run)) {
+      const reasons = this.#queueReasons.get(job) ?? queueReasons(job)
+      this.#queueReasons.set(job, reasons)
+      return reasons
     }
-    if (!this.#queueReasons.has(job)) this.#queueReasons.set(job, queueReason(job))
-    return this.#queueReasons.get(job)
+    const name = groupName(job, run)
+    const wait = this.#state.waits.get(name)
+    if (wait === undefined || wait.lack !== undefined)
+      return explainPlacementFailure(this.#state, name, this.#sees)
+    this.#shares ??= new Shares(this.#state)
+    return explainWait(this.#state, wait.group, this.#sees, this.#shares)
   }
 }
 
-function queueReason(job: Job): string {
+/** What the stored reason of a run is about. */
+function codeOfResult(run: Run): ReasonCode {
+  const { count, finished, failed } = run.elements
+  if (isActive(run) || run.state === 'finished') return 'TASK_FAILED'
+  if (run.state !== 'failed' || failed === 0) return 'RUN_ENDED'
+  if (count === 1 || run.document.together) return 'TASK_FAILED'
+  // Tasks that finish after a time limit has ended the run leave its reason as it is.
+  return finished + failed >= count && (run.ended_ms ?? 0) < limitMs(run)
+    ? 'TASKS_FAILED'
+    : 'RUN_ENDED'
+}
+
+function queueReasons(job: Job): Reason[] {
   const runs = runsWithTurn(job)
   const [first, ...more] = runs
-  if (first === undefined) return 'waits for its turn'
+  if (first === undefined) return [because('AWAITS_TURN', 'waits for its turn')]
   const awaited = more.length === 0 ? `run ${first.number}` : `one of ${runs.length} runs`
-  const cause = unreachableReason(runs.flatMap(({ members }) => members))
-  return `waits for ${awaited} to end${cause === undefined ? '' : `; ${cause}`}`
+  const causes = unreachableReasons(runs.flatMap(({ members }) => members))
+  return [because('AWAITS_TURN', `waits for ${awaited} to end`), ...causes]
 }
 
 /** Such tasks may still run, so nothing replaces them. */
-function unreachableReason(tasks: readonly TaskRecord[]): string | undefined {
+function unreachableReasons(tasks: readonly TaskRecord[]): Reason[] {
   const away = tasks.filter(({ state }) => state === 'unreachable')
   const [host, ...more] = new Set(away.map((task) => task.host))
-  if (host === undefined) return undefined
+  if (host === undefined) return []
   const hosts = more.length === 0 ? `${host} is` : `${host} and ${more.length} more are`
-  return `${hosts} unreachable, and must return or be marked gone`
+  return [because('AGENT_SILENT', `${hosts} unreachable, and must return or be marked gone`)]
 }
 
 /** The last task of each index from `from` to below `to`. */
@@ -129,7 +141,7 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
     const counts = { failures, ...(preemptions !== undefined && { preemptions }) }
     if (task !== undefined) {
       const { task_id, agent_id, host } = task
-      const reason = unreachableReason([task])
+      const reason = unreachableReasons([task])[0]?.message
       yield {
         index,
         task_id,
@@ -137,16 +149,17 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
         hostname: host,
         state: 'running',
         ...counts,
-        ...(reason !== undefined && { reason }),
+        ...defined({ reason }),
       }
     } else if (element !== undefined) {
       const { task_id, agent_id, host, state, reason, exit_code } = element
+      const { unhealthy, failed_part, missing_volume } = element
       yield {
-        ...{ index, task_id, hostname: host, ...counts },
+        ...defined({ index, task_id, agent_id, hostname: host, reason, exit_code }),
+        ...counts,
         state: state === 'waiting' && !isActive(run) ? 'stopped' : state,
-        ...(agent_id !== undefined && { agent_id }),
-        ...(reason !== undefined && { reason }),
-        ...(exit_code !== undefined && { exit_code }),
+        ...(reason !== undefined && causeInText(reason)),
+        ...defined({ unhealthy, failed_part, missing_volume }),
         ...(element.used && usageFrom(element.used, run.document.cpus)),
       }
     }
@@ -155,28 +168,32 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
 
 /** The work of a job that waits for something other than resources. */
 export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[] {
-  const queued = queueReason(job)
+  const queued = queueReasons(job)
   const held = job.runs.filter(isActive).flatMap((run): HeldWork[] => {
-    const reason = isQueued(run) ? queued : pauseReason(run, nowMs)
+    const reasons = isQueued(run) ? queued : pauseReasons(run, nowMs)
     const tasks = progressOf(run).waiting
-    if (reason === undefined || tasks === 0) return []
-    return [{ run: run.number, tasks, submittedMs: run.due_ms, reason }]
+    if (reasons.length === 0 || tasks === 0) return []
+    return [{ run: run.number, tasks, submittedMs: run.due_ms, reasons }]
   })
   const [parent] = awaitedParents(job, lookUp).flatMap((name) => {
     const run = lookUp(name)?.runs.find((each) => isActive(each) || isStopping(each))
-    return run === undefined ? [] : { reason: `waits for the job ${name}`, submittedMs: run.due_ms }
+    const reasons = [because('AWAITS_JOB', `waits for the job ${name}`, { job: name })]
+    return run === undefined ? [] : { reasons, submittedMs: run.due_ms }
   })
   return parent === undefined ? held : [...held, { ...parent, tasks: job.document.count }]
 }
 
-function pauseReason(run: Run, nowMs: number): string | undefined {
+function pauseReasons(run: Run, nowMs: number): Reason[] {
   const { members, document, elements, clearing, resume_ms = 0 } = run
   const { parallelism = Number.POSITIVE_INFINITY } = document
-  if (clearing && run.requeued) return `${preemptionsOf(run)}; waits for its tasks to end`
-  if (clearing) return 'waits for its other tasks to end'
-  if (members.length >= parallelism) return `may run ${parallelism} of its tasks at a time`
+  const turn = (message: string) => [because('AWAITS_TURN', message)]
+  if (clearing && run.requeued)
+    return [because('PREEMPTED', `${preemptionsOf(run)}`), ...turn('waits for its tasks to end')]
+  if (clearing) return turn('waits for its other tasks to end')
+  if (members.length >= parallelism) return turn(`may run ${parallelism} of its tasks at a time`)
   const { pending, nextMs } = elements.startable(members, 1, nowMs)
   const untilMs = resume_ms > nowMs ? resume_ms : pending.length === 0 ? nextMs : nowMs
-  if (untilMs <= nowMs || untilMs === Number.POSITIVE_INFINITY) return undefined
-  return `tries again in ${Math.ceil((untilMs - nowMs) / 1000)} s, after a failure`
+  if (untilMs <= nowMs || untilMs === Number.POSITIVE_INFINITY) return []
+  const seconds = Math.ceil((untilMs - nowMs) / 1000)
+  return [because('BACKOFF', `tries again in ${seconds} s, after a failure`)]
 }

@@ -9,7 +9,7 @@ import type { PendingTask, TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
 import { isPreempted } from '../preemptions.ts'
 import type { SchedulerState } from '../state.ts'
-import type { TaskRecord } from '../task-records.ts'
+import { causeOfFailure, type TaskRecord } from '../task-records.ts'
 import { storedUsage } from '../task-usage.ts'
 import type { EvaluationContext, HeldWork, Plan, Workload } from '../workload.ts'
 import { linesOf } from './files.ts'
@@ -222,6 +222,7 @@ function endOf(run: Run, task: TaskRecord, status: TaskStatus): TaskEnd {
     outcome: outcomeOf(task, status),
     reason: reasonOf(documentOfTask(run, task), task, status),
     isReclaimed: status.reason === 'REASON_CONTAINER_PREEMPTED' && !isPreempted(status),
+    cause: causeOfFailure(status),
     exitCode: exitStatusOf(status),
     used: status.usage && storedUsage(status.usage, documentOfTask(run, task).mem),
   }

@@ -8,16 +8,19 @@ import {
 } from '../../../protocol/task-logins.ts'
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
+import type { Finding } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
 import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import type { Launch } from '../placement/placed.ts'
+import { because, refusalAbout } from '../reasons.ts'
 import { loginLabel } from '../restore/labels.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
 import { allowanceOf, type Capacity, hasSeveralTeams, teamOf } from '../team-shares.ts'
+import { eachDocument } from '../workload.ts'
 
 /** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */
 const ROLE_LOGINS_MAX = 1000
@@ -37,21 +40,17 @@ function needsCredentials(document: Asking): boolean {
   return !('MESETA_NATS_CREDENTIALS' in given || 'MESETA_NATS_URL' in given)
 }
 
-/** Why the documents cannot be applied; undefined if they can. */
-export function problemOfLogins(
-  { logins }: SchedulerState,
-  documents: WorkloadDocuments,
-): string | undefined {
-  if (logins.mode === 'none') return undefined
-  for (const [name, job] of Object.entries(documents.job))
-    if (job.together && job.count > ROLE_LOGINS_MAX && needsCredentials(job))
-      return `job.${name} needs ${job.count} logins together, but ${limit}`
-  if (logins.mode !== 'unavailable') return undefined
-  for (const kind of ['service', 'job'] as const) {
-    for (const [name, document] of Object.entries<Asking>(documents[kind]))
-      if (needsCredentials(document)) return `${kind}.${name} needs a login, but ${unavailable}`
-  }
-  return undefined
+export function loginRefusals({ logins }: SchedulerState, documents: WorkloadDocuments): Finding[] {
+  const asking = eachDocument(documents).filter(({ document }) => needsCredentials(document))
+  const refusal = (each: (typeof asking)[number], problem: string) =>
+    refusalAbout(each, because('LOGIN_UNAVAILABLE', problem), 'login')
+  const gangs = asking.flatMap((each) =>
+    each.kind === 'job' && each.document.together && each.document.count > ROLE_LOGINS_MAX
+      ? refusal(each, `needs ${each.document.count} logins together, but ${limit}`)
+      : [],
+  )
+  if (logins.mode !== 'unavailable') return logins.mode === 'none' ? [] : gangs
+  return [...gangs, ...asking.flatMap((each) => refusal(each, `needs a login, but ${unavailable}`))]
 }
 
 /** Why the pending tasks cannot get their logins now; undefined if they can, or need none. */

@@ -3,7 +3,7 @@
  * Each login is stored in the record of its task, so a new leader has the same list.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
-import { errorReply, failure } from '../../../protocol/errors.ts'
+import { errorReply } from '../../../protocol/errors.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import {
   type LoginsRevision,
@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/task-logins.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Issuer } from '../../../src/security/broker/task-logins.ts'
+import { invalid } from '../reasons.ts'
 import type { TaskRecord } from '../task-records.ts'
 
 /**
@@ -117,7 +118,7 @@ export class Logins {
       const decoded = decode(data)
       const call = decoded.ok ? validateLoginsCall(decoded.value.value) : undefined
       if (!call?.ok) {
-        const problem = call?.error ?? failure('INVALID_MESSAGE', { problem: 'cannot be decoded' })
+        const problem = call?.error ?? invalid('cannot be decoded')
         return cx.publish(reply, encode(errorReply(problem)))
       }
       const { server: id, issuer, certificate, loaded } = call.value.get_task_logins

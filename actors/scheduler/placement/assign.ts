@@ -24,6 +24,7 @@ import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } f
 import { type PendingTask, siblingsOf, type TaskGroup } from './groups.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
+import type { Misfit } from './misfit.ts'
 import { levelsOf, Shares, topRoleOf } from './order.ts'
 import { OfferPool, OfferSearch, placeAll, placeOn } from './search.ts'
 import { FIRST_HOST_PATIENCE_MS, patienceOf, UnofferedAgents } from './spread.ts'
@@ -280,7 +281,7 @@ export class Assignment {
     const turn = this.#turnOf(waiter)
     const usable = this.#usableFor(waiter)
     const launches: Launch[] = []
-    const reasons = new Map<string, string>()
+    const reasons = new Map<string, Misfit>()
     for (const pendingTask of group.pending) {
       if (launches.length === most) return { launches, mayGoOn: true }
       const request = this.#request(waiter, pendingTask, turn)
@@ -340,7 +341,7 @@ export class Assignment {
     return { launches: launches.map((launch) => ({ ...launch, peers })), mayGoOn: false }
   }
 
-  #failed(waiter: Waiter, reasons: ReadonlyMap<string, string>, gotNothing: boolean): void {
+  #failed(waiter: Waiter, reasons: ReadonlyMap<string, Misfit>, gotNothing: boolean): void {
     const state = this.#state
     if (reasons.size > 0) state.placementFailures.set(waiter.group.name, reasons)
     if (!gotNothing) return

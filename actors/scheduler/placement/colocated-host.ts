@@ -1,9 +1,11 @@
 /** The agent for a task that must be on one host with others (colocation.ts). */
+import type { Reason } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
+import { because } from '../reasons.ts'
 import { problemOfHandover } from '../services/storage/handover.ts'
 import { storageOf } from '../services/storage/named.ts'
 import type { StorageNeed } from '../services/storage/named-volumes.ts'
@@ -19,6 +21,7 @@ import {
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
+import type { Misfit } from './misfit.ts'
 
 /** Of one member in a trial. */
 const TRIED_MAX = 100
@@ -30,7 +33,7 @@ export interface Tie {
   /** Undefined if it has not been chosen. */
   readonly host?: Host | undefined
   /** Why it cannot run anywhere. */
-  readonly problem?: string
+  readonly problem?: Reason
 }
 
 /** Undefined if the task can run anywhere. */
@@ -46,7 +49,7 @@ export function tieOf(
   const problem =
     missing === undefined
       ? problemOfHandover(formerUsers, group.record, names)
-      : missingText(missing)
+      : missingStorage(missing)
   if (problem !== undefined) return { colocation, data: [], problem }
   // Its own data first, so that it can run while that of the others is elsewhere.
   const own = colocations.dataIn(names)
@@ -54,11 +57,16 @@ export function tieOf(
   const data = own.length > 0 ? own : (colocation?.data ?? [])
   if (data.length === 0) return { colocation, data, host: colocation?.host }
   const host = onlyHostOf(data)
-  return { colocation, data, ...(host === undefined ? { problem: splitText(data) } : { host }) }
+  return {
+    colocation,
+    data,
+    ...(host === undefined ? { problem: because('DATA_SPLIT', splitText(data)) } : { host }),
+  }
 }
 
-export function missingText(storage: string): string {
-  return `mounts the storage ${storage}, which does not exist: create it with "meseta storage create ${storage} --size 1GB"`
+export function missingStorage(storage: string, alternative = ''): Reason {
+  const message = `mounts the storage ${storage}, which does not exist: create it with "meseta storage create ${storage} --size 1GB"${alternative}`
+  return because('STORAGE_MISSING', message, { storage })
 }
 
 /** @param user the full name of a service, a job or a run */
@@ -84,9 +92,9 @@ export function tryMembers(
   members: readonly Member[],
   room: RemainingOffer,
   isPlaced?: (member: Member, index: number) => boolean,
-): Map<Member, string> {
+): Map<Member, Misfit> {
   const agentId = room.offer.agent_id.value
-  const unfit = new Map<Member, string>()
+  const unfit = new Map<Member, Misfit>()
   for (const member of members) {
     const { name, template, place, tasks, homes } = member
     const there = tasks.filter(({ agent_id }) => agent_id === agentId)

@@ -1,11 +1,13 @@
 /** Explains to operators why a group of tasks cannot be placed. */
 
 import type { Resource } from '../../../protocol/v1/index.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { missingLoginOf } from '../logins/launching.ts'
+import { because, maybe } from '../reasons.ts'
 import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import { storageOf } from '../services/storage/named.ts'
@@ -21,44 +23,62 @@ import type { Hold } from './waiting.ts'
 
 const LISTED_MAX = 5
 
-/** Undefined if no placement has failed, and no framework holds the offers. */
+/** Empty if no placement has failed, and no framework holds the offers. */
 export function explainPlacementFailure(
   state: SchedulerState,
   group: string,
   sees: SeesFramework = () => false,
-): string | undefined {
-  const { placementFailures, feasibility, roles, waits, holders } = state
+): Reason[] {
+  const { roles, waits, holders } = state
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
-  if (refusal !== undefined) return `the masters refuse its role: ${refusal}`
-  const lack = lackOf(state, group) ?? waits.get(group)?.lack
-  if (lack !== undefined) return lack
-  const tied = explainTie(state, group)
-  if (tied !== undefined) return tied
-  const never = feasibility.reasons.get(group)
-  if (never !== undefined) {
-    // `never` already says which amounts are lacking.
-    const causes = [...new Set(placementFailures.get(group)?.values())]
-      .filter((cause) => !cause.startsWith('lacks '))
-      .slice(0, LISTED_MAX)
-    return `fits nowhere: ${never}${causes.length > 0 ? ` (${causes.join('; ')})` : ''}`
-  }
+  if (refusal !== undefined)
+    return [because('ROLE_REFUSED', `the masters refuse its role: ${refusal}`)]
+  const only =
+    obstacleOf(state, group) ??
+    waits.get(group)?.lack ??
+    explainTie(state, group) ??
+    explainInfeasible(state, group)
+  if (only !== undefined) return [only]
   const waiting = waits.get(group)?.group
-  const reasons = [waiting && holders.explain(waiting, sees), lackOfRoom(state, group)]
-  return reasons.filter((each) => each !== undefined).join('; ') || undefined
+  return [waiting && holders.explain(waiting, sees), lackOfRoom(state, group)].filter(
+    (each) => each !== undefined,
+  )
 }
 
-function lackOfRoom(state: SchedulerState, group: string): string | undefined {
+/** Its quota, or else why its placement has failed. */
+export function explainWait(
+  state: SchedulerState,
+  group: TaskGroup,
+  sees?: SeesFramework,
+  shares?: Shares,
+): Reason[] {
+  const quota = explainQuota(state, group, shares)
+  return quota ? [quota] : explainPlacementFailure(state, group.name, sees)
+}
+
+function explainInfeasible(state: SchedulerState, group: string): Reason | undefined {
+  const never = state.feasibility.reasons.get(group)
+  if (never === undefined) return undefined
+  // `never` already says which amounts are lacking.
+  const misfits = [...(state.placementFailures.get(group)?.values() ?? [])]
+  const causes = [...new Set(misfits.flatMap(({ text, lacks }) => (lacks ? [] : text)))]
+  const listed = causes.length > 0 ? ` (${causes.slice(0, LISTED_MAX).join('; ')})` : ''
+  return because('FITS_NOWHERE', `fits nowhere: ${never}${listed}`)
+}
+
+function lackOfRoom(state: SchedulerState, group: string): Reason | undefined {
   const { placementFailures, hold, waits } = state
-  if (hold?.waiter.group.name === group) return holdText(hold)
-  if (hold !== undefined && waits.get(group)?.isBehind) return behindText(hold, group)
+  if (hold?.waiter.group.name === group) return because('HOLDS_RESOURCES', holdText(hold))
+  if (hold !== undefined && waits.get(group)?.isBehind)
+    return because('QUEUED_BEHIND', behindText(hold, group))
   const all = [...(placementFailures.get(group) ?? [])]
-    .map(([host, why]) => `${host}: ${why}`)
+    .map(([host, why]) => `${host}: ${why.text}`)
     .sort()
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
   const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all
   const cause = causeOfSmallOffers(state, group)
-  return `no agent fits now; ${listed.join('; ')}${cause === undefined ? '' : ` (${cause})`}`
+  return because('NO_ROOM', `no agent fits now; ${listed.join('; ')}${cause ? ` (${cause})` : ''}`)
 }
 
 /** Masters cut offers down for quotas. Undefined unless a host has what its offer lacks. */
@@ -77,11 +97,11 @@ function causeOfSmallOffers(
     amountsIn(all.filter(({ reservations = [] }) => reservations.length === 0))
   const withheld = new Set(
     survey.agents.flatMap(({ agent_info, total_resources, allocated_resources }) => {
-      const why = placementFailures.get(name)?.get(agent_info.hostname)
-      if (!why?.startsWith('lacks ')) return []
+      const { lacks } = placementFailures.get(name)?.get(agent_info.hostname) ?? {}
+      if (lacks === undefined) return []
       const free = addAmounts(unreserved(total_resources), unreserved(allocated_resources), -1)
       const hasRoom = excessOf(wanted, free) === undefined
-      return hasRoom ? AMOUNT_NAMES.filter((each) => why.includes(each)) : []
+      return hasRoom ? AMOUNT_NAMES.filter((each) => lacks.includes(each)) : []
     }),
   )
   const top = topRoleOf(rolesOfName(roles, name).main)
@@ -100,14 +120,14 @@ function causeOfSmallOffers(
 }
 
 /** What keeps a group out of the queue: the key to a secret, or a login. */
-function lackOf(state: SchedulerState, name: string): string | undefined {
+function obstacleOf(state: SchedulerState, name: string): Reason | undefined {
   const mayLack = state.secrets.stored.size > 0 || state.logins.mode !== 'none'
   if (!mayLack || state.waits.has(name)) return undefined
   const groups = [...state.plans.values()].flatMap((plan) => plan.groups)
   const group = groups.find((each) => each.name === name)
-  const locked = group && lockedSecretOf(state, group)
-  if (locked === undefined) return group && missingLoginOf(state, group)
-  return `waits for the key to the secret ${locked}; if the key is lost, set the secret again`
+  return (
+    group && (lockedSecretOf(state, group) ?? maybe('AWAITS_LOGIN', missingLoginOf(state, group)))
+  )
 }
 
 /** Undefined unless its next task would exceed the limit of its role. */
@@ -115,7 +135,7 @@ export function explainQuota(
   state: SchedulerState,
   group: TaskGroup,
   shares?: Shares,
-): string | undefined {
+): Reason | undefined {
   const { surveyor, feasibility, roles } = state
   const top = topRoleOf(rolesOfName(roles, group.name).main)
   const limits = surveyor.isFresh(OUTDATED_MS) ? surveyor.last?.limits.get(top) : undefined
@@ -137,7 +157,10 @@ export function explainQuota(
   if (excess === undefined) return undefined
   const others = byTasks ? '' : ', including its idle reservations and other frameworks'
   const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess
-  return `the quota of ${top} limits it to ${limits[excess]} ${unit}${others}`
+  return because(
+    'QUOTA_REACHED',
+    `the quota of ${top} limits it to ${limits[excess]} ${unit}${others}`,
+  )
 }
 
 /** The size of the volumes that its next task must create, MB. */

@@ -26,6 +26,7 @@ import {
 import { type Amounts, amountsIn, type SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'
 import type { PortsToLeave } from './host-ports.ts'
+import { lackOf, type Misfit } from './misfit.ts'
 
 export interface Placement {
   readonly offer: Offer
@@ -104,29 +105,34 @@ export class RemainingOffer {
     return attributeOf(this.offer, attribute)
   }
 
-  /** In a few words, why the task does not fit; undefined if it does. */
-  placementFailure(request: PlacementRequest): string | undefined {
+  /** Undefined if the task fits. */
+  placementFailure(request: PlacementRequest): Misfit | undefined {
     const { template, features, constraints, counts, binding, isSpare, agentId } = request
-    if (agentId !== undefined && agentId !== this.offer.agent_id.value) return 'is another host'
-    const broken = constraints.broken(this, counts) ?? request.barred?.(this.offer)
-    if (broken !== undefined) return broken
-    const missing = features?.length ? missingInOffer(this.offer, features) : undefined
-    if (missing !== undefined) return missing
+    if (agentId !== undefined && agentId !== this.offer.agent_id.value)
+      return { text: 'is another host' }
+    const text =
+      constraints.broken(this, counts) ??
+      request.barred?.(this.offer) ??
+      (features?.length ? missingInOffer(this.offer, features) : undefined)
+    if (text !== undefined) return { text }
     const rest = request.storage?.length ? this.copy() : this
     const storage = rest.#claimFor(request)
-    if (typeof storage === 'string') return storage
-    if (ownStorage(template) !== undefined) {
-      const problem = bindingFailure(template, binding, this.offer, rest.#room)
-      if (problem !== undefined) return problem
-    } else {
-      const lacks = rest.#room.lacks(amountsOf(template, isSpare))
-      if (lacks.length > 0) return `lacks ${lacks.join(', ')}`
-    }
-    const wanted = wantedPorts(template.ports)
-    const fixed = wanted.filter((port) => port > 0)
-    const taken = fixed.find((port) => !this.#ports.some(({ free }) => inRanges(free, port)))
-    if (taken !== undefined) return `port ${taken} is not free`
+    if (storage !== undefined && 'text' in storage) return storage
+    const lack =
+      ownStorage(template) === undefined
+        ? lackOf(rest.#room.lacks(amountsOf(template, isSpare)))
+        : bindingFailure(template, binding, this.offer, rest.#room)
+    if (lack !== undefined) return lack
+    const ofPorts = this.#portProblem(wantedPorts(template.ports))
+    return ofPorts === undefined ? undefined : { text: ofPorts, isAboutPorts: true }
+  }
+
+  #portProblem(wanted: readonly number[]): string | undefined {
     if (wanted.length === 0) return undefined
+    const taken = wanted.find(
+      (port) => port > 0 && !this.#ports.some(({ free }) => inRanges(free, port)),
+    )
+    if (taken !== undefined) return `port ${taken} is not free`
     const free = countOf(this.#ports)
     if (free < wanted.length) return 'too few free ports'
     this.#keptPorts ??= this.#portsToLeave?.(this.offer, countOf(portsOf(this.offer))) ?? 0
@@ -136,12 +142,12 @@ export class RemainingOffer {
   }
 
   /** If that fails, it returns the reason, and this must not be used again. */
-  claimStorage(needs: readonly StorageNeed[], isGroup = false): ClaimedStorage | string {
+  claimStorage(needs: readonly StorageNeed[], isGroup = false): ClaimedStorage | Misfit {
     this.#named ??= new NamedVolumes(this.offer)
     return this.#named.claim(needs, this.#room, isGroup)
   }
 
-  #claimFor({ storage, template, isTrial }: PlacementRequest): ClaimedStorage | string | undefined {
+  #claimFor({ storage, template, isTrial }: PlacementRequest): ClaimedStorage | Misfit | undefined {
     if (!storage?.length) return undefined
     return this.claimStorage(storage, isTrial !== true && partsOf(template).length > 0)
   }

@@ -11,9 +11,11 @@
  */
 
 import type { Resource } from '../../../protocol/v1/index.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { Headroom } from '../../../src/workloads/headroom.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
+import { because } from '../reasons.ts'
 import { rolesOfName } from '../roles.ts'
 import { servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, scheduleEvaluation, VACATE_MS } from '../state.ts'
@@ -93,21 +95,22 @@ export function withHeadroom(state: SchedulerState, waiters: readonly Waiter[]):
     const obstacle = verdict && (verdict.obstacle ?? (queued.has(role) ? 'queue' : undefined))
     if (obstacle === 'drivers') queued.add(role)
     if (verdict === undefined || obstacle !== undefined) barred.add(waiter)
-    wait.lack = obstacle && lackText(obstacle, driverOf(waiter) as Driver)
+    wait.lack = obstacle && explainObstacle(obstacle, driverOf(waiter) as Driver)
   }
   return waiters.filter((each) => !barred.has(each))
 }
 
-function lackText(
+function explainObstacle(
   obstacle: NonNullable<Verdict['obstacle']> | 'queue',
   { headroom, size: own }: Driver,
-) {
-  return {
+): Reason {
+  const message = {
     size: `fits nowhere: no agent that it may use has ${textOf(own)}`,
     services: `would leave no room for an executor (${textOf(headroom)}) in what the agents, the services and its quota allow`,
     drivers: 'waits for another driver to end, or it would take the room that executors need',
     queue: 'waits behind an earlier driver',
   }[obstacle]
+  return because(obstacle === 'size' ? 'FITS_NOWHERE' : 'AWAITS_HEADROOM', message)
 }
 
 function textOf({ cpus, mem, gpus = 0 }: SomeAmounts): string {

@@ -4,9 +4,11 @@
  */
 import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
 import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { readMasterList } from '../master-lists.ts'
+import { because } from '../reasons.ts'
 import { addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 import type { TaskGroup } from './groups.ts'
 
@@ -49,15 +51,16 @@ export class Holders {
   }
 
   /** Undefined unless a framework holds enough for a task of the group. */
-  explain(group: TaskGroup, sees: SeesFramework): string | undefined {
+  explain(group: TaskGroup, sees: SeesFramework): Reason | undefined {
     if (this.#cx.monotonic() - this.#readMs > OUTDATED_MS) return undefined
     const wanted = addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
     const holder = this.#found.find(
       ({ offered_resources = [] }) => excessOf(wanted, amountsIn(offered_resources)) === undefined,
     )
     if (holder === undefined) return undefined
-    return sees(holder.framework_info)
+    const message = sees(holder.framework_info)
       ? heldOffersText(holder)
       : 'another framework leaves its offers unanswered; an operator finds it with "meseta doctor"'
+    return because('OFFERS_HELD', message)
   }
 }

@@ -10,6 +10,7 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import { canBind } from '../services/storage/storage.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
+import type { Misfit } from './misfit.ts'
 
 type Offers = readonly RemainingOffer[]
 type Test = (candidate: RemainingOffer) => boolean
@@ -24,7 +25,7 @@ export class OfferPool {
   /** Those with tasks, each in a list of its own. */
   readonly used: Offers[]
   /** By kind of task (assign.ts): why it fits none of them. */
-  readonly rejections = new Map<string, ReadonlyMap<string, string>>()
+  readonly rejections = new Map<string, ReadonlyMap<string, Misfit>>()
   readonly #byAttribute = new Map<string, readonly Offers[]>()
   #members: ReadonlySet<RemainingOffer> | undefined
   #byAgent: ReadonlyMap<string, Offers> | undefined
@@ -63,12 +64,12 @@ export class OfferPool {
   }
 
   /** By host: why the task does not fit there. */
-  reasonsFor(request: PlacementRequest): Map<string, string> {
-    const reasons = new Map<string, string>()
+  reasonsFor(request: PlacementRequest): Map<string, Misfit> {
+    const reasons = new Map<string, Misfit>()
     for (const each of this.offers) {
       if (reasons.size === REASONS_MAX) break
       if (isEligible(request, each))
-        reasons.set(each.offer.hostname, each.placementFailure(request) ?? '')
+        reasons.set(each.offer.hostname, each.placementFailure(request) ?? { text: '' })
     }
     return reasons
   }
@@ -191,7 +192,7 @@ export function placeOn(
 export function placeAll(
   requests: Iterable<PlacementRequest>,
   candidates: Offers,
-): Placement[] | Map<string, string> {
+): Placement[] | Map<string, Misfit> {
   const pool = new OfferPool(candidates)
   const searches = new Map<PlacementRequest['template'], OfferSearch>()
   const all: Placement[] = []

@@ -1,4 +1,5 @@
 /** What the scheduler remembers about waiting work. None of it is stored. */
+import type { Reason } from '../../../protocol/work/index.ts'
 import type { Workload } from '../workload.ts'
 import type { TaskGroup } from './groups.ts'
 
@@ -32,7 +33,7 @@ export interface Wait {
   /** Number of its tasks at the last evaluation. */
   running: number
   /** Why a task with `headroom` may not start now (headroom.ts). */
-  lack?: string | undefined
+  lack?: Reason | undefined
   /** Of such a task: whether the survey that it has caused is complete. */
   isSurveyed?: boolean
   forecast?: { readonly value: Forecast | undefined; readonly atMs: number }

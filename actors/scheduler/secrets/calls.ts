@@ -1,7 +1,7 @@
 /** Operators' calls about secrets (protocol/work/secrets.ts). */
 
 import { timingSafeEqual } from 'node:crypto'
-import { failure } from '../../../protocol/errors.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName, shortName } from '../../../protocol/work/names.ts'
 import {
   missingSecretWarning,
@@ -12,10 +12,11 @@ import { entries } from '../../../src/paging/index.ts'
 import { encrypt, referenceProblem } from '../../../src/security/secrets/index.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
 import { ROLE, ROLE_TAKES } from '../../../src/workloads/task-spec.ts'
-import { existingJob, existingService, maySee, mayUse } from '../api/access.ts'
-import { warned } from '../api/change.ts'
+import { maySee, mayUse } from '../api/access.ts'
 import type { Caller, Handlers } from '../api/handlers.ts'
+import { existingJob, existingService } from '../api/needs.ts'
 import type { Job } from '../jobs/job.ts'
+import { because, conflict, invalid, notFound } from '../reasons.ts'
 import { checkCertificate, tlsWarnings } from '../services/traffic/certificates.ts'
 import { reassignRoutes, servicesOf } from '../services/traffic/routing.ts'
 import { ServiceWorkload } from '../services/workload.ts'
@@ -54,13 +55,14 @@ export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET
     // A copy, because the data is a view into a buffer of the connection.
     const value = new Uint8Array(view)
     const problem = problemOfName(name) ?? problemOfSize(state, name, value)
-    if (problem !== undefined) return answer.refused(failure('INVALID_MESSAGE', { problem }))
+    if (problem !== undefined) return answer.refused(invalid(problem))
     const checked = checkCertificate(state, servicesOf(state).values(), name, value)
-    if (!checked.ok) return answer.refused(failure('CONFLICT', { problem: checked.error }))
+    if (!checked.ok) return answer.refused(conflict(checked.error))
     const { cx, records, secrets } = state
     const author = caller?.principal ?? given
+    const warnings = checked.value.length > 0 && { warnings: checked.value }
     const done = (change: string, updates: string[]) =>
-      answer.done({ set_secret: { name, change, updates, ...warned(checked.value) } })
+      answer.done({ set_secret: { name, change, updates, ...warnings } })
     if (plan && !hasSecret(state, name)) return done('create', plannedUpdates(state, name, true))
     secrets.keys.withKey((key) => {
       if (!key.ok) return answer.refused(key.error)
@@ -89,13 +91,12 @@ export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET
 
   REMOVE_SECRET(state, { remove_secret: { name } }, answer, caller) {
     const { records, secrets } = state
-    if (!hasSecret(state, name))
-      return answer.refused(failure('NOT_FOUND', { kind: 'secret', id: name }))
+    if (!hasSecret(state, name)) return answer.refused(notFound('secret', name))
     const users = usersOfSecrets(state).get(name)
     if (users !== undefined) {
       const named = visibleTo(caller, users).map(({ record }) => `the ${record.replace('/', ' ')}`)
       const problem = `The secret ${name} is used by ${named.join(', ') || 'the work of another login'}. Take it out of the documents first, and wait until their tasks are replaced.`
-      return answer.refused(failure('CONFLICT', { problem }))
+      return answer.refused(conflict(problem))
     }
     const record = secretPrefix + name
     const { whenRecorded, done } = answer.removing(record)
@@ -113,11 +114,11 @@ export function secretWarnings(
   state: SchedulerState,
   name: string,
   document: ServiceDocument | JobDocument,
-): string[] {
+): Reason[] {
   const missing = secretsIn(document)
     .map((secret) => secretOf(name, secret))
     .filter((secret) => !hasSecret(state, secret))
-    .map(missingSecretWarning)
+    .map((secret) => because('SECRET_MISSING', missingSecretWarning(secret), { secret }))
   return 'update' in document ? [...missing, ...tlsWarnings(state, name, document)] : missing
 }
 

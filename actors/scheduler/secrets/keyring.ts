@@ -3,10 +3,10 @@
  * reads the directory for every request, so it also finds a key that an operator has put there.
  */
 import { posix } from 'node:path'
-import { failure } from '../../../protocol/errors.ts'
 import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/secret-keys.ts'
 import { type ChildSpec, child, type Disk, table } from '../../../src/runtime/index.ts'
 import { idOfKey } from '../../../src/security/secrets/index.ts'
+import { conflict, invalid } from '../reasons.ts'
 
 export function keyring(directory: string): ChildSpec {
   return child({ id: keyringId, behaviour, args: directory })
@@ -27,7 +27,7 @@ const behaviour = table<Keyring, typeof messages, string>({
   handlers: {
     EXCHANGE_KEYS(keyring, { keys, known, drop = [] }, cx) {
       if (keys.some(({ length }) => length !== KEY_BYTES)) {
-        cx.refuse(failure('INVALID_MESSAGE', { problem: `a key must have ${KEY_BYTES} bytes` }))
+        cx.refuse(invalid(`a key must have ${KEY_BYTES} bytes`))
         return
       }
       const { directory } = keyring
@@ -42,7 +42,7 @@ const behaviour = table<Keyring, typeof messages, string>({
         (outcome) => {
           if (!outcome.ok) {
             const problem = `cannot keep keys in ${directory}: ${outcome.error.message}`
-            return cx.deny(held, failure('CONFLICT', { problem }))
+            return cx.deny(held, conflict(problem))
           }
           const lacking = [...outcome.value].filter(([id]) => !known.includes(id))
           cx.answer(held, { keys: lacking.map(([, key]) => key), known: [...outcome.value.keys()] })

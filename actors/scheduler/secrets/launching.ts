@@ -5,10 +5,12 @@
  */
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Secret } from '../../../protocol/v1/resources.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import type { Launch } from '../placement/placed.ts'
+import { because } from '../reasons.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
 import { openSecret } from './store.ts'
@@ -33,11 +35,15 @@ function valuesFor(state: SchedulerState, group: TaskGroup, version: number) {
 }
 
 /** A secret of the pending tasks whose key is missing. They must wait, and not get an agent's file. */
-export function lockedSecretOf(state: SchedulerState, group: TaskGroup): string | undefined {
+export function lockedSecretOf(state: SchedulerState, group: TaskGroup): Reason | undefined {
   if (state.secrets.stored.size === 0) return undefined
   for (const version of new Set(group.pending.map((each) => each.version))) {
-    for (const [name, value] of valuesFor(state, group, version))
-      if (openSecret(state, secretOf(group.name, name), value) === undefined) return name
+    for (const [name, value] of valuesFor(state, group, version)) {
+      const secret = secretOf(group.name, name)
+      if (openSecret(state, secret, value) !== undefined) continue
+      const message = `waits for the key to the secret ${name}; if the key is lost, set the secret again`
+      return because('AWAITS_SECRET_KEY', message, { secret })
+    }
   }
   return undefined
 }

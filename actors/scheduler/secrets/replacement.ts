@@ -4,7 +4,7 @@
  * leader finishes them, and a key that returns with a scheduler or a backup is dropped again.
  */
 import { decode, encode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, failure } from '../../../protocol/errors.ts'
+import { errorReply } from '../../../protocol/errors.ts'
 import {
   checkReplaceKey,
   type KeyReplaced,
@@ -13,6 +13,7 @@ import {
   replaceKeySubject,
 } from '../../../protocol/secret-keys.ts'
 import { type Encrypted, encrypt } from '../../../src/security/secrets/index.ts'
+import { invalid } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import type { StoredRecord } from '../store.ts'
 import { openSecret, type StoredSecret, secretPrefix, secretValue } from './store.ts'
@@ -41,7 +42,7 @@ export function serveKeyReplacement(state: SchedulerState, loaded: readonly Stor
     const answer =
       problem === undefined
         ? replacement.request(request as ReplaceKey)
-        : errorReply(failure('INVALID_MESSAGE', { problem }))
+        : errorReply(invalid(problem))
     cx.publish(reply, encode(answer, formatOf(data)))
   })
 }

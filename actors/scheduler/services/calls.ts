@@ -1,10 +1,12 @@
 /** Calls about services. */
 
-import { type Failure, failure } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { existingService, frameworksSeenBy, maySee } from '../api/access.ts'
+import { frameworksSeenBy, maySee } from '../api/access.ts'
 import type { Answer, Caller, Handlers } from '../api/handlers.ts'
+import { existingService } from '../api/needs.ts'
+import { invalid, notFound } from '../reasons.ts'
 import { removeWorkload, type SchedulerState } from '../state.ts'
 import { onRestored } from './context.ts'
 import { findDependencyCycle } from './dependencies.ts'
@@ -114,23 +116,23 @@ export const serviceCalls: Handlers<Types> = {
     changeService(state, name, answer, (service, { demand }) => {
       const { scale } = service.document
       if (isGlobal(service))
-        return refusal(
+        return invalid(
           `${name} is global, so its hosts decide its count: change place in its document`,
         )
       if (scale !== undefined && (count < scale.min || count > scale.max)) {
-        return refusal(
+        return invalid(
           `${name} is scaled by ${scale.demand === undefined ? 'its load' : 'demand'}, from ${scale.min} to ${scale.max} instances: change scale in its document`,
         )
       }
       if (scale?.retire !== undefined && remove === undefined && count < service.count)
-        return refusal(
+        return invalid(
           `${name} is scaled by demand, and its instances may be busy: lower scale.max in its document, and they end when they are idle`,
         )
       const problem = problemOfCount(service.document, count, service.state_holders)
-      if (problem !== undefined) return refusal(`${name} ${problem}`)
+      if (problem !== undefined) return invalid(`${name} ${problem}`)
       if (remove !== undefined && count < service.count) {
         if (hasStorage(service))
-          return refusal(`${name} has storage, so only its last instances can be removed`)
+          return invalid(`${name} has storage, so only its last instances can be removed`)
         removeInstances(service, remove, count)
       }
       // The time without instances does not count against the deadline of an update.
@@ -145,7 +147,7 @@ export const serviceCalls: Handlers<Types> = {
   PROMOTE_SERVICE(state, { promote_service: { name } }, answer) {
     changeService(state, name, answer, (service) => {
       const { update } = service
-      if (update === undefined || update.promoted) return refusal(`${name} has no canaries`)
+      if (update === undefined || update.promoted) return invalid(`${name} has no canaries`)
       // The old version loses its instances, and could not keep up with a fixed share.
       delete service.shares
       Object.assign(update, { promoted: true, progress_ms: state.cx.now() })
@@ -161,21 +163,21 @@ export const serviceCalls: Handlers<Types> = {
       const wanted = revertTarget(service, version)
       const { secret } = versions.find(({ number }) => number === target) ?? {}
       if (wanted === undefined && version === undefined && secret !== undefined)
-        return refusal(
+        return invalid(
           `only the secret ${secret} of ${name} has changed: to go back, set its former value with "meseta secret set ${qualifyName(secret, roleOfName(name))}"`,
         )
       if (wanted === undefined) {
         const numbers = versions.map(({ number }) => number).join(', ')
         const lack =
           version === undefined ? 'no other version that worked' : `no version ${version}`
-        return refusal(`${name} has ${lack}: it has the versions ${numbers}, and runs ${target}`)
+        return invalid(`${name} has ${lack}: it has the versions ${numbers}, and runs ${target}`)
       }
       if (version === undefined && update?.from !== undefined) cancelUpdate(service, nowMs, by)
       else {
         const restored = { [name]: documentOfVersion(service, wanted) }
         const cycle = findDependencyCycle(state, { service: restored })
         if (cycle !== undefined)
-          return refusal(`each of these services would wait for the next one: ${cycle}`)
+          return invalid(`each of these services would wait for the next one: ${cycle}`)
         revertTo(service, wanted, nowMs, by)
       }
       if (count !== undefined && service.document.scale === undefined) setCount(service, count)
@@ -187,7 +189,7 @@ export const serviceCalls: Handlers<Types> = {
   CANCEL_DEPLOYMENT(state, { cancel_deployment: { name } }, answer) {
     changeService(state, name, answer, (service) => {
       if (!endDeployment(service, 'cancelled'))
-        return refusal(`${name} has no deployment in progress`)
+        return invalid(`${name} has no deployment in progress`)
       if (service.update !== undefined) service.update.paused ??= 'its deployment was cancelled'
       return undefined
     })
@@ -205,11 +207,11 @@ export const serviceCalls: Handlers<Types> = {
       withService(state, name, answer, (workload) => {
         const { document: service } = workload
         if (hasStorage(service))
-          return answer.refused(refusal(`${name} has storage, so its instances cannot move`))
+          return answer.refused(invalid(`${name} has storage, so its instances cannot move`))
         if (isGlobal(service))
-          return answer.refused(refusal(`${name} is global, so its instances cannot move`))
+          return answer.refused(invalid(`${name} is global, so its instances cannot move`))
         if (service.update !== undefined)
-          return answer.refused(refusal(`${name} is being updated: try again afterwards`))
+          return answer.refused(invalid(`${name} is being updated: try again afterwards`))
         if (!agents.ok) return answer.refused(agents.error)
         if (movingCount(service) === 0) rebalance(state, service, agents.value)
         const moving = movingCount(service)
@@ -231,10 +233,6 @@ export const serviceCalls: Handlers<Types> = {
   },
 }
 
-export function refusal(problem: string): Failure {
-  return failure('INVALID_MESSAGE', { problem })
-}
-
 function withService(
   state: SchedulerState,
   name: string,
@@ -243,7 +241,7 @@ function withService(
 ): void {
   const workload = state.workloads.get(servicePrefix + name)
   if (workload instanceof ServiceWorkload) then(workload)
-  else answer.refused(failure('NOT_FOUND', { kind: 'service', id: name }))
+  else answer.refused(notFound('service', name))
 }
 
 /** Answers when the change is written, or with the refusal that `apply` returns. */

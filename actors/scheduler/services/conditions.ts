@@ -17,7 +17,12 @@ import {
 import { generationOf } from './updates/versions.ts'
 
 /** An entry whose condition does not hold. */
-export interface Awaited {
+export interface Awaited extends Unmet {
+  /** Its full name. */
+  readonly service: string
+}
+
+interface Unmet {
   /** Completes "waits for". */
   readonly text: string
   /** It is on its way to complete, which may take any time. */
@@ -31,9 +36,11 @@ export function awaitedBy(
   find: (name: string) => Service | undefined,
   nowMs: number,
 ): Awaited[] {
-  return service.document.after.flatMap(
-    (entry) => unmet(service, entry, find(dependencyName(entry)), nowMs) ?? [],
-  )
+  return service.document.after.flatMap((entry) => {
+    const name = dependencyName(entry)
+    const found = unmet(service, entry, find(name), nowMs)
+    return found ? { ...found, service: name } : []
+  })
 }
 
 function unmet(
@@ -41,7 +48,7 @@ function unmet(
   entry: Dependency,
   other: Service | undefined,
   nowMs: number,
-): Awaited | undefined {
+): Unmet | undefined {
   if (other === undefined) return { text: `${dependencyName(entry)}, which does not exist` }
   const condition = conditionOf(entry)
   if (condition === 'success') return unmetSuccess(service, other)
@@ -53,7 +60,7 @@ function unmet(
   return runs ? undefined : { text: `${other.name} to start` }
 }
 
-function unmetAvailability(service: Service, other: Service, nowMs: number): Awaited | undefined {
+function unmetAvailability(service: Service, other: Service, nowMs: number): Unmet | undefined {
   if (availableCount(other, nowMs) > 0) return undefined
   const completed = [...completedInstances(other).values()]
   if (completed.length === 0) return { text: other.name }
@@ -62,7 +69,7 @@ function unmetAvailability(service: Service, other: Service, nowMs: number): Awa
   return { text: `${other.name}, which has exited without passing its health check` }
 }
 
-function unmetSuccess(service: Service, setup: Service): Awaited | undefined {
+function unmetSuccess(service: Service, setup: Service): Unmet | undefined {
   const { name, document, target, outcome, failures, count } = setup
   const text = `${name} to complete`
   if (!mayComplete(document)) return { text: `${text}, which needs restart = "on-failure"` }

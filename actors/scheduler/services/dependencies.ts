@@ -1,4 +1,5 @@
 /** The field `after`: services that wait for others. */
+import type { Finding } from '../../../protocol/work/index.ts'
 import { conditionOf, dependencyName, mayComplete } from '../../../src/workloads/lifecycle.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import type { SchedulerState } from '../state.ts'
@@ -33,10 +34,10 @@ export function findDependencyCycle(
 }
 
 /** Why a service would wait for ever for another to complete, once the documents are applied. */
-export function problemOfConditions(
+export function* conditionRefusals(
   present: ReadonlyMap<string, { readonly document: ServiceDocument }>,
   given: WorkloadDocuments['service'],
-): string | undefined {
+): Iterable<Finding> {
   const all = new Map([...present].map(([name, { document }]) => [name, document]))
   for (const [name, document] of Object.entries(given)) all.set(name, document)
   for (const [name, { after }] of all) {
@@ -45,9 +46,9 @@ export function problemOfConditions(
       .map(dependencyName)) {
       const setup = all.get(other)
       const isGiven = Object.hasOwn(given, name) || Object.hasOwn(given, other)
-      if (isGiven && setup !== undefined && !mayComplete(setup))
-        return `service.${name}.after waits for the success of ${other}, which is restarted whenever it ends: give ${other} restart = "on-failure", or change that entry`
+      if (!isGiven || setup === undefined || mayComplete(setup)) continue
+      const message = `service.${name}.after waits for the success of ${other}, which is restarted whenever it ends: give ${other} restart = "on-failure", or change that entry`
+      yield { code: 'INVALID_FIELD', message, kind: 'service', name, field: 'after' }
     }
   }
-  return undefined
 }

@@ -86,7 +86,7 @@ function matchesOf(state: SchedulerState, service: Service, survey: Survey): Map
     const hasOwnRoom = (ownStorage(template) !== undefined && bound.has(id)) || task?.borrowed
     const counts = task === undefined ? all : none
     const request = { template, features, constraints, counts, random: 0, newBindingId: '' }
-    const problem = hasOwnRoom ? undefined : room.placementFailure(request)
+    const problem = hasOwnRoom ? undefined : room.placementFailure(request)?.text
     return problem ?? portProblem(template, agents.get(id), task)
   }
   const role = usesStorage(template) ? roles.storage : roles.main

@@ -1,5 +1,6 @@
 /** The stored record of a service, and what can be read from it. */
 
+import type { FailureCause } from '../../../protocol/work/index.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
@@ -140,7 +141,7 @@ export interface PreemptedInstance {
 }
 
 /** Failures in a row. */
-interface Failures {
+export interface Failures extends Pick<FailureCause, 'missing_volume'> {
   readonly version: number
   readonly count: number
   readonly until_ms: number
@@ -148,7 +149,8 @@ interface Failures {
 }
 
 export interface FailedTask
-  extends Readonly<Pick<TaskRecord, 'task_id' | 'index' | 'version' | 'agent_id' | 'host'>> {
+  extends Readonly<Pick<TaskRecord, 'task_id' | 'index' | 'version' | 'agent_id' | 'host'>>,
+    FailureCause {
   readonly ended_ms: number
   readonly reason: string
   readonly exit_code?: number
@@ -210,4 +212,8 @@ export function versionToLaunch({ update, target }: Service): number {
 export function hasWantedVersion(service: Service, { version }: TaskRecord): boolean {
   const isPaused = service.update?.paused !== undefined
   return version === versionToLaunch(service) || (isPaused && version === service.target)
+}
+
+export function failureText([index, { count, reason }]: [string, Failures]): string {
+  return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
 }

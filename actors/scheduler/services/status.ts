@@ -1,6 +1,7 @@
 /** Describes services to operators. */
 
 import type {
+  Reason,
   ServiceCompletion,
   ServiceDetails,
   ServiceFailure,
@@ -9,11 +10,13 @@ import type {
   WorkTask,
   WorkVersion,
 } from '../../../protocol/work/index.ts'
+import { causeInText } from '../../../protocol/work/older-wording.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import { loginsState } from '../logins/list.ts'
-import { explainPlacementFailure, explainQuota } from '../placement/failures.ts'
+import { explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import type { Preemptions } from '../preemptions.ts'
+import { because, explained, maybe } from '../reasons.ts'
 import { rolesOfName } from '../roles.ts'
 import type { SchedulerState } from '../state.ts'
 import type { TaskRecord } from '../task-records.ts'
@@ -23,6 +26,8 @@ import { explainPreempted } from './preemption.ts'
 import {
   availableCount,
   type Deployment,
+  type Failures,
+  failureText,
   isAvailable,
   isReady,
   isScaledToZero,
@@ -49,16 +54,17 @@ export function serviceState(
   const doubtful = members.filter(
     (task) => silentAgents.has(task.agent_id) && isAvailable(service, task, nowMs),
   )
+  const direct = reasonsOf(state, workload, sees)
+  const other =
+    (repeated && explainFailure(repeated)) ??
+    maybe('SCALING_FAILED', demand?.problem) ??
+    (isScaledToZero(service) ? because('IDLE', 'starts on demand') : undefined)
   const reasons = [
     silenceOf(doubtful),
-    explainPreempted(service),
-    reasonOf(state, workload, sees) ??
-      (repeated && failureText(repeated)) ??
-      demand?.problem ??
-      idlenessOf(service),
-    explainUnserved(state, service),
+    maybe('PREEMPTED', explainPreempted(service)),
+    ...(direct.some(Boolean) ? direct : [other]),
+    maybe('PORT_UNSERVED', explainUnserved(state, service)),
   ]
-  const reason = reasons.filter((each) => each !== undefined).join('; ')
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const moving = movingCount(service)
   const completed = completedInstances(service).size
@@ -73,7 +79,7 @@ export function serviceState(
     ...(completed > 0 && { completed }),
     version: target,
     state: stateOf(service, nowMs),
-    ...(reason !== '' && { reason }),
+    ...explained(reasons),
     ...(failing !== undefined && { failing: Number(failing) }),
     ...(repeated !== undefined && { keeps_failing: true }),
     ...(moving > 0 && { moving }),
@@ -90,15 +96,13 @@ export function serviceState(
   }
 }
 
-function silenceOf([first, ...others]: readonly TaskRecord[]): string | undefined {
+function silenceOf([first, ...others]: readonly TaskRecord[]): Reason | undefined {
   if (first === undefined) return undefined
-  return others.length === 0
-    ? `instance ${first.index} is on ${first.host}, which does not answer`
-    : `${others.length + 1} instances are on hosts that do not answer`
-}
-
-function idlenessOf(service: Service): string | undefined {
-  return isScaledToZero(service) ? 'starts on demand' : undefined
+  const message =
+    others.length === 0
+      ? `instance ${first.index} is on ${first.host}, which does not answer`
+      : `${others.length + 1} instances are on hosts that do not answer`
+  return because('AGENT_SILENT', message)
 }
 
 function preemptionsState({
@@ -119,8 +123,7 @@ export function serviceDetails(state: SchedulerState, service: Service): Service
   const roles = rolesOfName(state.roles, name)
   const unfit: Record<string, number> = {}
   for (const cause of state.placementFailures.get(name)?.values() ?? []) {
-    const [, lacking] = /^lacks (\w+)/.exec(cause) ?? []
-    const kind = lacking ?? (/^port \d|free ports$/.test(cause) ? 'ports' : 'place')
+    const kind = cause.lacks?.[0] ?? (cause.isAboutPorts ? 'ports' : 'place')
     unfit[kind] = (unfit[kind] ?? 0) + 1
   }
   return {
@@ -147,29 +150,37 @@ function isCompleted(service: Service): boolean {
 }
 
 /** Why the service is not running as it should. The most direct cause wins. */
-function reasonOf(
+function reasonsOf(
   state: SchedulerState,
   workload: ServiceWorkload,
   sees: SeesFramework,
-): string | undefined {
-  const { name, failures, target, update } = workload.document
-  const storage = explainStorage(state, workload)
-  if (storage !== undefined) return storage
-  if (update?.paused !== undefined) return update.paused
-  const wanted = state.plans.get(workload.record)?.groups.find(({ pending }) => pending.length > 0)
-  // A service that has completed needs nothing any more.
-  const awaited = isCompleted(workload.document) ? [] : workload.awaited().map(({ text }) => text)
-  if (awaited.length > 0) return `waits for ${awaited.join(', ')}`
+): Array<Reason | undefined> {
+  const { failures, target, update } = workload.document
   const failure = failureOf(failures, target, state.cx.now())
-  if (failure !== undefined) return failureText(failure)
-  const hosts = explainHosts(workload.document)
-  if (hosts !== undefined) return uncheckedOf(workload) ?? hosts
-  if (!wanted) return uncheckedOf(workload) ?? movesOf(workload.document)
-  const placement = explainQuota(state, wanted) ?? explainPlacementFailure(state, name, sees)
-  const [crowded] = workload.crowded(state.cx.now())
-  if (crowded === undefined) return placement ?? 'waits for an offer'
-  const stuck = `the new instance ${crowded} does not fit beside the old one, which update.min_available keeps running`
-  return placement === undefined ? stuck : `${stuck}; ${placement}`
+  const first =
+    explainStorage(state, workload) ??
+    maybe('UPDATE_PAUSED', update?.paused) ??
+    explainAwaited(workload) ??
+    (failure && explainFailure(failure))
+  if (first !== undefined) return [first]
+  const hosts = maybe('UNFIT_HOSTS', explainHosts(workload.document))
+  const wanted = state.plans.get(workload.record)?.groups.find(({ pending }) => pending.length > 0)
+  if (hosts || !wanted)
+    return [uncheckedOf(workload) ?? hosts ?? maybe('MOVING', movesOf(workload.document))]
+  const placement = explainWait(state, wanted, sees)
+  const [index] = workload.crowded(state.cx.now())
+  if (index === undefined)
+    return placement.length > 0 ? placement : [because('AWAITS_OFFER', 'waits for an offer')]
+  const stuck = `the new instance ${index} does not fit beside the old one, which update.min_available keeps running`
+  return [because('NO_ROOM_BESIDE', stuck, { index }), ...placement]
+}
+
+function explainAwaited(workload: ServiceWorkload): Reason | undefined {
+  // A service that has completed needs nothing any more.
+  const awaited = isCompleted(workload.document) ? [] : workload.awaited()
+  if (awaited.length === 0) return undefined
+  const message = `waits for ${awaited.map(({ text }) => text).join(', ')}`
+  return because('AWAITS_SERVICES', message, { services: awaited.map(({ service }) => service) })
 }
 
 export function movingCount({ members }: Service): number {
@@ -202,22 +213,24 @@ function repeatedFailureOf(service: Service, nowMs: number) {
   })
 }
 
-function failureText([index, { count, reason }]: [string, Service['failures'][string]]): string {
-  return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
+function explainFailure(failure: [string, Failures]): Reason {
+  return because('INSTANCE_FAILED', failureText(failure), { index: Number(failure[0]) })
 }
 
 /** An instance that has not passed its init tasks or its health check. Perhaps it never will. */
-function uncheckedOf(workload: ServiceWorkload): string | undefined {
+function uncheckedOf(workload: ServiceWorkload): Reason | undefined {
   const service = workload.document
-  const waiting = service.members.find((task) => task.waits_for && task.ending !== true)
-  if (waiting !== undefined) return `instance ${waiting.index} waits for ${waiting.waits_for}`
-  const unready = service.members.find(
-    (task) => task.state === 'running' && task.ending !== true && !isReady(service, task),
-  )
-  if (unready === undefined) return undefined
-  const check = checkText(workload.templateOf(unready))
-  const how = unready.healthy === false ? 'fails its' : 'has not passed its first'
-  return `instance ${unready.index} ${how} health check${check}`
+  const staying = service.members.filter(({ ending }) => ending !== true)
+  const task =
+    staying.find(({ waits_for }) => waits_for) ??
+    staying.find((each) => each.state === 'running' && !isReady(service, each))
+  if (task === undefined) return undefined
+  const { index, waits_for, healthy } = task
+  if (waits_for)
+    return because('AWAITS_PART', `instance ${index} waits for ${waits_for}`, { index })
+  const how = healthy === false ? 'fails its' : 'has not passed its first'
+  const message = `instance ${index} ${how} health check${checkText(workload.templateOf(task))}`
+  return because(healthy === false ? 'UNHEALTHY' : 'AWAITS_HEALTH', message, { index })
 }
 
 function taskState(task: TaskRecord, isReady: boolean): WorkTask {
@@ -249,6 +262,7 @@ export function instances(service: Service, nowMs: number): WorkTask[] {
 
 export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[] {
   return failed_tasks.map(({ host, ended_ms, ...rest }) => ({
+    ...causeInText(rest.reason),
     ...rest,
     hostname: host,
     ended: ended_ms / 1000,

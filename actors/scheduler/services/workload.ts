@@ -1,6 +1,7 @@
 /** Wraps a service (reconciler.ts) as a workload. */
 
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { exitStatusOf } from '../../../src/client/task.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
@@ -8,7 +9,7 @@ import { routesOf } from '../../../src/workloads/traffic.ts'
 import type { TaskGroup } from '../placement/groups.ts'
 import { priorityOf } from '../placement/victims.ts'
 import { isPreempted, withPreemption } from '../preemptions.ts'
-import { backoffMs, type TaskRecord } from '../task-records.ts'
+import { backoffMs, causeOfFailure, type TaskRecord } from '../task-records.ts'
 import type { EvaluationContext, Plan, Workload } from '../workload.ts'
 import { completes, recordCompletion } from './completions.ts'
 import type { Awaited } from './conditions.ts'
@@ -205,13 +206,12 @@ export class ServiceWorkload implements Workload {
     const isProven = nowMs - (task.running_ms ?? nowMs) >= PROVEN_MS
     const count = before?.version === task.version && !isProven ? before.count + 1 : 1
     const until_ms = nowMs + backoffMs(count)
-    failures[task.index] = { version: task.version, count, until_ms, reason }
+    const cause = causeOfFailure(status)
     const { task_id, index, version, agent_id, host } = task
-    const exit_code = exitStatusOf(status)
-    const failed = {
-      ...{ task_id, index, version, agent_id, host, ended_ms: nowMs, reason },
-      ...(exit_code !== undefined && { exit_code }),
-    }
+    const { missing_volume } = cause
+    failures[index] = defined({ version, count, until_ms, reason, missing_volume })
+    const ended = { task_id, index, version, agent_id, host, ended_ms: nowMs }
+    const failed = defined({ ...ended, reason, ...cause, exit_code: exitStatusOf(status) })
     const { failed_tasks = [] } = this.document
     this.document.failed_tasks = [...failed_tasks, failed].slice(-FAILED_TASKS_MAX)
   }

@@ -3,10 +3,12 @@
  * the first have ended. A database often saves as it stops, and an early successor would overwrite that.
  */
 import type { Offer, TaskStatus } from '../../../../protocol/v1/index.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
 import { writtenPaths } from '../../../../src/workloads/written-paths.ts'
+import { because } from '../../reasons.ts'
 import type { SchedulerState } from '../../state.ts'
 import type { StoredRecord } from '../../store.ts'
 import { applyStatus, type TaskRecord } from '../../task-records.ts'
@@ -87,13 +89,16 @@ export function problemOfHandover(
   users: readonly FormerUser[],
   record: string,
   names: readonly string[],
-): string | undefined {
+): Reason | undefined {
   const user = users.find((each) => each.record !== record && names.includes(each.storage))
   if (user === undefined) return undefined
   const { task_id, host, agent_id, state } = user.task
   const text = `waits for the task ${task_id} on ${host} to end, which still has the storage ${user.storage}`
-  if (state !== 'unreachable') return text
-  return `${text}. If the host is lost, run "meseta agent gone ${agent_id} --yes"`
+  const advice =
+    state === 'unreachable'
+      ? `. If the host is lost, run "meseta agent gone ${agent_id} --yes"`
+      : ''
+  return because('DATA_IN_USE', text + advice, { task_id, host, storage: user.storage })
 }
 
 /** Why a task must not write to its paths on an agent yet. Undefined if it may everywhere. */

@@ -1,14 +1,15 @@
 /** Lists, creates and removes named storage. */
 
-import { failure } from '../../../../protocol/errors.ts'
 import type { WorkStorage } from '../../../../protocol/work/index.ts'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { LABEL, LABEL_TAKES } from '../../../../src/workloads/storage.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
-import { existingJob, existingService, maySee, mayUse } from '../../api/access.ts'
+import { maySee, mayUse } from '../../api/access.ts'
 import type { Handlers } from '../../api/handlers.ts'
 import { recordAnswer } from '../../api/idempotency.ts'
+import { existingJob, existingService } from '../../api/needs.ts'
+import { conflict, invalid, notFound } from '../../reasons.ts'
 import { rolesOfName } from '../../roles.ts'
 import { type SchedulerState, scheduleEvaluation } from '../../state.ts'
 import type { Workload } from '../../workload.ts'
@@ -42,9 +43,9 @@ export const namedStorageCalls: Handlers<
       : ROLE.test(roleOfName(name) ?? '*')
         ? undefined
         : `its role must be ${ROLE_TAKES}`
-    if (problem !== undefined) return answer.refused(failure('INVALID_MESSAGE', { problem }))
+    if (problem !== undefined) return answer.refused(invalid(problem))
     if (state.namedStorage.has(name))
-      return answer.refused(failure('CONFLICT', { problem: `the storage ${name} exists already` }))
+      return answer.refused(conflict(`the storage ${name} exists already`))
     const nowMs = state.cx.now()
     const storage: NamedStorage = {
       ...{ name, size, created_ms: nowMs, external: true },
@@ -59,8 +60,7 @@ export const namedStorageCalls: Handlers<
 
   FORGET_NAMED_STORAGE(state, { forget_named_storage: { name, keep }, request_id: id }, answer) {
     const storage = state.namedStorage.get(name)
-    if (storage === undefined)
-      return answer.refused(failure('NOT_FOUND', { kind: 'storage', id: name }))
+    if (storage === undefined) return answer.refused(notFound('storage', name))
     const users = usersOfStorage(state, keep ? 'running' : 'all').get(name) ?? []
     const names = users.map(({ record }) => record.replace('/', ' ')).join(', ')
     const advice = keep
@@ -73,7 +73,7 @@ export const namedStorageCalls: Handlers<
       const problem = isCopied
         ? `the storage ${name} is being copied`
         : `the storage ${name} is in use by ${names}: ${advice}`
-      return answer.refused(failure('CONFLICT', { problem }))
+      return answer.refused(conflict(problem))
     }
     const body = { forget_named_storage: { storage: describer(state)(storage) } }
     if (keep) {

@@ -1,9 +1,10 @@
 /** What documents mean for named storage, and for the groups that must be on one host. */
+import type { Finding, Reason, ReasonCode } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { groupBy } from '../../../../src/base/group-by.ts'
 import type { WorkloadDocuments } from '../../../../src/workloads/spec.ts'
 import type { Change } from '../../api/change.ts'
-import { missingText } from '../../placement/colocated-host.ts'
+import { missingStorage } from '../../placement/colocated-host.ts'
 import {
   Colocations,
   isSameHolder,
@@ -12,7 +13,9 @@ import {
   splitText,
 } from '../../placement/colocation.ts'
 import { FRESH_MS } from '../../placement/survey.ts'
+import { because, refusalAbout } from '../../reasons.ts'
 import type { SchedulerState } from '../../state.ts'
+import { eachDocument } from '../../workload.ts'
 import { isJob, type NamedStorage, namedPrefix, saveNamed, storageOf } from './named.ts'
 import { NAMED_FOLDER } from './named-volumes.ts'
 import { unfitIn } from './unfit-groups.ts'
@@ -20,26 +23,26 @@ import { unfitIn } from './unfit-groups.ts'
 const SERVICES_MAX = 100
 
 /** Each mention of named storage in the documents. */
-export function mountsIn({ service, job }: WorkloadDocuments) {
-  return Object.entries({ service, job }).flatMap(([kind, documents]) =>
-    Object.entries<WorkloadDocuments['service' | 'job'][string]>(documents).flatMap(
-      ([user, document]) =>
-        storageOf(user, document).map(([name, size]) => ({ kind, user, document, name, size })),
-    ),
+export function mountsIn(documents: WorkloadDocuments) {
+  return eachDocument(documents).flatMap(({ kind, name: user, document }) =>
+    storageOf(user, document).map(([name, size]) => ({ kind, user, document, name, size })),
   )
 }
 
-/** Why the documents cannot be applied; undefined if they can. */
-export function problemOfStorage(
+export function* storageRefusals(
   state: SchedulerState,
   documents: WorkloadDocuments,
   changes: readonly Change[],
-): string | undefined {
+): Iterable<Finding> {
   const mounts = mountsIn(documents)
   const created = new Set(mounts.flatMap(({ name, size }) => (size === undefined ? [] : name)))
-  const missing = mounts.find(({ name }) => !created.has(name) && !state.namedStorage.has(name))
-  if (missing !== undefined)
-    return `${missing.kind}.${missing.user} ${missingText(missing.name)}, or give it a size`
+  for (const { kind, user, name } of mounts)
+    if (!created.has(name) && !state.namedStorage.has(name))
+      yield* refusalAbout(
+        { kind, name: user },
+        missingStorage(name, ', or give it a size'),
+        'storage',
+      )
   const after = colocationsAfter(state, changes)
   for (const { workload, summary } of changes) {
     const data = after?.get(workload.record)?.data ?? []
@@ -54,9 +57,11 @@ export function problemOfStorage(
     const first = isRemoved
       ? ' A removed service must first be applied by itself, without same_host.'
       : ''
-    return `${summary.kind}.${summary.name} ${splitText(data)}, and apply again.${first}`
+    yield* refusalAbout(
+      summary,
+      because('DATA_SPLIT', `${splitText(data)}, and apply again.${first}`),
+    )
   }
-  return undefined
 }
 
 /** Undefined if none of the changed services and jobs is tied to a host. */
@@ -87,16 +92,17 @@ export function storageWarnings(
   state: SchedulerState,
   documents: WorkloadDocuments,
   changes: readonly Change[],
-): Map<string, string[]> {
-  const warnings = new Map<string, string[]>()
-  const warn = (record: string, text: string) =>
-    warnings.set(record, [...(warnings.get(record) ?? []), text])
+): Map<string, Reason[]> {
+  const warnings = new Map<string, Reason[]>()
+  const warn = (record: string, code: ReasonCode, message: string) =>
+    warnings.set(record, [...(warnings.get(record) ?? []), because(code, message)])
   for (const { kind, user, name, size = 0 } of mountsIn(documents)) {
     const binding = state.namedStorage.get(name)?.binding
     const present = binding?.used ? binding.volumes[NAMED_FOLDER] : undefined
     if (present !== undefined && size > present)
       warn(
         `${kind}/${user}`,
+        'STORAGE_KEPT',
         `asks for ${size} MB of the storage ${shortName(name)}, which keeps its ${present} MB until it is moved`,
       )
   }
@@ -105,7 +111,7 @@ export function storageWarnings(
   const sized = { ...state, namedStorage: withSizesOf(state, documents) }
   for (const colocation of new Set(changes.map(({ workload }) => after.get(workload.record))))
     if (colocation !== undefined)
-      for (const [{ record }, text] of unfitIn(sized, colocation)) warn(record, text)
+      for (const [{ record }, text] of unfitIn(sized, colocation)) warn(record, 'GROUP_UNFIT', text)
   return warnings
 }
 

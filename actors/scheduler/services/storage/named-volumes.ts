@@ -3,7 +3,8 @@ import type { Offer, OfferOperation, Resource } from '../../../../protocol/v1/in
 import { namedStoragePath } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { operations, type Room } from '../../../../src/framework/index.ts'
-import { isReserved, reservedFor, type VolumeBinding, volumeId } from './storage.ts'
+import type { Misfit } from '../../placement/misfit.ts'
+import { isReserved, reservedFor, takeVolume, type VolumeBinding, volumeId } from './storage.ts'
 
 /** The one volume in the binding of named storage. */
 export const NAMED_FOLDER = 'data'
@@ -43,18 +44,18 @@ export class NamedVolumes {
     return copy
   }
 
-  /** If that fails, it returns the reason in a few words, and this and `room` must not be used again. */
-  claim(needs: readonly StorageNeed[], room: Room, isGroup = false): ClaimedStorage | string {
+  /** If that fails, it returns the reason, and this and `room` must not be used again. */
+  claim(needs: readonly StorageNeed[], room: Room, isGroup = false): ClaimedStorage | Misfit {
     const role = this.#offer.allocation_info?.role ?? '*'
     const bindings = new Map<string, VolumeBinding>()
     const resources: Resource[] = []
     const steps: OfferOperation[] = []
     for (const need of needs) {
       const { name } = need
-      if (isGroup && this.#ofGroups.has(name)) return 'is starting another instance'
+      if (isGroup && this.#ofGroups.has(name)) return { text: 'is starting another instance' }
       if (isGroup) this.#ofGroups.add(name)
       const found = this.#created.get(name) ?? this.#find(need) ?? this.#create(need, room, steps)
-      if (typeof found === 'string') return found
+      if ('text' in found) return found
       const [binding, volume] = found
       bindings.set(name, binding)
       const disk = {
@@ -66,27 +67,26 @@ export class NamedVolumes {
     return { bindings, resources, operations: steps }
   }
 
-  #find({ name, binding }: StorageNeed): readonly [VolumeBinding, Resource] | string | undefined {
+  #find({ name, binding }: StorageNeed): readonly [VolumeBinding, Resource] | Misfit | undefined {
     if (binding === undefined) return undefined
     const id = volumeId(binding, NAMED_FOLDER)
     const { agent_id, resources = [] } = this.#offer
     if (binding.agent_id !== agent_id.value)
-      return binding.used ? `the storage ${shortName(name)} is on ${binding.host}` : undefined
+      return binding.used
+        ? { text: `the storage ${shortName(name)} is on ${binding.host}` }
+        : undefined
     const volume = resources.find(({ disk }) => disk?.persistence?.id === id)
     if (volume !== undefined) return [binding, volume]
-    return binding.used ? `has not offered the storage ${shortName(name)}` : undefined
+    return binding.used ? { text: `has not offered the storage ${shortName(name)}` } : undefined
   }
 
   #create(
     { name, size, newId: id, owner }: StorageNeed,
     room: Room,
     steps: OfferOperation[],
-  ): readonly [VolumeBinding, Resource] | string {
-    const amounts = { cpus: 0, mem: 0, disk: size }
-    if (room.lacks(amounts).length > 0) return 'lacks disk'
-    const [taken, ...others] = room.take(amounts)
-    // A volume cannot span several resources.
-    if (taken === undefined || others.length > 0) return 'lacks disk in one piece'
+  ): readonly [VolumeBinding, Resource] | Misfit {
+    const taken = takeVolume(room, size)
+    if ('lacks' in taken) return taken
     const { agent_id, hostname: host, allocation_info } = this.#offer
     const reserved = reservedFor(taken, id, allocation_info?.role ?? '*', owner)
     const volume: Resource = {

@@ -1,7 +1,7 @@
 /** Keeps the data of removed services, for a new service with the same name. */
-import { failure } from '../../../../protocol/errors.ts'
 import { volumeLabelPrefix, type WorkHome } from '../../../../protocol/work/index.ts'
 import type { Handlers } from '../../api/handlers.ts'
+import { invalid, notFound } from '../../reasons.ts'
 import { rolesOfName } from '../../roles.ts'
 import type { SchedulerState } from '../../state.ts'
 import { ServiceWorkload, servicePrefix } from '../workload.ts'
@@ -49,14 +49,14 @@ export function forgetRetainedVolumes(state: SchedulerState, name: string): void
 export const storageCalls: Handlers<'GET_STORAGE' | 'FORGET_STORAGE'> = {
   GET_STORAGE(state, { get_storage: { name } }, answer) {
     const homes = bindingsOf(state, name)
-    if (homes === undefined) answer.refused(failure('NOT_FOUND', { kind: 'service', id: name }))
+    if (homes === undefined) answer.refused(notFound('service', name))
     else answer.done({ get_storage: { role: rolesOfName(state.roles, name).storage, homes } })
   },
 
   FORGET_STORAGE(state, { forget_storage: { name, index } }, answer) {
     const known = bindingsOf(state, name)
     if (known === undefined) {
-      answer.refused(failure('NOT_FOUND', { kind: 'service', id: name }))
+      answer.refused(notFound('service', name))
       return
     }
     const homes = known.filter((binding) => index === undefined || binding.index === index)
@@ -64,7 +64,7 @@ export const storageCalls: Handlers<'GET_STORAGE' | 'FORGET_STORAGE'> = {
     if (used.length > 0) {
       const instances = used.map((binding) => binding.index).join(', ')
       const problem = `the data of ${name} is in use by its instances ${instances}: scale it down or remove it first`
-      answer.refused(failure('INVALID_MESSAGE', { problem }))
+      answer.refused(invalid(problem))
       return
     }
     const body = { forget_storage: { role: rolesOfName(state.roles, name).storage, homes } }

@@ -12,6 +12,7 @@ import { operations, type Room } from '../../../../src/framework/index.ts'
 import { launchAmounts } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
+import { lackOf, type Misfit } from '../../placement/misfit.ts'
 
 export interface VolumeBinding {
   /** In the label of its reservations, and at the beginning of its volume ids. */
@@ -68,33 +69,43 @@ export function canBind({ allocation_info }: Offer): boolean {
   return (allocation_info?.role ?? '*') !== '*'
 }
 
-/** In a few words, why the instance does not fit; undefined if it does. */
+/** Undefined if the instance fits. */
 export function bindingFailure(
   template: Template,
   binding: VolumeBinding | undefined,
   offer: Offer,
   room: Room,
-): string | undefined {
+): Misfit | undefined {
   const own = ownResources(offer, binding)
   if (binding?.used === true) {
-    if (binding.agent_id !== offer.agent_id.value) return `its data is on ${binding.host}`
+    if (binding.agent_id !== offer.agent_id.value) return { text: `its data is on ${binding.host}` }
     const lost = Object.keys(binding.volumes).find(
       (folder) => volumeIn(own, volumeId(binding, folder)) === undefined,
     )
-    if (lost !== undefined) return `the volume ${volumeId(binding, lost)} is in use or missing`
+    if (lost !== undefined)
+      return { text: `the volume ${volumeId(binding, lost)} is in use or missing` }
   }
-  const lacks = room.lacks(missingAmounts(template, own))
-  if (lacks.length > 0) return `lacks ${lacks.join(', ')}`
+  const lack = lackOf(room.lacks(missingAmounts(template, own)))
+  if (lack !== undefined) return lack
   const trial = room.copy()
   trial.take(missingAmounts(template, own))
   for (const [folder, megabytes] of Object.entries(ownStorage(template) ?? {})) {
     if (binding !== undefined && volumeIn(own, volumeId(binding, folder)) !== undefined) continue
-    const disk = { cpus: 0, mem: 0, disk: megabytes }
-    if (trial.lacks(disk).length > 0) return 'lacks disk'
-    // A volume cannot span several resources.
-    if (trial.take(disk).length !== 1) return 'lacks disk in one piece'
+    const taken = takeVolume(trial, megabytes)
+    if ('lacks' in taken) return taken
   }
   return undefined
+}
+
+/** A volume cannot span several resources. */
+export function takeVolume(
+  room: Room,
+  megabytes: number,
+): Resource | Required<Pick<Misfit, 'text' | 'lacks'>> {
+  const amounts = { cpus: 0, mem: 0, disk: megabytes }
+  if (room.lacks(amounts).length > 0) return { text: 'lacks disk', lacks: ['disk'] }
+  const [taken, ...others] = room.take(amounts)
+  return taken && others.length === 0 ? taken : { text: 'lacks disk in one piece', lacks: ['disk'] }
 }
 
 /** Call this only if the instance fits. `newId` and `newOwner` are for a new binding. */

@@ -6,6 +6,7 @@ import { storageNeeds, tryMembers } from '../../placement/colocated-host.ts'
 import { type Colocation, commandFor, type Member } from '../../placement/colocation.ts'
 import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
 import { unusedAgents } from '../../placement/forecast.ts'
+import type { Misfit } from '../../placement/misfit.ts'
 import { rolesOfName } from '../../roles.ts'
 import type { SchedulerState } from '../../state.ts'
 
@@ -25,10 +26,9 @@ export function unfitIn(
     for (const member of data.length > 0 ? members : []) {
       const broken = new Constraints(member.place, state.region).broken(room, new SpreadCounts([]))
       if (broken !== undefined)
-        unfit.set(
-          member,
-          `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
-        )
+        unfit.set(member, {
+          text: `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
+        })
     }
     if (unfit.size === 0) return []
     trials.push({ agentId: agent_id.value, hostname, free, unfit })
@@ -42,7 +42,7 @@ export function unfitIn(
   const needed = amountsToPlace(state, members, best.agentId)
   return [...best.unfit].map(([member, why]) => [
     member,
-    `${where}: ${why}${shortageText(why, needed, best.free)}`,
+    `${where}: ${why.text}${shortageText(why, needed, best.free)}`,
   ])
 }
 
@@ -72,9 +72,8 @@ function amountsToPlace(
 }
 
 /** Empty if the reason is not a lack of resources. */
-function shortageText(why: string, needed: Amounts, free: Amounts): string {
-  const lacking = /^lacks (.*)/.exec(why)?.[1]?.split(/,? /) ?? []
-  const names = AMOUNT_NAMES.filter((name) => lacking.includes(name) && needed[name] > free[name])
+function shortageText({ lacks = [] }: Misfit, needed: Amounts, free: Amounts): string {
+  const names = AMOUNT_NAMES.filter((name) => lacks.includes(name) && needed[name] > free[name])
   if (names.length === 0) return ''
   const amounts = names.map((name) => {
     const [wanted, left] = [needed[name], free[name]].map((each) => Number(each.toFixed(3)))

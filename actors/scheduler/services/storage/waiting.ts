@@ -1,8 +1,11 @@
 /** Says why a task cannot have its data or the host of its group, and what to do about it. */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
+import { causeInText } from '../../../../protocol/work/older-wording.ts'
 import { type Tie, tieOf } from '../../placement/colocated-host.ts'
 import { commandFor, type Data, type Holder, holderText } from '../../placement/colocation.ts'
 import type { PendingTask, TaskGroup } from '../../placement/groups.ts'
+import { because } from '../../reasons.ts'
 import type { SchedulerState } from '../../state.ts'
 import { askAgents } from '../hosts.ts'
 import type { ServiceWorkload } from '../workload.ts'
@@ -84,42 +87,57 @@ function obstacleOf(agents: readonly AgentState[], binding: VolumeBinding): Obst
 export function explainStorage(
   state: SchedulerState,
   { record, document: service }: ServiceWorkload,
-): string | undefined {
+): Reason | undefined {
   const { name, members, failures, homes = {} } = service
   const mounted = storageOf(name, templateOf(service)).map(([each]) => each)
   for (const [held, kind] of heldParts(state.transfers).reverse()) {
     const purpose = kind === 'adopt' ? 'change' : kind
     if ('storage' in held && mounted.includes(held.storage))
-      return `is stopped for a ${purpose} of ${holderText(held)}`
+      return because('DATA_IN_TRANSFER', `is stopped for a ${purpose} of ${holderText(held)}`, {
+        storage: held.storage,
+      })
     if ('service' in held && held.service === name)
-      return `instance ${held.index} is stopped for a ${purpose} of its data`
+      return because(
+        'DATA_IN_TRANSFER',
+        `instance ${held.index} is stopped for a ${purpose} of its data`,
+        { index: held.index },
+      )
   }
   const doubt = state.transfers.choices?.explain(name)
-  if (doubt !== undefined) return doubt
-  for (const [key, { reason }] of Object.entries(failures)) {
+  if (doubt !== undefined) return because('DATA_IN_DOUBT', doubt)
+  for (const [
+    key,
+    { reason, missing_volume = causeInText(reason).missing_volume },
+  ] of Object.entries(failures)) {
     const index = Number(key)
     if (members.some((task) => task.index === index && task.state === 'running')) continue
     const home = homes[index]
     const own = home === undefined ? [] : [{ holder: { service: name, index }, binding: home }]
     const lost = [...own, ...state.colocations.dataIn(mounted)].find(({ binding }) =>
-      reason.startsWith(`the directory of the volume ${binding.id}`),
+      missing_volume?.startsWith(binding.id),
     )
     if (lost !== undefined)
-      return `instance ${index} has lost its data on ${lost.binding.host}: ${reason}. Bring the directory back, ${lossAdvice(lost.holder)}`
+      return because(
+        'DATA_LOST',
+        `instance ${index} has lost its data on ${lost.binding.host}: ${reason}. Bring the directory back, ${lossAdvice(lost.holder)}`,
+        { index, host: lost.binding.host },
+      )
   }
   for (const data of state.plans.get(record)?.groups.flatMap(ownData) ?? []) {
-    const text = obstacleText(state, data, 'its data')
-    if (text !== undefined && 'index' in data.holder) return `instance ${data.holder.index} ${text}`
+    const reason = explainObstacle(state, data, 'its data')
+    if (reason === undefined || !('index' in data.holder)) continue
+    const { index } = data.holder
+    return { ...reason, index, message: `instance ${index} ${reason.message}` }
   }
   return undefined
 }
 
 /** @param what the name of the data in the text, which begins with a verb */
-function obstacleText(
+function explainObstacle(
   state: SchedulerState,
   { holder, binding: { id, host, agent_id } }: Data,
   what: string,
-): string | undefined {
+): Reason | undefined {
   const obstacle = state.transfers.obstacles.get(id)
   if (obstacle === undefined) return undefined
   const unrecorded = state.transfers.unrecorded.get(id) ?? []
@@ -127,32 +145,32 @@ function obstacleText(
   const lost = `${unrecorded.length > 0 ? 'lacks' : 'has lost'} ${what}`
   const mayRun = tasksOfHolders(state, [holder]).length > 0
   const gone = mayRun ? `run "meseta agent gone ${agent_id} --yes", and then ` : ''
-  switch (obstacle) {
-    case 'replaced':
-      return `${lost}: ${host} has joined anew without it. If its disk is not mounted, mount it and reboot. Otherwise, ${gone}${advice}`
-    case 'deleted':
-      return `${lost}: its volume on ${host} was deleted. To go on, ${advice}`
-    case 'silent':
-      return `waits: ${what} is on ${host}, which is down or gone. If the data is lost, ${gone}${advice}`
-    case 'inactive':
-      return `waits: ${what} is on ${host}, which is out of service. Move it with "${commandFor('move', holder)}", or run "meseta agent activate ${host}"`
-  }
+  const message = {
+    replaced: `${lost}: ${host} has joined anew without it. If its disk is not mounted, mount it and reboot. Otherwise, ${gone}${advice}`,
+    deleted: `${lost}: its volume on ${host} was deleted. To go on, ${advice}`,
+    silent: `waits: ${what} is on ${host}, which is down or gone. If the data is lost, ${gone}${advice}`,
+    inactive: `waits: ${what} is on ${host}, which is out of service. Move it with "${commandFor('move', holder)}", or run "meseta agent activate ${host}"`,
+  }[obstacle]
+  const isLost = obstacle === 'replaced' || obstacle === 'deleted'
+  return because(isLost ? 'DATA_LOST' : 'DATA_UNREACHABLE', message, { host })
 }
 
 /** Undefined unless the next task of a group waits for the one host that it can have. */
-export function explainTie(state: SchedulerState, name: string): string | undefined {
+export function explainTie(state: SchedulerState, name: string): Reason | undefined {
   const doubt = state.transfers.choices?.explain(name)
-  if (doubt !== undefined) return doubt
+  if (doubt !== undefined) return because('DATA_IN_DOUBT', doubt)
   const group = state.waits.get(name)?.group
   const tie = group && tieOf(state, group, group.pending[0] as PendingTask)
   if (group === undefined || tie?.host === undefined) return tie?.problem
   for (const data of tie.data) {
-    const text = obstacleText(state, data, holderText(data.holder))
-    if (text !== undefined) return text
+    const reason = explainObstacle(state, data, holderText(data.holder))
+    if (reason !== undefined) return reason
   }
   const { host } = tie.host
-  const why = state.placementFailures.get(name)?.get(host) ?? 'has offered no resources'
-  return `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`
+  const why = state.placementFailures.get(name)?.get(host)?.text ?? 'has offered no resources'
+  return because('TIED_TO_HOST', `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`, {
+    host,
+  })
 }
 
 function causeOf({ data: [first], colocation, host }: Tie, { record }: TaskGroup): string {

@@ -3,6 +3,7 @@ import { type Failure, fail } from '../../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import { type RouteTls, splitRoute } from '../../../../protocol/routes.ts'
 import { GetCertificate, validateCertificateCall } from '../../../../protocol/work/certificates.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import {
   type Certificate,
@@ -13,6 +14,7 @@ import {
 } from '../../../../src/proxy/certificate.ts'
 import { envelopeFor } from '../../../../src/security/secrets/envelope.ts'
 import { type RouteDocument, type Routed, routesOf } from '../../../../src/workloads/traffic.ts'
+import { because } from '../../reasons.ts'
 import { type StoredSecret, secretValue } from '../../secrets/store.ts'
 import type { SchedulerState } from '../../state.ts'
 import type { Service } from '../service.ts'
@@ -45,11 +47,13 @@ export function tlsOf(
 }
 
 /** For `plan` and `apply`. Each continues a sentence that begins with the service. */
-export function tlsWarnings(state: SchedulerState, service: string, document: Routed): string[] {
+export function tlsWarnings(state: SchedulerState, service: string, document: Routed): Reason[] {
   const all = routesOf(document).flatMap((route) =>
     certificateWarnings(tlsOf(state, service, route), state.cx.now()),
   )
-  return [...new Set(all)].map((warning) => `has a route with tls, but ${warning}`)
+  return [...new Set(all)].map((warning) =>
+    because('CERTIFICATE', `has a route with tls, but ${warning}`),
+  )
 }
 
 /**

@@ -4,7 +4,8 @@ import { entries } from '../../../../src/paging/index.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { mayUse } from '../../api/access.ts'
 import type { Handlers } from '../../api/handlers.ts'
-import { changeService, refusal } from '../calls.ts'
+import { invalid } from '../../reasons.ts'
+import { changeService } from '../calls.ts'
 import { shadowedClaims } from './route-claims.ts'
 import { publishRoute, routeHolders, servicesOf } from './routing.ts'
 import { hearProxy, proxyCount, unservedPorts } from './unserved.ts'
@@ -45,17 +46,17 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
     changeService(state, name, answer, (service) => {
       const { versions, members, document } = service
       if (routesOf(document).length === 0) {
-        return refusal(`${name} has no route: traffic reaches its instances without proxies`)
+        return invalid(`${name} has no route: traffic reaches its instances without proxies`)
       }
       const unknown = Object.keys(shares).find(
         (version) => !versions.some(({ number }) => String(number) === version),
       )
       if (unknown !== undefined) {
         const running = [...new Set(members.map(({ version }) => version))].sort()
-        return refusal(`${name} has no version ${unknown}; it runs ${running.join(', ')}`)
+        return invalid(`${name} has no version ${unknown}; it runs ${running.join(', ')}`)
       }
       const sum = Object.values(shares).reduce((total, share) => total + share, 0)
-      if (sum > 100) return refusal(`the shares add up to ${sum} %`)
+      if (sum > 100) return invalid(`the shares add up to ${sum} %`)
       if (Object.keys(shares).length === 0) delete service.shares
       else service.shares = shares
       return undefined

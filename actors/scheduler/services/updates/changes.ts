@@ -1,38 +1,44 @@
 /** Finds out what documents change in services. */
 
+import type { Finding, Reason } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
 import { serviceToRunIn } from '../../../../src/workloads/scale.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
-import { type Change, warned } from '../../api/change.ts'
+import type { Change } from '../../api/change.ts'
+import { because, maybe, refusalAbout } from '../../reasons.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../../state.ts'
 import { serviceContext } from '../context.ts'
-import { problemOfConditions } from '../dependencies.ts'
+import { conditionRefusals } from '../dependencies.ts'
 import { type Service, versionOf } from '../service.ts'
 import { storageOf } from '../storage/named.ts'
 import { problemOfCount } from '../storage/state-replicas.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../storage/storage-calls.ts'
-import { holdersOf, recordClaims, shadowedClaims } from '../traffic/route-claims.ts'
+import {
+  holdersOf,
+  type RouteHolders,
+  recordClaims,
+  shadowedClaims,
+} from '../traffic/route-claims.ts'
 import { reassignRoutes, servicesOf } from '../traffic/routing.ts'
 import { ServiceWorkload, servicePrefix } from '../workload.ts'
 import { trackDeployments } from './deployments.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
-/** Why these documents cannot be applied; undefined if they can. */
-export function problemOfServices(
+export function serviceRefusals(
   state: SchedulerState,
   services: WorkloadDocuments['service'],
-): string | undefined {
+): Finding[] {
   const all = servicesOf(state)
-  for (const [name, document] of Object.entries(services)) {
+  const ofCounts = Object.entries(services).flatMap(([name, document]) => {
     const { count = 1, state_holders } = all.get(name) ?? {}
     const problem = problemOfCount(document, document.count ?? count, state_holders)
-    if (problem !== undefined) return `service.${name} ${problem}`
-  }
-  return problemOfConditions(all, services)
+    return refusalAbout({ kind: 'service', name }, maybe('INVALID_FIELD', problem), 'count')
+  })
+  return [...ofCounts, ...conditionRefusals(all, services)]
 }
 
 export function serviceChanges(
@@ -59,24 +65,12 @@ export function serviceChanges(
     const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
     const workload =
       present ?? new ServiceWorkload(Object.assign(service, owned), serviceContext(state))
-    const missing = document.after
-      .map(dependencyName)
-      .filter(
-        (other) => !Object.hasOwn(services, other) && !state.workloads.has(servicePrefix + other),
-      )
-    const warnings = missing.map((other) => `waits for the service ${other}, which does not exist`)
-    const runsIn = serviceToRunIn(name, document.scale)
-    if (!all.has(runsIn))
-      warnings.push(`runs its demand in the service ${runsIn}, which does not exist`)
-    if (runsIn === name && document.scale?.min === 0)
-      warnings.push('runs its demand in its own instances, so it cannot return from 0')
-    for (const { at, by } of shadowedClaims(name, document, holders))
-      warnings.push(
-        `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`,
-      )
-    if (present !== undefined) warnings.push(...storageWarnings(state, present.document, document))
     return {
-      summary: { kind: 'service', name, change, fields: [...fields], ...warned(warnings) },
+      summary: { kind: 'service', name, change, fields: [...fields] },
+      warnings: [
+        ...serviceWarnings(service, all, holders),
+        ...(present ? storageWarnings(state, present.document, document) : []),
+      ],
       workload,
       document: service,
       apply() {
@@ -108,12 +102,36 @@ export function serviceChanges(
   })
 }
 
+/** @param all the services as they will be */
+function serviceWarnings(
+  { name, document }: Service,
+  all: ReadonlyMap<string, Service>,
+  holders: RouteHolders,
+): Reason[] {
+  const warnings: Reason[] = []
+  const needs = (service: string, how: string) => {
+    const message = `${how} the service ${service}, which does not exist`
+    if (!all.has(service)) warnings.push(because('DEPENDENCY_MISSING', message, { service }))
+  }
+  for (const entry of document.after) needs(dependencyName(entry), 'waits for')
+  const runsIn = serviceToRunIn(name, document.scale)
+  needs(runsIn, 'runs its demand in')
+  const ownDemand = 'runs its demand in its own instances, so it cannot return from 0'
+  if (runsIn === name && document.scale?.min === 0)
+    warnings.push(because('NEVER_STARTS', ownDemand))
+  for (const { at, by } of shadowedClaims(name, document, holders)) {
+    const message = `gets no traffic at ${at}: it is shadowed by the service ${by}, which had that route first`
+    warnings.push(because('ROUTE_SHADOWED', message, { service: by }))
+  }
+  return warnings
+}
+
 /** Changes after which the instances cannot use their data. */
 function storageWarnings(
   { colocations }: SchedulerState,
   present: Service,
   document: ServiceDocument,
-): string[] {
+): Reason[] {
   const before = versionOf(present)?.template
   const hasOwnData = Object.values(present.homes ?? {}).some(({ used }) => used)
   const folders = hasOwnData ? Object.keys(ownStorage(before ?? {}) ?? {}) : []
@@ -134,12 +152,13 @@ function storageWarnings(
         (name) =>
           `no longer gets the storage ${shortName(name)}; the data stays under that name, and is not copied to other storage`,
       ),
-  ]
+  ].map((message) => because('STORAGE_LEFT', message))
   const keepsData = warnings.length < folders.length + names.length
   if (keepsData && document.user !== before?.user && document.user !== 'root') {
     const remedy =
       before?.user === undefined ? '' : `. To keep its user, set user to ${before.user}`
-    warnings.push(`changes its user, but the files in its storage keep their owner${remedy}`)
+    const message = `changes its user, but the files in its storage keep their owner${remedy}`
+    warnings.push(because('STORAGE_KEPT', message))
   }
   return warnings
 }

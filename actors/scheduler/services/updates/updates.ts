@@ -11,7 +11,14 @@ import { completedIn } from '../completions.ts'
 import { awaitedIndexes, isGlobal } from '../global.ts'
 import { vacantIndexes } from '../scaling/demand-policy.ts'
 import { indexesOf, setCount } from '../scaling/indexes.ts'
-import { isAvailable, type Service, type Update, type Version, versionOf } from '../service.ts'
+import {
+  failureText,
+  isAvailable,
+  type Service,
+  type Update,
+  type Version,
+  versionOf,
+} from '../service.ts'
 import {
   addVersion,
   amendVersion,
@@ -255,10 +262,7 @@ function failureOf(service: Service, update: Update, nowMs: number): string | un
   const broken = Object.entries(service.failures).find(
     ([, each]) => each.version === service.target && each.count >= failures,
   )
-  if (broken !== undefined) {
-    const [index, { count, reason }] = broken
-    return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
-  }
+  if (broken !== undefined) return failureText(broken)
   // It waits for a person, who may take any time.
   if (awaitsPromotion(service, update)) return undefined
   const isLate = nowMs - update.progress_ms >= deadline * 1000

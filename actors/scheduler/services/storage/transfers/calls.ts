@@ -1,9 +1,10 @@
 /** Starts transfers, exchanges their data with the caller, and takes over those of the last leader. */
-import { type Failure, failure } from '../../../../../protocol/errors.ts'
+import type { Failure } from '../../../../../protocol/errors.ts'
 import { mayDo } from '../../../../../src/security/acl/index.ts'
 import { ownStorage, usesStorage } from '../../../../../src/workloads/storage.ts'
 import type { Caller, Handlers } from '../../../api/handlers.ts'
 import { type Holder, isSameHolder, nameOf, titleOf } from '../../../placement/colocation.ts'
+import { conflict, invalid, notFound } from '../../../reasons.ts'
 import type { SchedulerState } from '../../../state.ts'
 import type { StoredRecord } from '../../../store.ts'
 import { isGlobal } from '../../global.ts'
@@ -69,7 +70,7 @@ export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
       const isElsewhere = kind === 'restore' && to !== undefined && to !== target
       if (isAlive || (record.phase === 'switching' && !isElsewhere)) {
         const problem = `another transfer (${record.kind}) of ${titleOf(subjectOf(record))} is under way`
-        return answer.refused(failure('CONFLICT', { problem }))
+        return answer.refused(conflict(problem))
       }
       other.cancelled = `another transfer (${kind}) has begun`
     }
@@ -80,7 +81,7 @@ export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
             'after the restore, the scheduler is still looking for newer data: try again in a minute',
           ]
         : holders.flatMap((each) => state.transfers.choices?.doubtOf(each) ?? [])
-      if (problem !== undefined) return answer.refused(failure('CONFLICT', { problem }))
+      if (problem !== undefined) return answer.refused(conflict(problem))
     }
     const others = named_storage ? holders : holders.slice(1)
     const record: TransferRecord = {
@@ -110,7 +111,7 @@ export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
     // The data is only for the login whose rights were checked.
     const isForeign = kind !== 'move' && by !== caller?.principal
     if (transfer === undefined || nameOf(subjectOf(transfer.record)) !== call.name || isForeign)
-      return answer.refused(failure('NOT_FOUND', { kind: 'transfer', id: call.id }))
+      return answer.refused(notFound('transfer', call.id))
     transfer.heardMs = cx.monotonic()
     if (call.cancel) transfer.cancelled = 'it was cancelled'
     const attempt = (isLast: boolean) => {
@@ -135,15 +136,15 @@ function refusalOf(
   if ('storage' in subject)
     return state.namedStorage.has(subject.storage)
       ? undefined
-      : failure('NOT_FOUND', { kind: 'storage', id: subject.storage })
+      : notFound('storage', subject.storage)
   const { service: name, index } = subject
   const service = serviceOf(state, name)?.document
-  if (service === undefined) return failure('NOT_FOUND', { kind: 'service', id: name })
+  if (service === undefined) return notFound('service', name)
   const problem = problemOf(service, kind)
-  if (problem !== undefined) return failure('INVALID_MESSAGE', { problem })
+  if (problem !== undefined) return invalid(problem)
   return hasInstance(service, index) || ownStorage(templateOf(service)) === undefined
     ? undefined
-    : failure('NOT_FOUND', { kind: 'instance', id: `${index} of ${name}` })
+    : notFound('instance', `${index} of ${name}`)
 }
 
 function problemOf(service: Service, kind: TransferRecord['kind']): string | undefined {

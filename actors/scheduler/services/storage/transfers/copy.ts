@@ -10,6 +10,7 @@ import {
   SwitchVolumes,
 } from '../../../../../protocol/volume-copies.ts'
 import { transferLeaseMs } from '../../../../../protocol/work/index.ts'
+import { isUnknownCall } from '../../../../../protocol/work/older-wording.ts'
 import { counted } from '../../../../../src/base/counted.ts'
 import { type Holder, type Host, holderText, isSameHolder } from '../../../placement/colocation.ts'
 import type { SchedulerState } from '../../../state.ts'
@@ -148,7 +149,7 @@ export class Copy {
         continue
       }
       const { code, message: problem } = outcome.error
-      if (code === 'INVALID_MESSAGE' && problem.includes('must be one of'))
+      if (isUnknownCall(outcome.error))
         throw new TransferFailure(`${host} runs an older release: upgrade it first`)
       // A new volume is known to the master before it is to its agent.
       if (!['TIMEOUT', 'NO_RESPONDERS', 'NOT_FOUND'].includes(code))

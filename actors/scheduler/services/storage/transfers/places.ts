@@ -126,7 +126,7 @@ export function placesFor(
     }
     const unfit = [...tryMembers(state, members, room, isPart)]
     if (mustFit && unfit.length > 0)
-      return refused(unfit.map(([{ name }, why]) => `${why} for ${name}`).join(', '))
+      return refused(unfit.map(([{ name }, why]) => `${why.text} for ${name}`).join(', '))
     const disk = offer.resources?.find(({ name }) => name === 'disk')?.scalar?.value ?? 0
     const place = { agent_id: idOf(agent), host: offer.hostname, bindings, operations }
     return [{ ...place, unfit: unfit.length, near, disk }]
@@ -153,7 +153,7 @@ function takeRoom(
     const { storage: name } = part
     const { owner } = state.namedStorage.get(name) ?? {}
     const claimed = room.claimStorage([{ name, size: sizes[NAMED_FOLDER] ?? 1, newId, owner }])
-    if (typeof claimed === 'string') return claimed
+    if ('text' in claimed) return claimed.text
     return {
       binding: claimed.bindings.get(name) as VolumeBinding,
       operations: claimed.operations,
@@ -172,7 +172,7 @@ function takeRoom(
     ...{ newBindingId: newId, owner: service.owner },
   }
   const reason = room.placementFailure(request)
-  if (reason !== undefined) return reason
+  if (reason !== undefined) return reason.text
   const { spread } = constraints
   const near = siblings.filter(({ places }) => places[spread] === room.valueOf(spread)).length
   const { binding, operations } = room.take(request)
