@@ -1,23 +1,23 @@
 /** Evaluates the workloads that have changed, and carries out their plans. */
 
 import { usesStorage } from '../../src/workloads/storage.ts'
-import { agentsToLeave, Colocations } from './placement/colocation.ts'
+import type { TaskGroup } from './core/groups.ts'
+import { rolesOfName } from './core/roles.ts'
+import type { TaskRecord } from './core/task-records.ts'
+import type { Plan, Workload } from './core/workload.ts'
+import { agentsToLeave, Colocations } from './data/colocation.ts'
+import { withoutHeldStorage } from './data/holders.ts'
+import { formerUsers, withoutDeadlock } from './data/removed-tasks.ts'
+import { watchData } from './data/watch.ts'
 import { stateDemand } from './placement/demand.ts'
 import { checkFeasibility } from './placement/feasibility.ts'
-import type { TaskGroup } from './placement/groups.ts'
 import { withHeadroom } from './placement/headroom.ts'
-import { launchAll } from './placement/launch.ts'
+import { launchAll } from './placement/launch/launch.ts'
 import { waitersOf } from './placement/order.ts'
 import { preempt } from './placement/preempt.ts'
-import { rolesOfName } from './roles.ts'
-import { releaseFormerValues } from './secrets/updates.ts'
-import { formerUsers, withoutDeadlock } from './services/storage/handover.ts'
-import { withoutHeldStorage } from './services/storage/transfers/holders.ts'
-import { watchData } from './services/storage/waiting.ts'
 import { publishRoute } from './services/traffic/routing.ts'
+import { releaseFormerValues } from './services/updates/secrets.ts'
 import { killOf, type SchedulerState, VACATE_MS } from './state.ts'
-import type { TaskRecord } from './task-records.ts'
-import type { Plan, Workload } from './workload.ts'
 
 /** Evaluate at least this often, because somebody may set the clock. */
 const EVALUATION_MS_MAX = 60_000

@@ -1,9 +1,9 @@
 /** The scheduler with many agents, instances and names. These tests count work, not time. */
 import { log } from '../../actors/log/index.ts'
 import { followNames } from '../../actors/names/following.ts'
+import { loadRecords, RecordStore, type StoredRecord } from '../../actors/scheduler/core/store.ts'
 import { PublishedNames } from '../../actors/scheduler/names/published.ts'
 import { RemainingOffer } from '../../actors/scheduler/placement/fit.ts'
-import { loadRecords, RecordStore, type StoredRecord } from '../../actors/scheduler/store.ts'
 import { state } from '../../actors/state/index.ts'
 import { decode, encode } from '../../protocol/codec.ts'
 import { keyOfEntry, type NameEntry, type NameTable } from '../../protocol/names.ts'

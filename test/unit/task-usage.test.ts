@@ -1,5 +1,5 @@
 /** What ended tasks used, beside what they asked for: the judgement, its words and its stored forms. */
-import { storedUsage, usageFrom } from '../../actors/scheduler/task-usage.ts'
+import { storedUsage, usageFrom } from '../../actors/scheduler/jobs/task-usage.ts'
 import { pack } from '../../protocol/codec.ts'
 import { usageOf } from '../../src/client/task.ts'
 import { summarize } from '../../src/client/task-usage.ts'

@@ -24,8 +24,8 @@ import {
   refusalOf,
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
+import { because, withRefusals } from '../core/reasons.ts'
 import type { SeesFramework } from '../placement/holders.ts'
-import { because, withRefusals } from '../reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'

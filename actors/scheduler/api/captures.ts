@@ -10,11 +10,11 @@ import { roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { isBelow } from '../../../src/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
-import { conflict, withRefusals } from '../reasons.ts'
+import { conflict, withRefusals } from '../core/reasons.ts'
+import { teamOfName } from '../core/team-shares.ts'
 import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import type { SchedulerState } from '../state.ts'
-import { teamOfName } from '../team-shares.ts'
 import { mayUse } from './access.ts'
 import {
   closestMatch,

@@ -1,6 +1,6 @@
 /** What a document does to one service or job. */
 import type { Reason, WorkChange } from '../../../protocol/work/index.ts'
-import type { Workload } from '../workload.ts'
+import type { Workload } from '../core/workload.ts'
 
 export interface Change {
   readonly summary: WorkChange

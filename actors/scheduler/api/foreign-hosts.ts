@@ -14,12 +14,12 @@ import {
   type Routed,
   routesOf,
 } from '../../../src/workloads/traffic.ts'
+import { teamOfName } from '../core/team-shares.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import { servicesOf } from '../services/traffic/routing.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { revertTarget } from '../services/updates/versions.ts'
 import type { SchedulerState } from '../state.ts'
-import { teamOfName } from '../team-shares.ts'
 import { documentsOf } from './namespaces.ts'
 
 const ALL = '*'

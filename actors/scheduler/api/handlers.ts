@@ -3,8 +3,8 @@
 import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
+import type { Workload } from '../core/workload.ts'
 import type { PendingRemoval, SchedulerState } from '../state.ts'
-import type { Workload } from '../workload.ts'
 
 /** A login, and what its calls are checked with. */
 export interface Caller {

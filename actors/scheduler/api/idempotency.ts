@@ -5,13 +5,13 @@
  * answer is first written to a variable of its own.
  */
 
+import type { StoredRecord } from '../core/store.ts'
+import { teamOfName } from '../core/team-shares.ts'
+import type { HasIdempotencyRecords, IdempotencyRecord } from '../core/workload.ts'
+import { namedPrefix } from '../data/named.ts'
 import { secretPrefix } from '../secrets/store.ts'
-import { namedPrefix } from '../services/storage/named.ts'
-import { storagePrefix } from '../services/storage/storage-calls.ts'
 import type { Removal, SchedulerState } from '../state.ts'
-import type { StoredRecord } from '../store.ts'
-import { teamOfName } from '../team-shares.ts'
-import type { HasIdempotencyRecords, IdempotencyRecord } from '../workload.ts'
+import { storagePrefix } from './calls/storage.ts'
 
 /** The variable with all removals. */
 export const removalsRecord = 'removals'

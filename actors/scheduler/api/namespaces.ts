@@ -16,7 +16,7 @@ import { defaultTeamOf } from '../../../src/security/acl/index.ts'
 import { pathText } from '../../../src/workloads/fields.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
-import { because, invalid, withRefusals } from '../reasons.ts'
+import { because, invalid, withRefusals } from '../core/reasons.ts'
 import type { SchedulerState } from '../state.ts'
 import type { Caller } from './handlers.ts'
 

@@ -7,10 +7,10 @@ import {
   type WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
 import type { Change } from '../api/change.ts'
-import { because, maybe, refusalAbout } from '../reasons.ts'
+import { because, maybe, refusalAbout } from '../core/reasons.ts'
+import { problemOfInputs } from '../files/sent-files.ts'
 import { differences } from '../services/updates/updates.ts'
 import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
-import { problemOfInputs } from './files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
 import type { Job, Run } from './job.ts'
 import { storable } from './records.ts'

@@ -3,9 +3,9 @@
  * happens for each task takes longer in a larger array.
  */
 import type { FailureCause } from '../../../protocol/work/index.ts'
-import type { PendingTask } from '../placement/groups.ts'
-import type { TaskRecord } from '../task-records.ts'
-import type { StoredUsage } from '../task-usage.ts'
+import type { PendingTask } from '../core/groups.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import type { StoredUsage } from './task-usage.ts'
 
 /** An element with its last task that has ended. */
 export interface Element extends FailureCause {

@@ -1,8 +1,8 @@
 /** A job and its runs in memory. records.ts has their stored form. */
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import type { Preemptions } from '../preemptions.ts'
-import type { TaskRecord } from '../task-records.ts'
-import type { HasIdempotencyRecords, Restorable } from '../workload.ts'
+import type { Preemptions } from '../core/preemptions.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import type { HasIdempotencyRecords, Restorable } from '../core/workload.ts'
 import type { Elements } from './elements.ts'
 
 /** The runs that began a round of a graph, by their job. */

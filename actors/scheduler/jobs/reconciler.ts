@@ -8,8 +8,8 @@
 
 import type { Schedule } from '../../../src/workloads/schedule.ts'
 import { START_WITHIN_DEFAULT } from '../../../src/workloads/spec.ts'
-import type { PendingTask } from '../placement/groups.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { PendingTask } from '../core/groups.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { followParents, type JobLookup } from './graph.ts'
 import { isActive, type Job, type Run } from './job.ts'
 import { addRun, concurrencyOf, endRun, pruneRuns, requestRun } from './runs.ts'

@@ -8,9 +8,9 @@
 import { pack } from '../../../protocol/codec.ts'
 import { blamesTask } from '../../../protocol/work/older-wording.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import type { StoredRecord } from '../store.ts'
-import { Parts, type SplitDocument, type Splittable, split } from '../store-parts.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { StoredRecord } from '../core/store.ts'
+import { Parts, type SplitDocument, type Splittable, split } from '../core/store-parts.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { type Element, Elements } from './elements.ts'
 import type { Job, Run } from './job.ts'
 

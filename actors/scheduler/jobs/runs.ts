@@ -4,11 +4,11 @@ import type { FailureCause } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import { preemptionText, withPreemption } from '../preemptions.ts'
-import type { TaskRecord } from '../task-records.ts'
-import type { StoredUsage } from '../task-usage.ts'
+import { preemptionText, withPreemption } from '../core/preemptions.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { type Element, Elements } from './elements.ts'
 import { isActive, type Job, type Round, type Run } from './job.ts'
+import type { StoredUsage } from './task-usage.ts'
 
 /** Maximum number of runs of one job that wait or run. */
 export const ACTIVE_RUNS_MAX = 1000

@@ -2,8 +2,8 @@
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { type RunSettings, runSettingNames } from '../../../protocol/work/index.ts'
 import { type JobDocument, job as jobField } from '../../../src/workloads/spec.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { differences } from '../services/updates/updates.ts'
-import type { TaskRecord } from '../task-records.ts'
 import { isActive, type Job, type Run } from './job.ts'
 
 /** The document of the run with these settings. The error is a sentence. */

@@ -13,8 +13,8 @@ import {
 } from '../../../protocol/task-logins.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Issuer } from '../../../src/security/broker/task-logins.ts'
-import { invalid } from '../reasons.ts'
-import type { TaskRecord } from '../task-records.ts'
+import { invalid } from '../core/reasons.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 
 /**
  * `none`: the brokers need no login. `issued`: the servers of `meseta init` follow the list.

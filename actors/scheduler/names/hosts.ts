@@ -8,10 +8,10 @@ import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { hasPrivatePort } from '../../../src/workloads/network.ts'
+import { readMasterList } from '../core/requests.ts'
+import type { Workload } from '../core/workload.ts'
 import { JobWorkload } from '../jobs/workload.ts'
-import { readMasterList } from '../master-lists.ts'
 import { ServiceWorkload } from '../services/workload.ts'
-import type { Workload } from '../workload.ts'
 
 /** Events announce new agents at once, but may be lost. */
 const READ_MS = 30_000

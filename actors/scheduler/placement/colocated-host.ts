@@ -5,11 +5,9 @@ import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { because } from '../reasons.ts'
-import { problemOfHandover } from '../services/storage/handover.ts'
-import { storageOf } from '../services/storage/named.ts'
-import type { StorageNeed } from '../services/storage/named-volumes.ts'
-import type { SchedulerState } from '../state.ts'
+import type { PendingTask, TaskGroup } from '../core/groups.ts'
+import type { Misfit } from '../core/misfit.ts'
+import { because } from '../core/reasons.ts'
 import {
   type Colocation,
   type Data,
@@ -17,11 +15,13 @@ import {
   type Member,
   onlyHostOf,
   splitText,
-} from './colocation.ts'
+} from '../data/colocation.ts'
+import { storageOf } from '../data/named.ts'
+import { problemOfHandover } from '../data/removed-tasks.ts'
+import type { StorageNeed } from '../data/volumes/named.ts'
+import type { SchedulerState } from '../state.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
-import type { PendingTask, TaskGroup } from './groups.ts'
-import type { Misfit } from './misfit.ts'
 
 /** Of one member in a trial. */
 const TRIED_MAX = 100

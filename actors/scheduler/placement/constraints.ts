@@ -3,7 +3,7 @@
 import type { Pattern } from '../../../src/input/regex.ts'
 import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 
 /** A place for a task. */
 interface Candidate {

@@ -6,9 +6,9 @@
 
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
-import { rolesOfName } from '../roles.ts'
+import type { TaskGroup } from '../core/groups.ts'
+import { rolesOfName } from '../core/roles.ts'
 import type { SchedulerState } from '../state.ts'
-import type { TaskGroup } from './groups.ts'
 import { NEEDS_MAX, needOf } from './needs.ts'
 
 interface GroupNeed extends Need {

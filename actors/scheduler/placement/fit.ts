@@ -12,21 +12,17 @@ import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts, partsOf } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import {
-  type ClaimedStorage,
-  NamedVolumes,
-  type StorageNeed,
-} from '../services/storage/named-volumes.ts'
+import { lackOf, type Misfit } from '../core/misfit.ts'
 import {
   bindingFailure,
   bindingIdOf,
   bindVolumes,
   type VolumeBinding,
-} from '../services/storage/storage.ts'
+} from '../data/volumes/bindings.ts'
+import { type ClaimedStorage, NamedVolumes, type StorageNeed } from '../data/volumes/named.ts'
 import { type Amounts, amountsIn, type SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'
 import type { PortsToLeave } from './host-ports.ts'
-import { lackOf, type Misfit } from './misfit.ts'
 
 export interface Placement {
   readonly offer: Offer

@@ -10,7 +10,7 @@
 
 import { backoff } from '../../../src/base/time.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
-import { rolesOfName } from '../roles.ts'
+import { rolesOfName } from '../core/roles.ts'
 import { servicePrefix } from '../services/workload.ts'
 import { type SchedulerState, scheduleEvaluation } from '../state.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'

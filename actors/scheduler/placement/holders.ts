@@ -7,10 +7,10 @@ import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.t
 import type { Reason } from '../../../protocol/work/index.ts'
 import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { readMasterList } from '../master-lists.ts'
-import { because } from '../reasons.ts'
+import type { TaskGroup } from '../core/groups.ts'
+import { because } from '../core/reasons.ts'
+import { readMasterList } from '../core/requests.ts'
 import { addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
-import type { TaskGroup } from './groups.ts'
 
 /** Whether the reader of a reason may know of a framework. */
 export type SeesFramework = (info: FrameworkInfo) => boolean

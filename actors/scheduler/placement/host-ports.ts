@@ -1,9 +1,9 @@
 /** Quotas do not cover the ports of agents, so each team has a share of them on each agent. */
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { rolesOfName } from '../roles.ts'
+import { rolesOfName } from '../core/roles.ts'
+import { allowanceOf, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
 import type { SchedulerState } from '../state.ts'
-import { allowanceOf, hasSeveralTeams, teamOf } from '../team-shares.ts'
 
 const RESERVED_PART = 1 / 4
 

@@ -5,12 +5,12 @@
  */
 
 import { ancestorsOf } from '../../../src/resources/index.ts'
+import { rolesOfName } from '../core/roles.ts'
+import type { Workload } from '../core/workload.ts'
 import { missingLoginOf } from '../logins/launching.ts'
-import { rolesOfName } from '../roles.ts'
 import { lockedSecretOf } from '../secrets/launching.ts'
 import { servicePrefix } from '../services/workload.ts'
 import type { SchedulerState } from '../state.ts'
-import type { Workload } from '../workload.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts, type SomeAmounts } from './amounts.ts'
 import type { Waiter } from './waiting.ts'
 

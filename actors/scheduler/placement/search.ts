@@ -8,9 +8,9 @@
 
 import { groupBy } from '../../../src/base/group-by.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
-import { canBind } from '../services/storage/storage.ts'
+import type { Misfit } from '../core/misfit.ts'
+import { canBind } from '../data/volumes/bindings.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
-import type { Misfit } from './misfit.ts'
 
 type Offers = readonly RemainingOffer[]
 type Test = (candidate: RemainingOffer) => boolean

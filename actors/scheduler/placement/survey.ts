@@ -7,7 +7,7 @@ import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protoco
 import type { AgentState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { PARENT_TASK_LABEL } from '../../../src/workloads/headroom.ts'
-import { readMasterList } from '../master-lists.ts'
+import { readMasterList } from '../core/requests.ts'
 import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from './amounts.ts'
 
 export interface Survey {

@@ -5,7 +5,7 @@ import type { Offer, Resource } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
 
 const ranks = { spare: 0, normal: 1, preferred: 2 } as const

@@ -1,7 +1,7 @@
 /** What the scheduler remembers about waiting work. None of it is stored. */
 import type { Reason } from '../../../protocol/work/index.ts'
-import type { Workload } from '../workload.ts'
-import type { TaskGroup } from './groups.ts'
+import type { TaskGroup } from '../core/groups.ts'
+import type { Workload } from '../core/workload.ts'
 
 /** A group that wants tasks. */
 export interface Waiter {

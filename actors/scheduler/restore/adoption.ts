@@ -12,16 +12,15 @@ import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Change } from '../api/change.ts'
+import { digestOf } from '../core/labels.ts'
+import type { Plan, Workload } from '../core/workload.ts'
+import { type Data, isSameHolder } from '../data/colocation.ts'
+import { bindingOf as recordedBindingOf, withoutHeldStorage } from '../data/holders.ts'
+import { saveNamed } from '../data/named.ts'
+import { heldParts } from '../data/transfer.ts'
 import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
-import { type Data, isSameHolder } from '../placement/colocation.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
-import { saveNamed } from '../services/storage/named.ts'
-import {
-  bindingOf as recordedBindingOf,
-  withoutHeldStorage,
-} from '../services/storage/transfers/holders.ts'
-import { heldParts } from '../services/storage/transfers/transfer.ts'
 import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
 import {
   type Adopter,
@@ -31,10 +30,8 @@ import {
   scheduleEvaluation,
   whenSaved,
 } from '../state.ts'
-import type { Plan, Workload } from '../workload.ts'
 import { applyAndConfirm, checkTask, checkVolumes, doubtAbout } from './documents.ts'
 import { bindingOf, dataOf, namedBindingsOf, recordOf, versionRunBy } from './instances.ts'
-import { digestOf } from './labels.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
 import { RestoredVolumes } from './volumes.ts'
 

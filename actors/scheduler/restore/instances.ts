@@ -2,12 +2,12 @@
 
 import { formatValue, isShared } from '../../../src/resources/index.ts'
 import { storageOfVolume } from '../../../src/resources/service-storage.ts'
-import type { Data } from '../placement/colocation.ts'
+import { digestOf } from '../core/labels.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import type { Data } from '../data/colocation.ts'
+import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../data/volumes/bindings.ts'
+import { NAMED_FOLDER } from '../data/volumes/named.ts'
 import type { Service } from '../services/service.ts'
-import { NAMED_FOLDER } from '../services/storage/named-volumes.ts'
-import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../services/storage/storage.ts'
-import type { TaskRecord } from '../task-records.ts'
-import { digestOf } from './labels.ts'
 import type { RunningTask } from './survey.ts'
 
 /**

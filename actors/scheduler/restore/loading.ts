@@ -3,7 +3,7 @@ import { unpack } from '../../../protocol/codec.ts'
 import { type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { FetchVariable } from '../../../protocol/state.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
-import { loadRecords, type StoredRecord } from '../store.ts'
+import { loadRecords, type StoredRecord } from '../core/store.ts'
 
 /** Long enough for an election, and for reading the log. */
 const TIMEOUT_MS = 60_000

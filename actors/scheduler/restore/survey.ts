@@ -10,7 +10,7 @@ import { isTerminal } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { isPartTaskId } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { type Origin, originOf } from './labels.ts'
+import { type Origin, originOf } from '../core/labels.ts'
 
 const TIMEOUT_MS = 10_000
 const PAGE_SIZE = 1000

@@ -6,7 +6,7 @@ import { posix } from 'node:path'
 import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/secret-keys.ts'
 import { type ChildSpec, child, type Disk, table } from '../../../src/runtime/index.ts'
 import { idOfKey } from '../../../src/security/secrets/index.ts'
-import { conflict, invalid } from '../reasons.ts'
+import { conflict, invalid } from '../core/reasons.ts'
 
 export function keyring(directory: string): ChildSpec {
   return child({ id: keyringId, behaviour, args: directory })

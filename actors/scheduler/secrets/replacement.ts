@@ -13,9 +13,9 @@ import {
   replaceKeySubject,
 } from '../../../protocol/secret-keys.ts'
 import { type Encrypted, encrypt } from '../../../src/security/secrets/index.ts'
-import { invalid } from '../reasons.ts'
+import { invalid } from '../core/reasons.ts'
+import type { StoredRecord } from '../core/store.ts'
 import type { SchedulerState } from '../state.ts'
-import type { StoredRecord } from '../store.ts'
 import { openSecret, type StoredSecret, secretPrefix, secretValue } from './store.ts'
 
 interface KeyRecord {

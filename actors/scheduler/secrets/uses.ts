@@ -3,10 +3,10 @@ import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { tasksOf, type WithParts } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
+import type { Workload } from '../core/workload.ts'
 import type { Job } from '../jobs/job.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import type { SchedulerState } from '../state.ts'
-import type { Workload } from '../workload.ts'
 
 /** Each evaluation asks for every document. */
 const knownSecrets = new WeakMap<object, readonly string[]>()

@@ -4,7 +4,7 @@
  */
 import { mayComplete } from '../../../src/workloads/lifecycle.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { indexesOf } from './scaling/indexes.ts'
 import { type Completion, type Service, versionOf, versionToLaunch } from './service.ts'
 import { generationOf } from './updates/versions.ts'

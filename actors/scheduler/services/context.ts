@@ -1,14 +1,14 @@
 /** Connects a service with the rest of the scheduler. */
 
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { heldIndexes } from '../data/transfer.ts'
+import { watchData } from '../data/watch.ts'
 import type { SchedulerState } from '../state.ts'
 import { awaitedBy } from './conditions.ts'
 import { findDependencyCycle } from './dependencies.ts'
 import { followHosts } from './global-hosts.ts'
 import { followDemand, retirePreempted } from './scaling/demand.ts'
 import type { Service } from './service.ts'
-import { heldIndexes } from './storage/transfers/transfer.ts'
-import { watchData } from './storage/waiting.ts'
 import { recordClaims } from './traffic/route-claims.ts'
 import { reassignRoutes, servicesOf } from './traffic/routing.ts'
 import { renumberInstances } from './updates/versions.ts'

@@ -4,8 +4,8 @@
  */
 
 import { minimumAvailable } from '../../../src/workloads/budget.ts'
-import type { PendingTask } from '../placement/groups.ts'
-import type { TaskRecord } from '../task-records.ts'
+import type { PendingTask } from '../core/groups.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { completedInstances } from './completions.ts'
 import {
   availableCount,

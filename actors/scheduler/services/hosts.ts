@@ -7,7 +7,7 @@ import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { readMasterList } from '../master-lists.ts'
+import { readMasterList } from '../core/requests.ts'
 
 const TIMEOUT_MS = 5000
 

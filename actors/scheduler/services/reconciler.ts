@@ -11,9 +11,9 @@
 
 import { budgetOf, minimumAvailable } from '../../../src/workloads/budget.ts'
 import { loginsOf } from '../../../src/workloads/spec.ts'
-import type { PendingTask } from '../placement/groups.ts'
-import type { TaskRecord } from '../task-records.ts'
-import type { EvaluationContext } from '../workload.ts'
+import type { PendingTask } from '../core/groups.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import type { EvaluationContext } from '../core/workload.ts'
 import { completedIn, completedInstances, settleCompletions } from './completions.ts'
 import { decideGlobal, isGlobal } from './global.ts'
 import { indexesOf } from './scaling/indexes.ts'
@@ -25,7 +25,7 @@ import {
   type Service,
   versionToLaunch,
 } from './service.ts'
-import { settleReplicas } from './storage/state-replicas.ts'
+import { settleReplicas } from './state-replicas.ts'
 import { advanceTurn, turnTimes } from './updates/turns.ts'
 import { advanceUpdate } from './updates/updates.ts'
 import { renumberInstances } from './updates/versions.ts'

@@ -4,10 +4,10 @@ import type { FailureCause } from '../../../protocol/work/index.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { Preemptions } from '../preemptions.ts'
-import type { TaskRecord } from '../task-records.ts'
-import type { HasIdempotencyRecords, Restorable } from '../workload.ts'
-import type { VolumeBinding } from './storage/storage.ts'
+import type { Preemptions } from '../core/preemptions.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import type { HasIdempotencyRecords, Restorable } from '../core/workload.ts'
+import type { VolumeBinding } from '../data/volumes/bindings.ts'
 
 /** The fields of a document that change without a restart. */
 export type Settings = Omit<ServiceDocument, keyof Template>

@@ -3,7 +3,7 @@
  * gives up, which takes more than a minute. Only what operators are shown depends on this.
  */
 import { GetAgentHealth } from '../../../protocol/operator/index.ts'
-import { readMasterList } from '../master-lists.ts'
+import { readMasterList } from '../core/requests.ts'
 import type { SchedulerState } from '../state.ts'
 
 const FRESH_MS = 2000

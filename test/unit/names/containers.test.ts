@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import packets from 'dns-packet'
-import { containerNamesOf } from '../../../actors/scheduler/names/container.ts'
+import { containerNamesOf } from '../../../actors/scheduler/placement/launch/container-names.ts'
 import { allPortsOf, staleAllPortsFlows } from '../../../src/names/all-ports.ts'
 import { containerHosts, hostsIn } from '../../../src/names/hosts-file.ts'
 import type { Resident } from '../../../src/names/residents.ts'

@@ -1,13 +1,13 @@
 /** A year of schedules. What the clocks of the zones show comes from the runtime's own tables. */
 
 import { terminalStatus } from '../../../actors/executor/command-state.ts'
+import { split } from '../../../actors/scheduler/core/store-parts.ts'
 import { applyJob } from '../../../actors/scheduler/jobs/changes.ts'
 import type { Job } from '../../../actors/scheduler/jobs/job.ts'
 import { decide, settle } from '../../../actors/scheduler/jobs/reconciler.ts'
 import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
 import { requestRun, taskEnded } from '../../../actors/scheduler/jobs/runs.ts'
 import { JobWorkload, scheduleOf } from '../../../actors/scheduler/jobs/workload.ts'
-import { split } from '../../../actors/scheduler/store-parts.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { readSchedule } from '../../../src/workloads/schedule.ts'

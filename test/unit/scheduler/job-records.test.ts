@@ -1,9 +1,9 @@
 /** Jobs as they are stored. */
 import { readFileSync } from 'node:fs'
+import { Parts, split } from '../../../actors/scheduler/core/store-parts.ts'
 import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
 import { changeDocument } from '../../../actors/scheduler/jobs/settings.ts'
 import { tasksOf } from '../../../actors/scheduler/jobs/status.ts'
-import { Parts, split } from '../../../actors/scheduler/store-parts.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
 import { JobLab } from '../../support/jobs.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,7 +1,7 @@
+import type { TaskRecord } from '../../../actors/scheduler/core/task-records.ts'
 import { decide, settle } from '../../../actors/scheduler/services/reconciler.ts'
 import { isAvailable, type Service } from '../../../actors/scheduler/services/service.ts'
 import { applyDocument, restart } from '../../../actors/scheduler/services/updates/updates.ts'
-import type { TaskRecord } from '../../../actors/scheduler/task-records.ts'
 import { service as field, type ServiceDocument } from '../../../src/workloads/spec.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,6 +1,6 @@
 /** What agents are told of instances with a network of their own. */
-import type { TaskGroup } from '../../../actors/scheduler/placement/groups.ts'
-import { taskInfoOf } from '../../../actors/scheduler/placement/task-info.ts'
+import type { TaskGroup } from '../../../actors/scheduler/core/groups.ts'
+import { taskInfoOf } from '../../../actors/scheduler/placement/launch/task-info.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 

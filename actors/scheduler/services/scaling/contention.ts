@@ -1,10 +1,10 @@
 /** Finds out whether another role could use what a service gives back. */
 import { GetMetrics } from '../../../../protocol/operator/index.ts'
-import { readMasterList } from '../../master-lists.ts'
+import { readMasterList } from '../../core/requests.ts'
+import { rolesOfName } from '../../core/roles.ts'
 import { explainQuota } from '../../placement/failures.ts'
 import { Shares } from '../../placement/order.ts'
 import { OUTDATED_MS } from '../../placement/survey.ts'
-import { rolesOfName } from '../../roles.ts'
 import type { SchedulerState } from '../../state.ts'
 
 const waitingGauge = /^allocator\/mesos\/roles\/(.+)\/tasks_waiting_for_room$/

@@ -1,7 +1,7 @@
 /** What the commands `demand` and `retire` of a service are told, and what their output means. Pure. */
 import { hostNameOf } from '../../../../protocol/domains.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
-import type { TaskRecord } from '../../task-records.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
 import { excerptOf } from '../exec.ts'
 import type { Service } from '../service.ts'
 import { indexesOf, removeIndexes } from './indexes.ts'

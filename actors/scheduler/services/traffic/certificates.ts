@@ -14,7 +14,7 @@ import {
 } from '../../../../src/proxy/certificate.ts'
 import { envelopeFor } from '../../../../src/security/secrets/envelope.ts'
 import { type RouteDocument, type Routed, routesOf } from '../../../../src/workloads/traffic.ts'
-import { because } from '../../reasons.ts'
+import { because } from '../../core/reasons.ts'
 import { type StoredSecret, secretValue } from '../../secrets/store.ts'
 import type { SchedulerState } from '../../state.ts'
 import type { Service } from '../service.ts'

@@ -1,7 +1,7 @@
 /** Where the instances of services listen. */
 import type { InstancePort } from '../../../../protocol/work/ports.ts'
 import { protocolOf } from '../../../../src/workloads/network.ts'
-import { rolesOfName } from '../../roles.ts'
+import { rolesOfName } from '../../core/roles.ts'
 import type { SchedulerState } from '../../state.ts'
 import { type Service, versionOf } from '../service.ts'
 import { instances } from '../status.ts'

@@ -5,7 +5,7 @@
  */
 import type { Route, RouteRule, RouteTarget, RouteTls } from '../../../../protocol/routes.ts'
 import { portOfRoute, type RouteDocument, routesOf } from '../../../../src/workloads/traffic.ts'
-import type { TaskRecord } from '../../task-records.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
 import { isReady, type Service } from '../service.ts'
 import { heldRoute, type RouteHolders } from './route-claims.ts'
 

@@ -7,7 +7,7 @@
 
 import { minimumAvailable } from '../../../../src/workloads/budget.ts'
 import { healthOf } from '../../../../src/workloads/module.ts'
-import type { TaskRecord } from '../../task-records.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
 import { completedInstances } from '../completions.ts'
 import { indexesOf } from '../scaling/indexes.ts'
 import { hasStorage, hasWantedVersion, isAvailable, type Service, versionOf } from '../service.ts'

@@ -1,0 +1,244 @@
+/** Calls about jobs. */
+
+import type { JobState, workJobCalls } from '../../../../protocol/work/index.ts'
+import { entries } from '../../../../src/paging/index.ts'
+import { conflict, invalid, notFound } from '../../core/reasons.ts'
+import { fileCalls, linesOf, problemOfFiles } from '../../files/sent-files.ts'
+import { awaitedParents, currentRun, followLastRuns } from '../../jobs/awaiting.ts'
+import { documentOfRun, sharedDocument } from '../../jobs/changes.ts'
+import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
+import { isActive, isStopping, type Job, type Run } from '../../jobs/job.ts'
+import { giveTurns } from '../../jobs/reconciler.ts'
+import {
+  countRuns,
+  endRun,
+  lastSuccessMs,
+  problemOfQueue,
+  requestRun,
+  retryRun,
+} from '../../jobs/runs.ts'
+import { changeDocument, withSettings } from '../../jobs/settings.ts'
+import { RunDescriber, tasksOf } from '../../jobs/status.ts'
+import { JobWorkload, jobOf, lookUpIn, nextDueTimes } from '../../jobs/workload.ts'
+import { loginsState } from '../../logins/list.ts'
+import type { SeesFramework } from '../../placement/holders.ts'
+import { forgetPlan, removeWorkload, type SchedulerState } from '../../state.ts'
+import { frameworksSeenBy, maySee } from '../access.ts'
+import type { Answer, Handlers } from '../handlers.ts'
+import { existingJob } from '../needs.ts'
+
+const NEXT_SHOWN = 5
+
+export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
+  ...fileCalls,
+
+  GET_JOBS(state, _call, answer, caller) {
+    const all = [...state.workloads.values()]
+      .filter((workload) => workload instanceof JobWorkload)
+      .filter((workload) => maySee(caller, existingJob(workload.document)))
+      .sort((a, b) => (a.record < b.record ? -1 : 1))
+    const describe = (workload: JobWorkload) =>
+      jobState(state, workload, new RunDescriber(state, frameworksSeenBy(caller)))
+    answer.listed({ get_jobs: { jobs: entries(all, describe) } })
+  },
+
+  GET_JOB(state, { get_job: { name } }, answer, caller) {
+    withJob(state, name, answer, (workload) => {
+      const { document, runs, paused } = workload.document
+      const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
+      const describer = new RunDescriber(state, frameworksSeenBy(caller))
+      const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
+      const job = jobState(state, workload, describer)
+      answer.done({ get_job: { job, document, next, runs: summary } })
+    })
+  },
+
+  GET_RUN(state, { get_run }, answer, caller) {
+    withRun(state, get_run, answer, (workload, run) => {
+      workload.watch(run, state.cx.now())
+      answer.done({ get_run: briefly(state, workload.document, run, frameworksSeenBy(caller)) })
+    })
+  },
+
+  GET_RUN_TASKS(state, { get_run_tasks: wanted }, answer) {
+    withRun(state, wanted, answer, (_, run) => {
+      const { index } = wanted
+      const all =
+        index === undefined ? tasksOf(run, run.elements.count) : tasksOf(run, index + 1, index)
+      const found = [...all].filter((task) => task.state === (wanted.state ?? task.state))
+      const lines = linesOf(state, wanted.name, run.document)
+      const tasks = entries(found, (task) => ({ ...task, item: lines?.[task.index] }))
+      answer.listed({ get_run_tasks: { tasks } })
+    })
+  },
+
+  START_JOB(state, { start_job: { name, env = {}, document: given } }, answer, caller) {
+    withJob(state, name, answer, (workload) => {
+      const job = workload.document
+
+      const read = documentOfRun(job, given)
+      if (!read.ok) return answer.refused(invalid(read.error))
+      const document = read.value
+      const problem = problemOfFiles(state, name, document)
+      if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
+      if (refusedAsFull(job, answer)) return
+      const nowMs = state.cx.now()
+      const round = roundToRepair(job)
+      const request = { cause: 'by hand', by_hand: true, env, document, ...(round && { round }) }
+      const run = requestRun(job, { ...request, submitter: caller?.principal }, nowMs)
+      giveTurns(job, nowMs)
+      answer.save(workload, () => ({ start_job: briefly(state, job, run) }))
+    })
+  },
+
+  RETRY_RUN(state, { retry_run }, answer) {
+    withRun(state, retry_run, answer, (workload, run) => {
+      const job = workload.document
+      if (refusedRetry(job, run, answer)) return
+      retryRun(run)
+      giveTurns(job, state.cx.now())
+      answer.save(workload, () => ({ retry_run: briefly(state, job, run) }))
+    })
+  },
+
+  UPDATE_RUN(state, { update_run }, answer) {
+    withRun(state, update_run, answer, (workload, run) => {
+      const job = workload.document
+      const { settings, retry = false } = update_run
+      if (retry && refusedRetry(job, run, answer)) return
+      if (!retry && !isActive(run))
+        return answer.refused(notFound('active run', `${job.name} ${run.number}`))
+      const changed = withSettings(run, settings)
+      if (!changed.ok) return answer.refused(invalid(changed.error))
+      if (changed.value.mem !== run.document.mem) forgetPlan(state, workload.record)
+      changeDocument(run, sharedDocument(job, changed.value, job.runs[job.runs.indexOf(run) - 1]))
+      if (retry) retryRun(run)
+      giveTurns(job, state.cx.now())
+      answer.save(workload, () => ({ update_run: briefly(state, job, run) }))
+    })
+  },
+
+  FOLLOW_RUNS(state, { follow_runs: { name } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      const job = workload.document
+      const lookUp = lookUpIn(state)
+      if (job.paused || job.document.after.length === 0) {
+        const problem = job.paused
+          ? `${name} is paused, so it follows no runs. Resume it first.`
+          : `${name} follows no other job.`
+        return answer.refused(conflict(problem))
+      }
+      const run = followLastRuns(job, lookUp, state.cx.now())
+      giveTurns(job, state.cx.now())
+      const awaited = parentsOf(job.document)
+        .filter((parent) => run === undefined && !job.ready.some((each) => each.job === parent))
+        .map((parent) => {
+          const last = currentRun(parent, lookUp)
+          return { job: parent, ...(last && briefly(state, lookUp(parent) as Job, last)) }
+        })
+      answer.save(workload, () => ({
+        follow_runs: { ...(run && briefly(state, job, run)), awaited, last_run: job.number },
+      }))
+    })
+  },
+
+  PAUSE_JOB(state, { pause_job: { name, paused } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      workload.document.paused = paused
+      answer.save(workload)
+    })
+  },
+
+  STOP_RUN(state, { stop_run: { name, run: number } }, answer) {
+    withJob(state, name, answer, (workload) => {
+      const run = workload.document.runs.find((each) => each.number === number && isActive(each))
+      if (run === undefined) {
+        answer.refused(notFound('active run', `${name} ${number}`))
+        return
+      }
+      endRun(run, 'stopped', 'stopped by an operator', state.cx.now())
+      answer.save(workload)
+    })
+  },
+
+  REMOVE_JOB(state, { remove_job: { name } }, answer) {
+    withJob(state, name, answer, (workload) =>
+      removeWorkload(state, workload, answer.removing(workload.record)),
+    )
+  },
+}
+
+function withJob(
+  state: SchedulerState,
+  name: string,
+  answer: Answer,
+  then: (workload: JobWorkload) => void,
+): void {
+  const workload = jobOf(state, name)
+  if (workload !== undefined) then(workload)
+  else answer.refused(notFound('job', name))
+}
+
+function withRun(
+  state: SchedulerState,
+  { name, run: number }: { readonly name: string; readonly run: number },
+  answer: Answer,
+  then: (workload: JobWorkload, run: Run) => void,
+): void {
+  withJob(state, name, answer, (workload) => {
+    const run = workload.document.runs.find((each) => each.number === number)
+    if (run !== undefined) then(workload, run)
+    else answer.refused(notFound('run', `${name} ${number}`))
+  })
+}
+
+function refusedRetry(job: Job, run: Run, answer: Answer): boolean {
+  if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0)) {
+    const problem = `Run ${run.number} of ${job.name} is ${run.state}, and has no failed tasks.`
+    answer.refused(conflict(problem))
+    return true
+  }
+  return !isActive(run) && refusedAsFull(job, answer)
+}
+
+function refusedAsFull(job: Job, answer: Answer): boolean {
+  const problem = problemOfQueue(job)
+  if (problem !== undefined)
+    answer.refused(conflict(`The queue of ${job.name} is full: ${problem}.`))
+  return problem !== undefined
+}
+
+/** With only its first tasks, because answers to changes are stored. */
+function briefly(state: SchedulerState, job: Job, run: Run, sees?: SeesFramework) {
+  return { run: new RunDescriber(state, sees, 0).describe(job, run) }
+}
+
+function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDescriber): JobState {
+  const job = workload.document
+  const { name, owner, document, paused, runs } = job
+  const { description, schedule, after, zone } = document
+  const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
+  const place = schedule === undefined ? 'after ' : ''
+  const where = schedule === undefined || zone === 'UTC' ? '' : ` ${zone}`
+  const [next] = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), 1)
+  const last = runs.at(-1)
+  const succeededMs = lastSuccessMs(job, runs)
+  const { running, waiting, ...ended } = countRuns(job, runs)
+  const parents = awaitedParents(job, lookUpIn(state))
+  return {
+    name,
+    ...(owner !== undefined && { owner }),
+    ...(description !== undefined && { description }),
+    ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
+    paused,
+    ...(next !== undefined && { next }),
+    ...(last && { last: describer.describe(job, last) }),
+    ...(running !== undefined && { running }),
+    ...(waiting !== undefined && { waiting }),
+    ...loginsState(runs.flatMap(({ members }) => members)),
+    ...(job.runs.some(isStopping) && { stopping: true }),
+    ...(parents.length > 0 && { waits_for: parents }),
+    ended,
+    ...(succeededMs !== undefined && { succeeded: succeededMs / 1000 }),
+  }
+}

@@ -1,0 +1,125 @@
+/** Lists, creates and removes named storage. */
+
+import type { WorkStorage } from '../../../../protocol/work/index.ts'
+import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
+import { entries } from '../../../../src/paging/index.ts'
+import { LABEL, LABEL_TAKES } from '../../../../src/workloads/storage.ts'
+import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
+import { conflict, invalid, notFound } from '../../core/reasons.ts'
+import { rolesOfName } from '../../core/roles.ts'
+import type { Workload } from '../../core/workload.ts'
+import {
+  isJob,
+  type NamedStorage,
+  namedPrefix,
+  saveNamed,
+  usersOfStorage,
+} from '../../data/named.ts'
+import { transfersWith } from '../../data/transfer.ts'
+import { volumeId } from '../../data/volumes/bindings.ts'
+import { NAMED_FOLDER } from '../../data/volumes/named.ts'
+import type { ServiceWorkload } from '../../services/workload.ts'
+import { type SchedulerState, scheduleEvaluation } from '../../state.ts'
+import { maySee, mayUse } from '../access.ts'
+import type { Handlers } from '../handlers.ts'
+import { recordAnswer } from '../idempotency.ts'
+import { existingJob, existingService } from '../needs.ts'
+
+export const namedStorageCalls: Handlers<
+  'GET_NAMED_STORAGE' | 'CREATE_STORAGE' | 'FORGET_NAMED_STORAGE'
+> = {
+  GET_NAMED_STORAGE(state, _call, answer, caller) {
+    const users = usersOfStorage(state, 'all')
+    const isSeen = (user: Workload) =>
+      maySee(
+        caller,
+        isJob(user.document)
+          ? existingJob(user.document)
+          : existingService(user as ServiceWorkload),
+      )
+    const all = [...state.namedStorage.values()]
+      .filter(({ name }) => mayUse(caller, name) && (users.get(name) ?? []).every(isSeen))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+    answer.listed({ get_named_storage: { storage: entries(all, describer(state)) } })
+  },
+
+  CREATE_STORAGE(state, { create_storage: { name, size }, request_id: id }, answer, caller) {
+    const problem = !LABEL.test(shortName(name))
+      ? `storage needs ${LABEL_TAKES}`
+      : ROLE.test(roleOfName(name) ?? '*')
+        ? undefined
+        : `its role must be ${ROLE_TAKES}`
+    if (problem !== undefined) return answer.refused(invalid(problem))
+    if (state.namedStorage.has(name))
+      return answer.refused(conflict(`the storage ${name} exists already`))
+    const nowMs = state.cx.now()
+    const storage: NamedStorage = {
+      ...{ name, size, created_ms: nowMs, external: true },
+      ...(caller && { owner: caller.principal }),
+    }
+    const body = { create_storage: { storage: describer(state)(storage) } }
+    if (id !== undefined)
+      recordAnswer(storage, { id, at_ms: nowMs, answer: { type: 'CREATE_STORAGE', ...body } })
+    saveNamed(state, storage, () => answer.done(body))
+    scheduleEvaluation(state)
+  },
+
+  FORGET_NAMED_STORAGE(state, { forget_named_storage: { name, keep }, request_id: id }, answer) {
+    const storage = state.namedStorage.get(name)
+    if (storage === undefined) return answer.refused(notFound('storage', name))
+    const users = usersOfStorage(state, keep ? 'running' : 'all').get(name) ?? []
+    const names = users.map(({ record }) => record.replace('/', ' ')).join(', ')
+    const advice = keep
+      ? 'stop them first. If their host is lost, run "meseta agent gone"'
+      : 'remove them first, or take it out of their documents'
+    const isCopied = transfersWith(state.transfers, [{ storage: name }]).some(
+      ({ record }) => record.phase !== 'ended',
+    )
+    if (users.length > 0 || isCopied) {
+      const problem = isCopied
+        ? `the storage ${name} is being copied`
+        : `the storage ${name} is in use by ${names}: ${advice}`
+      return answer.refused(conflict(problem))
+    }
+    const body = { forget_named_storage: { storage: describer(state)(storage) } }
+    if (keep) {
+      delete storage.binding
+      const whole = { type: 'FORGET_NAMED_STORAGE', ...body }
+      if (id !== undefined) recordAnswer(storage, { id, at_ms: state.cx.now(), answer: whole })
+      saveNamed(state, storage, () => answer.done(body))
+      scheduleEvaluation(state)
+      return
+    }
+    const record = namedPrefix + name
+    const { whenRecorded, done } = answer.removing(record, body)
+    state.namedStorage.delete(name)
+    whenRecorded(() => {
+      // A new one with the same name has already overwritten the record.
+      if (state.namedStorage.has(name)) state.records.whenWritten(record, done)
+      else state.records.remove(record, done)
+    })
+  },
+}
+
+function describer(state: SchedulerState): (storage: NamedStorage) => WorkStorage {
+  const [all, running] = [usersOfStorage(state, 'all'), usersOfStorage(state, 'running')]
+  return ({ name, size, external, binding, services: former = [] }) => {
+    const documents = (all.get(name) ?? []).map(({ document }) => document)
+    const services = documents.flatMap((each) => (isJob(each) ? [] : each.name)).sort()
+    const location = binding && {
+      ...{ id: binding.id, volume: volumeId(binding, NAMED_FOLDER) },
+      ...{ agent_id: binding.agent_id, hostname: binding.host },
+    }
+    return {
+      name,
+      role: rolesOfName(state.roles, name).storage,
+      size: binding?.volumes[NAMED_FOLDER] ?? size,
+      ...(external && { external }),
+      ...(location && { location }),
+      services,
+      jobs: documents.flatMap((each) => (isJob(each) ? each.name : [])).sort(),
+      former_services: former.filter((each) => !services.includes(each)),
+      used: running.has(name),
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/** Tells who waits, in what order, and why. */
+import type { QueueEntry, Reason } from '../../../../protocol/work/index.ts'
+import { because, explained, maybe } from '../../core/reasons.ts'
+import { rolesOfName } from '../../core/roles.ts'
+import type { Workload } from '../../core/workload.ts'
+import { JobWorkload } from '../../jobs/workload.ts'
+import { inOrder } from '../../placement/assign.ts'
+import { explainWait } from '../../placement/failures.ts'
+import { Shares, waitersOf } from '../../placement/order.ts'
+import { findStarved } from '../../placement/starved.ts'
+import type { ServiceWorkload } from '../../services/workload.ts'
+import type { SchedulerState } from '../../state.ts'
+import { frameworksSeenBy, maySee } from '../access.ts'
+import type { Caller, Handlers } from '../handlers.ts'
+import { existingJob, existingService } from '../needs.ts'
+
+/** Somebody who has just changed a weight or a quota expects to see it. */
+const SURVEY_MS = 2000
+
+export const queueCalls: Handlers<'GET_QUEUE'> = {
+  GET_QUEUE(state, _call, answer, caller) {
+    const list = () =>
+      findStarved(state, (starved) =>
+        answer.listed({ get_queue: { queue: queueOf(state, caller, starved) } }),
+      )
+    if (state.surveyor.isFresh(SURVEY_MS)) list()
+    else state.surveyor.refresh(list)
+  },
+}
+
+function queueOf(
+  state: SchedulerState,
+  caller: Caller | undefined,
+  starved: ReadonlyMap<string, string>,
+): QueueEntry[] {
+  const shares = new Shares(state)
+  const isSeen = (workload: Workload) =>
+    maySee(
+      caller,
+      workload instanceof JobWorkload
+        ? existingJob(workload.document)
+        : existingService(workload as ServiceWorkload),
+    )
+  const why = (all: ReadonlyArray<Reason | undefined>) => explained(all) ?? { reason: '' }
+  const about = (workload: Workload, run: number | undefined, submittedMs: number) => {
+    const { name, owner } = workload.document
+    const role = rolesOfName(state.roles, name).main
+    return {
+      kind: workload instanceof JobWorkload ? ('job' as const) : ('service' as const),
+      name,
+      ...(run !== undefined && { run }),
+      role,
+      ...(owner !== undefined && { owner }),
+      // Tasks on agents that are away count, but the resources of those agents do not.
+      share: Math.min(1, shares.ofRole(role)),
+      weight: state.surveyor.last?.weights.get(role) ?? 1,
+      submitted: submittedMs / 1000,
+    }
+  }
+  const inLine = inOrder(state, shares, waitersOf(state)).flatMap((waiter, index): QueueEntry[] => {
+    const { group, workload, wait } = waiter
+    if (!isSeen(workload)) return []
+    const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
+    const known = explainWait(state, group, frameworksSeenBy(caller), shares)
+    const reasons = known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
+    const entry = {
+      position: index + 1,
+      ...about(workload, group.run, wait.submittedMs),
+      waiting: group.waiting ?? group.pending.length,
+      running: group.members.length,
+      ...(group.together && { together: true }),
+      ...(startMs !== undefined && { starts_by: startMs / 1000 }),
+      ...why([maybe('PREEMPTED', group.preempted), ...reasons]),
+    }
+    return [entry]
+  })
+  const held = [...state.workloads.values()].filter(isSeen).flatMap((workload) =>
+    (workload.held?.(state.cx.now()) ?? []).map(({ run, submittedMs, tasks, reasons }) => {
+      return { ...about(workload, run, submittedMs), waiting: tasks, running: 0, ...why(reasons) }
+    }),
+  )
+  const drivers = [...starved].flatMap(([taskId, frameworkId]) => {
+    const { workload, task } = state.tasks.get(taskId) ?? {}
+    if (!(workload instanceof JobWorkload) || task === undefined || !isSeen(workload)) return []
+    const run = workload.document.runs.find(({ members }) => members.includes(task))
+    const message = `its driver waits for an executor; see: meseta framework why ${frameworkId}`
+    const reasons = [because('AWAITS_HEADROOM', message)]
+    return {
+      ...about(workload, run?.number, task.launched_ms),
+      waiting: 1,
+      running: 1,
+      ...why(reasons),
+    }
+  })
+  return [...inLine, ...[...held, ...drivers].sort((a, b) => a.submitted - b.submitted)]
+}

@@ -1,0 +1,298 @@
+/** Calls about services. */
+
+import type { Failure } from '../../../../protocol/errors.ts'
+import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
+import { entries } from '../../../../src/paging/index.ts'
+import { invalid, notFound } from '../../core/reasons.ts'
+import { onRestored } from '../../services/context.ts'
+import { findDependencyCycle } from '../../services/dependencies.ts'
+import { isGlobal } from '../../services/global.ts'
+import { askAgents } from '../../services/hosts.ts'
+import { removeIndexes, setCount } from '../../services/scaling/indexes.ts'
+import { rebalance } from '../../services/scaling/rebalance.ts'
+import { hasStorage, type Service } from '../../services/service.ts'
+import { withSilentAgents } from '../../services/silent-agents.ts'
+import { problemOfCount } from '../../services/state-replicas.ts'
+import {
+  completions,
+  instances,
+  movingCount,
+  recentFailures,
+  serviceDetails,
+  serviceState,
+  versionState,
+} from '../../services/status.ts'
+import { instancePorts } from '../../services/traffic/instance-ports.ts'
+import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
+import { endDeployment, trackDeployments } from '../../services/updates/deployments.ts'
+import { cancelUpdate, restart, revertTo } from '../../services/updates/updates.ts'
+import { documentOf, documentOfVersion, revertTarget } from '../../services/updates/versions.ts'
+import { ServiceWorkload, servicePrefix } from '../../services/workload.ts'
+import { removeWorkload, type SchedulerState } from '../../state.ts'
+import { frameworksSeenBy, maySee } from '../access.ts'
+import type { Answer, Caller, Handlers } from '../handlers.ts'
+import { existingService } from '../needs.ts'
+import { retainVolumes } from './storage.ts'
+
+type Types =
+  | 'GET_SERVICES'
+  | 'GET_SERVICE'
+  | 'GET_VERSIONS'
+  | 'GET_INSTANCES'
+  | 'GET_INSTANCE_PORTS'
+  | 'RETRY_SERVICE'
+  | 'SCALE_SERVICE'
+  | 'PROMOTE_SERVICE'
+  | 'REVERT_SERVICE'
+  | 'CANCEL_DEPLOYMENT'
+  | 'RESTART_SERVICE'
+  | 'REBALANCE_SERVICE'
+  | 'REMOVE_SERVICE'
+
+export const serviceCalls: Handlers<Types> = {
+  GET_SERVICES(state, _call, answer, caller) {
+    withSilentAgents(state, (silent) =>
+      answer.listed({
+        get_services: {
+          services: entries(visibleServices(state, caller), (workload) =>
+            serviceState(state, workload, frameworksSeenBy(caller), silent),
+          ),
+        },
+      }),
+    )
+  },
+
+  GET_SERVICE(state, { get_service: { name } }, answer, caller) {
+    withSilentAgents(state, (silent) =>
+      withService(state, name, answer, (workload) => {
+        const { document: service } = workload
+        const completed = completions(service)
+        const previous = revertTarget(service)?.number
+        answer.done({
+          get_service: {
+            service: serviceState(state, workload, frameworksSeenBy(caller), silent),
+            document: documentOf(service),
+            versions: service.versions.map(({ number }) => number),
+            ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
+            failures: recentFailures(service),
+            ...(completed.length > 0 && { completed }),
+            ...serviceDetails(state, service),
+          },
+        })
+      }),
+    )
+  },
+
+  GET_VERSIONS(state, { get_versions: { name } }, answer, caller) {
+    withService(state, name, answer, ({ document: service }) => {
+      const versions = service.versions
+        .filter(({ template }) => maySee(caller, { owner: service.owner, tasks: [template] }))
+        .map((version) => versionState(service, version))
+      answer.done({ get_versions: { versions } })
+    })
+  },
+
+  RETRY_SERVICE(state, { retry_service: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
+      service.failures = {}
+      return undefined
+    })
+  },
+
+  GET_INSTANCES(state, { get_instances: { name } }, answer) {
+    withService(state, name, answer, ({ document }) =>
+      answer.listed({ get_instances: { instances: instances(document, state.cx.now()) } }),
+    )
+  },
+
+  GET_INSTANCE_PORTS(state, _call, answer, caller) {
+    const all = visibleServices(state, caller).flatMap(({ document }) =>
+      instancePorts(state, document),
+    )
+    answer.listed({ get_instance_ports: { ports: entries(all, (port) => port) } })
+  },
+
+  SCALE_SERVICE(state, { scale_service: { name, count, remove } }, answer) {
+    changeService(state, name, answer, (service, { demand }) => {
+      const { scale } = service.document
+      if (isGlobal(service))
+        return invalid(
+          `${name} is global, so its hosts decide its count: change place in its document`,
+        )
+      if (scale !== undefined && (count < scale.min || count > scale.max)) {
+        return invalid(
+          `${name} is scaled by ${scale.demand === undefined ? 'its load' : 'demand'}, from ${scale.min} to ${scale.max} instances: change scale in its document`,
+        )
+      }
+      if (scale?.retire !== undefined && remove === undefined && count < service.count)
+        return invalid(
+          `${name} is scaled by demand, and its instances may be busy: lower scale.max in its document, and they end when they are idle`,
+        )
+      const problem = problemOfCount(service.document, count, service.state_holders)
+      if (problem !== undefined) return invalid(`${name} ${problem}`)
+      if (remove !== undefined && count < service.count) {
+        if (hasStorage(service))
+          return invalid(`${name} has storage, so only its last instances can be removed`)
+        removeInstances(service, remove, count)
+      }
+      // The time without instances does not count against the deadline of an update.
+      if (service.count === 0 && service.update) service.update.progress_ms = state.cx.now()
+      // The new count lasts for `down_after` at least.
+      if (demand !== undefined) demand.estimates.length = 0
+      setCount(service, count)
+      return undefined
+    })
+  },
+
+  PROMOTE_SERVICE(state, { promote_service: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
+      const { update } = service
+      if (update === undefined || update.promoted) return invalid(`${name} has no canaries`)
+      // The old version loses its instances, and could not keep up with a fixed share.
+      delete service.shares
+      Object.assign(update, { promoted: true, progress_ms: state.cx.now() })
+      return undefined
+    })
+  },
+
+  REVERT_SERVICE(state, { revert_service: { name, version, count, author } }, answer, caller) {
+    const nowMs = state.cx.now()
+    const by = caller?.principal ?? author
+    changeService(state, name, answer, (service) => {
+      const { update, versions, target, document: before } = service
+      const wanted = revertTarget(service, version)
+      const { secret } = versions.find(({ number }) => number === target) ?? {}
+      if (wanted === undefined && version === undefined && secret !== undefined)
+        return invalid(
+          `only the secret ${secret} of ${name} has changed: to go back, set its former value with "meseta secret set ${qualifyName(secret, roleOfName(name))}"`,
+        )
+      if (wanted === undefined) {
+        const numbers = versions.map(({ number }) => number).join(', ')
+        const lack =
+          version === undefined ? 'no other version that worked' : `no version ${version}`
+        return invalid(`${name} has ${lack}: it has the versions ${numbers}, and runs ${target}`)
+      }
+      if (version === undefined && update?.from !== undefined) cancelUpdate(service, nowMs, by)
+      else {
+        const restored = { [name]: documentOfVersion(service, wanted) }
+        const cycle = findDependencyCycle(state, { service: restored })
+        if (cycle !== undefined)
+          return invalid(`each of these services would wait for the next one: ${cycle}`)
+        revertTo(service, wanted, nowMs, by)
+      }
+      if (count !== undefined && service.document.scale === undefined) setCount(service, count)
+      onRestored(state, service, before)
+      return undefined
+    })
+  },
+
+  CANCEL_DEPLOYMENT(state, { cancel_deployment: { name } }, answer) {
+    changeService(state, name, answer, (service) => {
+      if (!endDeployment(service, 'cancelled'))
+        return invalid(`${name} has no deployment in progress`)
+      if (service.update !== undefined) service.update.paused ??= 'its deployment was cancelled'
+      return undefined
+    })
+  },
+
+  RESTART_SERVICE(state, { restart_service: { name, author } }, answer, caller) {
+    changeService(state, name, answer, (service) => {
+      restart(service, state.cx.now(), caller?.principal ?? author)
+      return undefined
+    })
+  },
+
+  REBALANCE_SERVICE(state, { rebalance_service: { name } }, answer) {
+    askAgents(state.cx, (agents) =>
+      withService(state, name, answer, (workload) => {
+        const { document: service } = workload
+        if (hasStorage(service))
+          return answer.refused(invalid(`${name} has storage, so its instances cannot move`))
+        if (isGlobal(service))
+          return answer.refused(invalid(`${name} is global, so its instances cannot move`))
+        if (service.update !== undefined)
+          return answer.refused(invalid(`${name} is being updated: try again afterwards`))
+        if (!agents.ok) return answer.refused(agents.error)
+        if (movingCount(service) === 0) rebalance(state, service, agents.value)
+        const moving = movingCount(service)
+        answer.save(workload, () => ({ rebalance_service: { moving } }))
+      }),
+    )
+  },
+
+  REMOVE_SERVICE(state, { remove_service: { name } }, answer) {
+    withService(state, name, answer, (workload) => {
+      const { whenRecorded, done } = answer.removing(workload.record)
+      removeWorkload(state, workload, {
+        whenRecorded: (then) => retainVolumes(state, workload, () => whenRecorded(then)),
+        done,
+      })
+      forgetRoute(state, name)
+      reassignRoutes(state)
+    })
+  },
+}
+
+function withService(
+  state: SchedulerState,
+  name: string,
+  answer: Answer,
+  then: (workload: ServiceWorkload) => void,
+): void {
+  const workload = state.workloads.get(servicePrefix + name)
+  if (workload instanceof ServiceWorkload) then(workload)
+  else answer.refused(notFound('service', name))
+}
+
+/** Answers when the change is written, or with the refusal that `apply` returns. */
+export function changeService(
+  state: SchedulerState,
+  name: string,
+  answer: Answer,
+  apply: (service: Service, workload: ServiceWorkload) => Failure | undefined,
+): void {
+  withService(state, name, answer, (workload) => {
+    const problem = apply(workload.document, workload)
+    if (problem !== undefined) return answer.refused(problem)
+    trackDeployments(workload.document, state.cx.now())
+    answer.save(workload)
+  })
+}
+
+function visibleServices(state: SchedulerState, caller: Caller | undefined): ServiceWorkload[] {
+  return [...state.workloads.values()]
+    .filter((workload) => workload instanceof ServiceWorkload)
+    .filter((workload) => caller === undefined || maySee(caller, existingService(workload)))
+    .sort((a, b) => (a.record < b.record ? -1 : 1))
+}
+
+/**
+ * Ends these tasks for good. A service keeps its lowest numbers, so the instances above the new
+ * count take the numbers that become free. They keep running, with their old `MESETA_INDEX`.
+ * Only a service that scales by demand, or once did, gets gaps instead.
+ */
+function removeInstances(service: Service, taskIds: readonly string[], count: number): void {
+  const { members } = service
+  const ending = new Set([...(service.ending ?? []), ...taskIds])
+  const chosen = members.filter(({ task_id }) => taskIds.includes(task_id))
+  service.ending = members.map(({ task_id }) => task_id).filter((id) => ending.has(id))
+  if (service.gaps !== undefined || service.document.scale?.demand !== undefined) {
+    removeIndexes(
+      service,
+      chosen.map(({ index }) => index),
+    )
+    return
+  }
+  const staying = members.filter((task) => task.ending !== true && !ending.has(task.task_id))
+  const used = new Set(staying.map(({ index }) => index))
+  const free = new Set(chosen.map(({ index }) => index).filter((i) => i < count && !used.has(i)))
+  const above = [...used].filter((index) => index >= count).sort((a, b) => a - b)
+  for (const low of free) {
+    const high = above.shift()
+    if (high === undefined) break
+    for (const task of members.filter(({ index }) => index === low || index === high))
+      Object.assign(task, { index: task.index === low ? high : low })
+    delete service.failures[low]
+    delete service.failures[high]
+  }
+}

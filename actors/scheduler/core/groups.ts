@@ -1,0 +1,61 @@
+/** What launching needs to know about a service, or a run of a job. */
+
+import type { Place, Template } from '../../../src/workloads/spec.ts'
+import type { TaskTimeLimit } from '../../../src/workloads/time-limit.ts'
+import type { VolumeBinding } from '../data/volumes/bindings.ts'
+import type { TaskRecord } from './task-records.ts'
+
+export interface TaskGroup {
+  /** The record to write before a task is launched. */
+  readonly record: string
+  /** Prefix of its task ids. */
+  readonly name: string
+  /** Number of the run. */
+  readonly run?: number
+  /** The login that created the service. */
+  readonly owner?: string | undefined
+  readonly pending: readonly PendingTask[]
+  /** Its tasks. Launching adds to them. */
+  readonly members: TaskRecord[]
+  readonly place: Place
+  readonly killGrace: number | undefined
+  /** How long a draining agent waits for the replacement of a task, s; default: 0. */
+  readonly drainDelay?: number
+  /** A draining agent ends its tasks after all others. */
+  readonly drainsLast?: boolean
+  /** A gang: all wanted tasks are launched at once, or none. */
+  readonly together: boolean
+  /** A task on an unreachable agent is replaced on another. */
+  readonly replacesUnreachable?: boolean
+  /** Its place among the waiting work of its role, as a time. Default: when it began to wait. */
+  readonly submittedMs?: number
+  /** Its tasks end at most this long after their launch, s. They may then pass a waiting gang. */
+  readonly timeLimit?: number | undefined
+  /** What the agent enforces for each main task. */
+  readonly taskTimeLimit?: TaskTimeLimit
+  /** Number of all its tasks that wait, if `pending` has only the first ones. */
+  readonly waiting?: number
+  /** Says that it has lost tasks to another role, if it has. */
+  readonly preempted?: string | undefined
+  template(version: number): Template
+  /** Ids of the agents that get this task only if no other fits. */
+  agentsToAvoid?(pendingTask: PendingTask): readonly string[]
+  /** Whether its image must not come from the agent's store. */
+  isFresh?(version: number): boolean
+  /** Environment variables that tell a task who it is. */
+  variables(pendingTask: PendingTask): Readonly<Record<string, string>>
+}
+
+/** The tasks that count for `place`. One that is to be replaced must not keep its successor out. */
+export function siblingsOf({ members, replacesUnreachable }: TaskGroup): readonly TaskRecord[] {
+  return replacesUnreachable ? members.filter(({ state }) => state !== 'unreachable') : members
+}
+
+export interface PendingTask {
+  readonly index: number
+  readonly version: number
+  /** The only agent for it, in a global service. */
+  readonly agentId?: string
+  /** Where its data is, if it has any. */
+  readonly binding?: VolumeBinding
+}

@@ -1,0 +1,106 @@
+/** The scheduler's records of tasks. */
+import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import type { TaskStatus } from '../../../protocol/v1/status.ts'
+import type { FailureCause } from '../../../protocol/work/index.ts'
+import { splitTaskId } from '../../../protocol/work/names.ts'
+import { awaitedPartInText } from '../../../protocol/work/older-wording.ts'
+import { statusLabels } from '../../../protocol/work/reasons.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { backoff } from '../../../src/base/time.ts'
+
+/** A task from the moment it is recorded until it has ended. */
+export interface TaskRecord {
+  readonly task_id: string
+  /** Within its service or run, from 0. */
+  index: number
+  /**
+   * Of the service; it follows a new version that restarts nothing. For a run, the number of the
+   * attempt.
+   */
+  version: number
+  readonly agent_id: string
+  readonly host: string
+  /** The agent's attributes that matter for placement. */
+  places: Readonly<Record<string, string>>
+  readonly ports: Readonly<Record<string, number>>
+  readonly launched_ms: number
+  /** IP address for its ports, once it has started. */
+  address?: string
+  /** It has a network of its own, to which ports of its host lead. */
+  readonly mapped?: boolean
+  /** Its IP address in that network, which only its own host can reach. */
+  inner_address?: string
+  /** It runs on revocable resources, whose owner may reclaim them. */
+  readonly borrowed?: boolean
+  state: 'starting' | 'running' | 'unreachable'
+  /** The init task or sidecar that its main task waits for, as in `the sidecar web.proxy`. */
+  waits_for?: string
+  running_ms?: number
+  /** Result of its last health check. */
+  healthy?: boolean
+  /** Since when its health checks have passed. */
+  healthy_ms?: number
+  /** An instance that has been available at some time. */
+  was_available?: boolean
+  /** An instance that is to move to a less crowded host, if that succeeds before this time. */
+  moves_until_ms?: number
+  /** Its agent drains. */
+  leaving?: boolean
+  /** The role for which the master last wanted it back. */
+  preempted_for?: string
+  /** It ends for work of a higher class. */
+  outranked?: boolean
+  /** Its run has had other values since its launch. */
+  launched_with?: { readonly mem: number; readonly task_time_limit?: number }
+  /** The brokers accept it until the task ends. */
+  login?: TaskLogin
+  /** It is about to end. */
+  ending?: boolean
+}
+
+/** Applies a status that is not terminal. Returns whether anything changed. */
+export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number): boolean {
+  const state =
+    status.state === 'TASK_RUNNING'
+      ? 'running'
+      : status.state === 'TASK_UNREACHABLE'
+        ? 'unreachable'
+        : task.state === 'unreachable'
+          ? 'starting'
+          : task.state
+  const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && task.leaving !== true
+  if (isLeaving) task.leaving = true
+  const awaited = labelOf(status, statusLabels.waitsFor)?.value ?? awaitedPartInText(status.message)
+  const hasMoved = awaited !== task.waits_for
+  if (awaited === undefined) delete task.waits_for
+  else task.waits_for = awaited
+  if (state === task.state && status.healthy === task.healthy) return isLeaving || hasMoved
+  // If it was unreachable, it has been running all along.
+  if (state === 'running') task.running_ms ??= nowMs
+  task.state = state
+  if (status.healthy === true && task.healthy !== true) task.healthy_ms = nowMs
+  if (status.healthy !== undefined) task.healthy = status.healthy
+  return true
+}
+
+/** What the last status of a failed task says beside its message. */
+export function causeOfFailure(status: TaskStatus): FailureCause {
+  const isChecked = status.reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED'
+  return defined({
+    unhealthy: isChecked || labelOf(status, statusLabels.unhealthy) ? true : undefined,
+    failed_part: splitTaskId(labelOf(status, statusLabels.failedTask)?.value ?? '').part,
+    missing_volume: labelOf(status, statusLabels.missingVolume)?.value,
+  })
+}
+
+function labelOf({ labels }: TaskStatus, key: string) {
+  return labels?.labels?.find((each) => each.key === key)
+}
+
+/** Back-off before a failed task is launched again, ms. */
+const PAUSE_MS = 1000
+const PAUSE_MS_MAX = 300_000
+
+export function backoffMs(failures: number, firstMs = PAUSE_MS): number {
+  return backoff(firstMs, PAUSE_MS_MAX, Math.min(failures - 1, 20))
+}

@@ -1,0 +1,157 @@
+/** What documents mean for named storage, and for the groups that must be on one host. */
+import type { Finding, Reason, ReasonCode } from '../../../protocol/work/index.ts'
+import { shortName } from '../../../protocol/work/names.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
+import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import type { Change } from '../api/change.ts'
+import { because, refusalAbout } from '../core/reasons.ts'
+import { eachDocument } from '../core/workload.ts'
+import { missingStorage } from '../placement/colocated-host.ts'
+import { FRESH_MS } from '../placement/survey.ts'
+import { unfitIn } from '../placement/unfit-groups.ts'
+import type { SchedulerState } from '../state.ts'
+import { Colocations, isSameHolder, memberOf, membersIn, splitText } from './colocation.ts'
+import { isJob, type NamedStorage, namedPrefix, saveNamed, storageOf } from './named.ts'
+import { NAMED_FOLDER } from './volumes/named.ts'
+
+const SERVICES_MAX = 100
+
+/** Each mention of named storage in the documents. */
+export function mountsIn(documents: WorkloadDocuments) {
+  return eachDocument(documents).flatMap(({ kind, name: user, document }) =>
+    storageOf(user, document).map(([name, size]) => ({ kind, user, document, name, size })),
+  )
+}
+
+export function* storageRefusals(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  changes: readonly Change[],
+): Iterable<Finding> {
+  const mounts = mountsIn(documents)
+  const created = new Set(mounts.flatMap(({ name, size }) => (size === undefined ? [] : name)))
+  for (const { kind, user, name } of mounts)
+    if (!created.has(name) && !state.namedStorage.has(name))
+      yield* refusalAbout(
+        { kind, name: user },
+        missingStorage(name, ', or give it a size'),
+        'storage',
+      )
+  const after = colocationsAfter(state, changes)
+  for (const { workload, summary } of changes) {
+    const data = after?.get(workload.record)?.data ?? []
+    // By name, because an agent may have got a new id.
+    if (new Set(data.map(({ binding }) => binding.host)).size <= 1) continue
+    const before = state.colocations.get(workload.record)?.data ?? []
+    if (data.every((each) => before.some(({ holder }) => isSameHolder(holder, each.holder))))
+      continue
+    const isRemoved = data.some(
+      ({ holder }) => 'service' in holder && state.retainedVolumes.has(holder.service),
+    )
+    const first = isRemoved
+      ? ' A removed service must first be applied by itself, without same_host.'
+      : ''
+    yield* refusalAbout(
+      summary,
+      because('DATA_SPLIT', `${splitText(data)}, and apply again.${first}`),
+    )
+  }
+}
+
+/** Undefined if none of the changed services and jobs is tied to a host. */
+function colocationsAfter(
+  state: SchedulerState,
+  changes: readonly Change[],
+): Colocations | undefined {
+  const changed = changes.flatMap(({ workload, document }) => {
+    const retained = isJob(document) ? undefined : state.retainedVolumes.get(document.name)
+    const isNew = !state.workloads.has(workload.record)
+    const whole = isNew && retained ? { ...document, homes: retained } : document
+    return memberOf(workload.record, whole) ?? []
+  })
+  if (changed.length === 0) return undefined
+  const records = new Set(changes.map(({ workload }) => workload.record))
+  const others = membersIn(state).filter(({ record }) => !records.has(record))
+  return new Colocations(state, [...others, ...changed])
+}
+
+/** Whether the warnings need a survey of the agents. */
+export function hasTies(documents: WorkloadDocuments): boolean {
+  const all = [...Object.values(documents.service), ...Object.values(documents.job)]
+  return all.some(({ place }) => place.same_host !== undefined) || mountsIn(documents).length > 0
+}
+
+/** By record. */
+export function storageWarnings(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  changes: readonly Change[],
+): Map<string, Reason[]> {
+  const warnings = new Map<string, Reason[]>()
+  const warn = (record: string, code: ReasonCode, message: string) =>
+    warnings.set(record, [...(warnings.get(record) ?? []), because(code, message)])
+  for (const { kind, user, name, size = 0 } of mountsIn(documents)) {
+    const binding = state.namedStorage.get(name)?.binding
+    const present = binding?.used ? binding.volumes[NAMED_FOLDER] : undefined
+    if (present !== undefined && size > present)
+      warn(
+        `${kind}/${user}`,
+        'STORAGE_KEPT',
+        `asks for ${size} MB of the storage ${shortName(name)}, which keeps its ${present} MB until it is moved`,
+      )
+  }
+  const after = state.surveyor.isFresh(FRESH_MS) ? colocationsAfter(state, changes) : undefined
+  if (after === undefined) return warnings
+  const sized = { ...state, namedStorage: withSizesOf(state, documents) }
+  for (const colocation of new Set(changes.map(({ workload }) => after.get(workload.record))))
+    if (colocation !== undefined)
+      for (const [{ record }, text] of unfitIn(sized, colocation)) warn(record, 'GROUP_UNFIT', text)
+  return warnings
+}
+
+/** The named storage as it will be once the documents are applied. */
+function withSizesOf(
+  { namedStorage }: SchedulerState,
+  documents: WorkloadDocuments,
+): Map<string, NamedStorage> {
+  const all = new Map(namedStorage)
+  for (const [name, mounts] of groupBy(mountsIn(documents), ({ name }) => name)) {
+    const storage = all.get(name) ?? { name, created_ms: 0, size: 0 }
+    all.set(name, { ...storage, size: sizeAfter(storage, mounts) })
+  }
+  return all
+}
+
+function sizeAfter(
+  storage: NamedStorage,
+  mounts: ReadonlyArray<{ readonly size: number | undefined }>,
+): number {
+  const size = Math.max(...mounts.map((each) => each.size ?? 0))
+  // Until it has a volume, a size that no host has can be corrected.
+  const isOpen = storage.binding === undefined && storage.external !== true
+  return isOpen && size > 0 ? size : Math.max(storage.size, size)
+}
+
+/** Creates or updates the records of the storage that documents name. Returns their names. */
+export function declareStorage(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  owner: string | undefined,
+): string[] {
+  const byName = groupBy(mountsIn(documents), ({ name }) => name)
+  for (const [name, mounts] of byName) {
+    const present = state.namedStorage.get(name)
+    const before = JSON.stringify(present)
+    const storage: NamedStorage = present ?? {
+      ...{ name, created_ms: state.cx.now(), size: 0 },
+      ...(owner !== undefined && { owner }),
+    }
+    storage.size = sizeAfter(storage, mounts)
+    const services = mounts.flatMap(({ kind, user }) => (kind === 'service' ? user : []))
+    storage.services = [...new Set([...(storage.services ?? []), ...services])].slice(-SERVICES_MAX)
+    for (const { document } of mounts)
+      if (document.place.same_host !== undefined) storage.same_host = document.place.same_host
+    if (JSON.stringify(storage) !== before) saveNamed(state, storage)
+  }
+  return [...byName.keys()].map((name) => namedPrefix + name)
+}

@@ -1,0 +1,44 @@
+/**
+ * Finds volumes of an instance, or of named storage, that its record does not name. It may have got them
+ * after the backup that the record comes from, or have given them up. Only a person can tell which.
+ */
+import type { AgentState } from '../../../../protocol/v1/state.ts'
+import { rolesOfName } from '../../core/roles.ts'
+import type { SchedulerState } from '../../state.ts'
+import { bindingPrefixOf, presentOn } from '../../transfers/places.ts'
+import { type Holder, nameOf } from '../colocation.ts'
+import { bindingOf, declaredSizes } from '../holders.ts'
+import { partsOf, transfersWith } from '../transfer.ts'
+import type { VolumeBinding } from './bindings.ts'
+
+/** Only those with a volume for each of its directories. */
+export function unrecordedOf(
+  state: SchedulerState,
+  holder: Holder,
+  agents: readonly AgentState[],
+): VolumeBinding[] {
+  const storage = declaredSizes(state, holder)
+  const role = rolesOfName(state.roles, nameOf(holder)).storage
+  const prefix = bindingPrefixOf(holder)
+  // These may be incomplete, or about to be deleted.
+  const inTransfers = transfersWith(state.transfers, [holder]).flatMap(({ record }) =>
+    partsOf(record).map(({ source, target }) => (record.isDone ? source?.id : target?.id)),
+  )
+  const known = [bindingOf(state, holder)?.id, ...inTransfers]
+  return agents.flatMap((agent) => {
+    const owners = new Map<string, string | undefined>()
+    for (const { disk, reservations } of agent.total_resources ?? []) {
+      const { id: volume = '', principal } = disk?.persistence ?? {}
+      if (!volume.startsWith(prefix) || reservations?.at(-1)?.role !== role) continue
+      const [random] = /^\w{8}(?=-)/.exec(volume.slice(prefix.length)) ?? []
+      if (random !== undefined && !known.includes(prefix + random))
+        owners.set(prefix + random, principal)
+    }
+    return [...owners]
+      .map(([id, owner]) => ({ id, ...(owner !== undefined && { owner }) }))
+      .map((own) =>
+        presentOn(agent, { ...own, agent_id: '', host: '', volumes: storage, used: true }),
+      )
+      .filter(({ volumes }) => Object.keys(volumes).length === Object.keys(storage).length)
+  })
+}

@@ -1,0 +1,273 @@
+/**
+ * Files that are sent with services and jobs (protocol/work/files.ts). A file is collected in memory,
+ * checked, and then written as a record with its chunks as parts. It is removed when no version of a
+ * service and no job needs it any more.
+ */
+
+import { createHash } from 'node:crypto'
+import { decode, encode, formatOf } from '../../../protocol/codec.ts'
+import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
+import { ok, type Result } from '../../../protocol/result.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import {
+  CHUNK_BYTES,
+  SENT_FILE_BYTES_MAX,
+  sentFileOf,
+  validateFileCall,
+} from '../../../protocol/work/files.ts'
+import type { Finding } from '../../../protocol/work/index.ts'
+import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
+import { COUNT_MAX } from '../../../src/workloads/job-spec.ts'
+import { localModuleOf } from '../../../src/workloads/module.ts'
+import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
+import type { Handlers } from '../api/handlers.ts'
+import { conflict, invalid, maybe, notFound, refusalAbout } from '../core/reasons.ts'
+import type { StoredRecord } from '../core/store.ts'
+import { type Splittable, split } from '../core/store-parts.ts'
+import { eachDocument, type Workload } from '../core/workload.ts'
+import type { Job } from '../jobs/job.ts'
+import { ServiceWorkload } from '../services/workload.ts'
+import type { SchedulerState, SentFile } from '../state.ts'
+
+const filePrefix = 'file/'
+const CHUNKS = 'chunks'
+/** For all files together. The leader keeps them in memory. */
+export const STORED_BYTES_MAX = 256 * mebibyte
+/** How long a file that nothing needs is kept, so that its sender can apply the document. */
+const UNUSED_MS = 60_000
+
+function received({ size, chunks }: SentFile): number {
+  return Math.min(size, chunks.length * CHUNK_BYTES)
+}
+
+/** Each role has its own files, as it has its own jobs. So a digest gives no access to another's. */
+function keyOf(job: string, sha256 = ''): string {
+  return qualifyName(sha256, roleOfName(job))
+}
+
+function completeFile({ files }: SchedulerState, key: string): SentFile | undefined {
+  const file = files.get(key)
+  return file !== undefined && received(file) === file.size ? file : undefined
+}
+
+/** Loads the stored files, and answers agents until the scheduler's actor ends. */
+export function serveFiles(state: SchedulerState, loaded: readonly StoredRecord[]): void {
+  const { cx, files } = state
+  for (const { name, document, parts } of loaded) {
+    if (!name.startsWith(filePrefix)) continue
+    const chunks: Uint8Array[] = []
+    for (const [key, chunk] of parts?.take(CHUNKS) ?? []) chunks[key] = chunk as Uint8Array
+    const { size } = document as Pick<SentFile, 'size'>
+    files.set(name.slice(filePrefix.length), { size, chunks, touchedMs: cx.monotonic() })
+  }
+  sweepLater(state)
+  cx.subscribe(subjects(cx.cluster).workFile, ({ data, reply }) => {
+    if (reply === undefined) return
+    const answer = chunkFor(state, data)
+    cx.publish(reply, encode(answer.ok ? answer.value : errorReply(answer.error), formatOf(data)))
+  })
+}
+
+function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Failure> {
+  const decoded = decode(request)
+  if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
+  const call = validateFileCall(decoded.value.value)
+  if (!call.ok) return call
+  const { role, sha256, chunk } = call.value.get_sent_file
+  const isDefault = role === state.roles.main || role === state.roles.storage
+  const file =
+    completeFile(state, qualifyName(sha256, role)) ??
+    (isDefault ? completeFile(state, sha256) : undefined)
+  const data = file?.chunks[chunk]
+  if (file === undefined || data === undefined)
+    return fail('NOT_FOUND', { kind: 'sent file', id: sha256 })
+  return ok({ type: call.value.type, get_sent_file: { size: file.size, data } })
+}
+
+export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
+  GET_FILE(state, { get_file: { name, sha256, chunk } }, answer) {
+    const hasIt = (workload: Workload) =>
+      workload.document.name === name &&
+      addressesOf(workload).some((each) => sentFileOf(each) === sha256)
+    const file = completeFile(state, keyOf(name, sha256))
+    const data = file?.chunks[chunk]
+    if (file === undefined || data === undefined || ![...state.workloads.values()].some(hasIt))
+      answer.refused(notFound('sent file', sha256))
+    else answer.done({ get_file: { size: file.size, data } })
+  },
+
+  SEND_FILE(state, { send_file: { name, sha256, size, offset, data } }, answer) {
+    const { files, records, cx } = state
+
+    const key = keyOf(name, sha256)
+    const present = files.get(key)
+    const refusal = present?.size === size ? undefined : refusalOfFile(state, key, size)
+    if (refusal !== undefined) return answer.refused(refusal)
+    const file: SentFile = present?.size === size ? present : { size, chunks: [], touchedMs: 0 }
+    file.touchedMs = cx.monotonic()
+    files.set(key, file)
+    sweepLater(state)
+    const done = () => answer.done({ send_file: { received: received(file) } })
+    if (received(file) === size) return records.whenWritten(filePrefix + key, done)
+    // A repeated chunk, or one that was meant for the last leader.
+    if (offset !== received(file)) return done()
+    const length = Math.min(CHUNK_BYTES, size - offset)
+    if (data.length !== length)
+      return answer.refused(invalid(`send_file.data must have ${length} bytes`))
+    // A copy, because the data is a view into a buffer of the connection.
+    file.chunks.push(new Uint8Array(data))
+    if (received(file) < size) return done()
+    if (hashOf(file) === sha256) return records.put(filePrefix + key, recordOf(file), done)
+    files.delete(key)
+    answer.refused(invalid('send_file.sha256 is not that of the data'))
+  },
+}
+
+function refusalOfFile(state: SchedulerState, key: string, size: number): Failure | undefined {
+  if (size === 0 || size > SENT_FILE_BYTES_MAX || completeFile(state, key) !== undefined) {
+    const problem = `send_file.size must be that of the file, from 1 to ${SENT_FILE_BYTES_MAX} bytes`
+    return invalid(problem)
+  }
+  const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
+  if (total() > STORED_BYTES_MAX) removeUnusedFiles(state)
+  if (total() <= STORED_BYTES_MAX) return undefined
+  const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / mebibyte} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
+  return conflict(problem)
+}
+
+/** False for the further chunks of a file, and for one that its role has already. */
+export function addsFile(
+  { files }: SchedulerState,
+  { name, sha256, size }: { readonly name: string; readonly sha256: string; readonly size: number },
+): boolean {
+  return files.get(keyOf(name, sha256))?.size !== size
+}
+
+function hashOf({ chunks }: SentFile): string {
+  return chunks.reduce((hash, chunk) => hash.update(chunk), createHash('sha256')).digest('hex')
+}
+
+function recordOf({ size, chunks }: SentFile): Splittable {
+  const unwritten = [...chunks.entries()]
+  return {
+    [split]: () => ({ head: { size }, sets: new Map([[CHUNKS, new Map(unwritten.splice(0))]]) }),
+  }
+}
+
+function sweepLater(state: SchedulerState): void {
+  if (state.files.size === 0) return
+  state.cx.after('sweep files', UNUSED_MS, () => {
+    removeUnusedFiles(state)
+    sweepLater(state)
+  })
+}
+
+export function removeUnusedFiles({ workloads, files, records, cx }: SchedulerState): void {
+  const needed = new Set<string>()
+  for (const workload of workloads.values()) {
+    for (const address of addressesOf(workload))
+      needed.add(keyOf(workload.document.name, sentFileOf(address)))
+  }
+  for (const [key, { touchedMs }] of files) {
+    if (needed.has(key) || cx.monotonic() - touchedMs < UNUSED_MS) continue
+    files.delete(key)
+    records.remove(filePrefix + key)
+  }
+}
+
+/** Of all versions of a service, because a revert may return to any. */
+function addressesOf(workload: Workload): string[] {
+  if (workload instanceof ServiceWorkload)
+    return workload.document.versions.flatMap(({ template }) => sentAddresses(template))
+  const { document, runs } = workload.document as Job
+  const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
+  // A finished run is not retried, but still shows the lines of its list.
+  const lists = runs.flatMap((run) => run.document.each ?? [])
+  return [...lists, ...[...new Set([document, ...open])].flatMap(sentAddresses)]
+}
+
+function sentAddresses(document: Template | JobDocument): string[] {
+  const { fetch = [], each = '' } = document as JobDocument
+  return [...fetch, each, ...sourcesIn(document)].filter((address) => !isLocal(address))
+}
+
+/** The lines of a document's list. */
+export function linesOf(
+  state: SchedulerState,
+  job: string,
+  { each = '' }: JobDocument,
+): readonly string[] | undefined {
+  const file = completeFile(state, keyOf(job, sentFileOf(each)))
+  if (file === undefined) return undefined
+  // A file of empty lines would otherwise take many times its size.
+  file.lines ??= Buffer.concat(file.chunks)
+    .toString()
+    .replace(/\n$/, '')
+    .split('\n', COUNT_MAX + 1)
+  return file.lines
+}
+
+/**
+ * Why the `files` of these documents cannot be used.
+ * @param isComing whether a file may be missing: a plan changes nothing, so its files are not sent
+ */
+export function sourceRefusals(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  isComing: (sha256: string) => boolean,
+): Finding[] {
+  return eachDocument(documents).flatMap((each) => {
+    const problem = problemOfSource(state, each.name, each.document, isComing)
+    return refusalAbout(each, maybe('FILE_MISSING', problem), 'files')
+  })
+}
+
+function problemOfSource(
+  state: SchedulerState,
+  name: string,
+  document: Template | JobDocument,
+  isComing = (_sha256: string) => false,
+): string | undefined {
+  if (localModuleOf(document) !== undefined)
+    return `has the module ${document.module}, which is not in its files: use "meseta apply", or add it there`
+  const sources = sourcesIn(document)
+  const local = sources.find(isLocal)
+  if (local !== undefined)
+    return `has the source ${local} in files, which the scheduler cannot read: use "meseta apply", or give a content`
+  const missing = sources.find((each) => {
+    const sha256 = sentFileOf(each) ?? ''
+    return !completeFile(state, keyOf(name, sha256)) && !isComing(sha256)
+  })
+  return missing === undefined
+    ? undefined
+    : `has the source ${missing} in files, which the scheduler does not have in its role: give the path of the file instead`
+}
+
+/** What is wrong with the sent files of a run's document: the end of a sentence. */
+export function problemOfFiles(
+  state: SchedulerState,
+  job: string,
+  document: JobDocument,
+): string | undefined {
+  return problemOfSource(state, job, document) ?? problemOfInputs(state, job, document)
+}
+
+/** The same for the files of `--send` and `--each` alone. */
+export function problemOfInputs(
+  state: SchedulerState,
+  job: string,
+  document: JobDocument,
+): string | undefined {
+  const missing = [...(document.fetch ?? []), document.each ?? ''].find(
+    (each) => !isLocal(each) && !completeFile(state, keyOf(job, sentFileOf(each))),
+  )
+  if (missing !== undefined)
+    return `needs the file ${missing}, which the scheduler does not have in its role: send it again with --send or --each`
+  const { length } = linesOf(state, job, document) ?? { length: document.count }
+  if (length > COUNT_MAX) return `has a list of more than ${COUNT_MAX} lines`
+  return length === document.count
+    ? undefined
+    : `has a list of ${length} lines, but a count of ${document.count}`
+}

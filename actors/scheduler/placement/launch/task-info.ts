@@ -1,0 +1,208 @@
+/** Describes tasks to the master. */
+
+import type { NetworkInfo } from '../../../../protocol/v1/container.ts'
+import type { CommandInfo, HealthCheck, TaskInfo } from '../../../../protocol/v1/index.ts'
+import { sentFileOf } from '../../../../protocol/work/files.ts'
+import { nodeNameOf, partTaskId } from '../../../../protocol/work/names.ts'
+import { volumeOfFiles } from '../../../../protocol/work/task-files.ts'
+import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
+import { urisOfInputs } from '../../../../src/workloads/inputs.ts'
+import { healthOf, READY_FILE } from '../../../../src/workloads/module.ts'
+import {
+  isPrivate,
+  networkOf,
+  ownPorts,
+  protocolOf,
+  tcpPortNames,
+} from '../../../../src/workloads/network.ts'
+import { partsOf } from '../../../../src/workloads/parts.ts'
+import type { HealthDocument, TaskDocument, Template } from '../../../../src/workloads/spec.ts'
+import { ownStorage } from '../../../../src/workloads/storage.ts'
+import { longForm } from '../../../../src/workloads/task-files.ts'
+import {
+  commandOf,
+  containerOf,
+  limitsOf,
+  secretVariables,
+} from '../../../../src/workloads/task-info.ts'
+import { COMPOSE_PROJECT_LABEL } from '../../../../src/workloads/task-spec.ts'
+import { enteringWorkdir } from '../../../../src/workloads/workdir.ts'
+import type { TaskGroup } from '../../core/groups.ts'
+import { ownVariables } from '../../services/traffic/peers.ts'
+import type { Placement } from '../fit.ts'
+import { containerNamesOf } from './container-names.ts'
+import type { PlacedTask } from './placed.ts'
+
+/** One task of an instance, with all resources of the instance. */
+export function taskInfoOf(
+  placedTask: PlacedTask,
+  peers: Readonly<Record<string, string>>,
+): TaskInfo {
+  const { group, pendingTask, taskId, placed, template, part } = placedTask
+  const task = enteringWorkdir(withNodeCommand(placedTask))
+  const { offer, resources, ports } = placed
+  const own = ownPorts(template.ports, ports)
+  const { command, args, env, user, health, fetch = [] } = task
+  const isInGroup = partsOf(template).length > 0
+  // A group's own network belongs to its executor.
+  const isShared = isInGroup && networkOf(template) !== undefined
+  const network = isShared ? undefined : networkInfo(template, ports)
+  const names = containerNamesOf(placedTask)
+  const described = containerOf(withDefaultSeccomp(task, placedTask), {
+    isInGroup,
+    isFresh: group.isFresh?.(pendingTask.version) === true,
+    volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
+      const { source = '', ...options } = longForm(file)
+      return volumeOfFiles(path, { ...options, sha256: sentFileOf(source) })
+    }),
+    ...(network !== undefined && { network_infos: [network] }),
+  })
+  const container = names.names ? { type: 'MESOS' as const, ...described, ...names } : described
+  const uris = [...fetch.map((value) => ({ value })), ...urisOfInputs(task.inputs)]
+  const limits = limitsOf(task)
+  const variables = {
+    ...(task.port_variables !== false && { ...portVariables(own), HOST: offer.hostname }),
+    ...group.variables(pendingTask),
+    ...peers,
+    ...ownVariables(placedTask),
+    ...secretVariables(task),
+    // Last, because a run may replace a secret with a value of its own.
+    ...env,
+  }
+  const environment = {
+    variables: Object.entries(variables).map(([name, value]) =>
+      typeof value === 'string'
+        ? { name, type: 'VALUE' as const, value }
+        : { name, type: 'SECRET' as const, secret: value },
+    ),
+  }
+  const numbered = Object.entries(part === undefined ? ports : {}).map(([name, number]) => ({
+    name,
+    number,
+    protocol: protocolOf(template.ports[name]),
+  }))
+  const checked = Object.fromEntries(
+    tcpPortNames(template.ports).map((name) => [name, own[name] ?? 0]),
+  )
+  return {
+    name: part === undefined ? group.name : `${group.name}.${part}`,
+    task_id: { value: part === undefined ? taskId : partTaskId(taskId, part) },
+    agent_id: offer.agent_id,
+    resources: [...resources],
+    command: {
+      ...commandOf(command, args),
+      environment,
+      ...(user !== undefined && { user }),
+      ...(uris.length > 0 && { uris }),
+    },
+    ...(container !== undefined && { container }),
+    ...(limits !== undefined && { limits }),
+    ...killPolicy(group),
+    ...(part === undefined && group.taskTimeLimit),
+    ...(health !== undefined && { health_check: healthCheck(health, checked, environment) }),
+    ...(numbered.length > 0 && {
+      discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
+    }),
+  }
+}
+
+/**
+ * A service of Compose gets a filter, as under Docker. Its document does not say so, because a new field
+ * would replace the instances of every project at its next `apply`.
+ */
+function withDefaultSeccomp(task: TaskDocument, { template, placed }: PlacedTask): TaskDocument {
+  const isOfCompose = template.labels?.[COMPOSE_PROJECT_LABEL] !== undefined
+  if (!isOfCompose || task.image === undefined || task.privileged) return task
+  if (missingInOffer(placed.offer, ['seccomp']) !== undefined) return task
+  return { ...task, seccomp: task.seccomp ?? 'default' }
+}
+
+function killPolicy({
+  killGrace,
+  drainDelay,
+  drainsLast,
+}: TaskGroup): Pick<TaskInfo, 'kill_policy'> {
+  if (killGrace === undefined && drainDelay === undefined && !drainsLast) return {}
+  const period = (seconds: number) => ({ nanoseconds: Math.round(seconds * 1e9) })
+  return {
+    kill_policy: {
+      ...(killGrace !== undefined && { grace_period: period(killGrace) }),
+      ...(drainDelay !== undefined && { drain_delay: period(drainDelay) }),
+      ...(drainsLast && { drain_last: true }),
+    },
+  }
+}
+
+export function networkInfo(
+  template: Template,
+  ports: Placement['ports'],
+): NetworkInfo | undefined {
+  const name = networkOf(template)
+  const private_ports = Object.entries(ports)
+    .filter(([port]) => isPrivate(template.ports[port]))
+    .map(([port, host_port]) => ({ host_port, protocol: protocolOf(template.ports[port]) }))
+  const closed = private_ports.length > 0 ? { private_ports } : undefined
+  if (name === undefined) return closed && { name: 'host', ...closed }
+  const own = ownPorts(template.ports, ports)
+  const port_mappings = Object.entries(ports).map(([port, host_port]) => ({
+    host_port,
+    container_port: own[port] ?? host_port,
+    ...(protocolOf(template.ports[port]) === 'udp' && { protocol: 'udp' }),
+  }))
+  return { name, ...(port_mappings.length > 0 && { port_mappings }), ...closed }
+}
+
+function healthCheck(
+  health: HealthDocument,
+  ports: Placement['ports'],
+  environment: NonNullable<CommandInfo['environment']>,
+): HealthCheck {
+  const { http, tcp, command, port, interval, start_interval, timeout, failures, grace } = health
+  const number = ports[tcp ?? port ?? ''] ?? Object.values(ports)[0] ?? 0
+  return {
+    delay_seconds: 0,
+    interval_seconds: interval,
+    ...(start_interval !== undefined && { start_interval_seconds: start_interval }),
+    timeout_seconds: timeout,
+    // An executor would kill the task at its first failure for 0 too, as in Mesos.
+    consecutive_failures: failures || 2 ** 32 - 1,
+    grace_period_seconds: grace,
+    ...(http !== undefined && { type: 'HTTP', http: { port: number, path: http } }),
+    ...(tcp !== undefined && { type: 'TCP', tcp: { port: number } }),
+    ...(command !== undefined && {
+      type: 'COMMAND',
+      command: { ...commandOf(command), environment },
+    }),
+  }
+}
+
+/** `PORT` and `PORT0` for the first port, `PORT1` for the second, and `PORT_HTTP` by name. */
+function portVariables(ports: Readonly<Record<string, number>>): Record<string, string> {
+  const variables: Record<string, string> = {}
+  for (const [index, [name, number]] of Object.entries(ports).entries()) {
+    if (index === 0) variables.PORT = String(number)
+    variables[`PORT${index}`] = String(number)
+    variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(number)
+  }
+  return variables
+}
+
+/** The task of a document with a `module`: `meseta start` of its agent. Pure. */
+const script = `exec "\${MESETA_COMMAND:?this agent is too old to run a module: upgrade it}" start "$@"`
+
+/** Any other task stays as it is. */
+function withNodeCommand(placed: PlacedTask): TaskDocument {
+  const { group, pendingTask, taskId, template, task, part } = placed
+  const { module } = template
+  if (module === undefined || part !== undefined) return task
+  // Without storage, an instance and its replacement run at the same time.
+  const name = nodeNameOf(
+    ownStorage(template) === undefined ? taskId : `${group.name}-${pendingTask.index}`,
+  )
+  const options = ['--name', name, '--ready-file', READY_FILE]
+  return {
+    ...task,
+    command: ['/bin/sh', '-c', script, 'meseta', ...options, `./${module}`],
+    ...(group.run === undefined && { health: healthOf(template) }),
+  }
+}

@@ -1,0 +1,88 @@
+/** Tells a plan which members of a group have no room on its host, and what would help. */
+import { launchAmounts } from '../../../src/workloads/parts.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
+import type { Misfit } from '../core/misfit.ts'
+import { rolesOfName } from '../core/roles.ts'
+import { type Colocation, commandFor, type Member } from '../data/colocation.ts'
+import type { SchedulerState } from '../state.ts'
+import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts } from './amounts.ts'
+import { storageNeeds, tryMembers } from './colocated-host.ts'
+import { Constraints, SpreadCounts } from './constraints.ts'
+import { unusedAgents } from './forecast.ts'
+
+/** On the host of the group, or on the agent where most of it fits. */
+export function unfitIn(
+  state: SchedulerState,
+  { members, host, data }: Colocation,
+): Array<readonly [Member, string]> {
+  const role = rolesOfName(state.roles, members[0]?.name ?? '').storage
+  const trials = []
+  for (const room of unusedAgents(state, role)) {
+    const { agent_id, hostname } = room.offer
+    if (host !== undefined && host.agent_id !== agent_id.value) continue
+    const free = room.amounts()
+    const unfit = tryMembers(state, members, room)
+    // Instances that run there need no room, but their successors could not start.
+    for (const member of data.length > 0 ? members : []) {
+      const broken = new Constraints(member.place, state.region).broken(room, new SpreadCounts([]))
+      if (broken !== undefined)
+        unfit.set(member, {
+          text: `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
+        })
+    }
+    if (unfit.size === 0) return []
+    trials.push({ agentId: agent_id.value, hostname, free, unfit })
+  }
+  const [best] = trials.sort((a, b) => a.unfit.size - b.unfit.size)
+  if (best === undefined) return []
+  const where =
+    host === undefined
+      ? `must be on one host with its group, and none has room for all; the best is ${best.hostname}`
+      : `must run with its group on ${host.host}`
+  const needed = amountsToPlace(state, members, best.agentId)
+  return [...best.unfit].map(([member, why]) => [
+    member,
+    `${where}: ${why.text}${shortageText(why, needed, best.free)}`,
+  ])
+}
+
+/** What the members need beyond what they have on the agent. */
+function amountsToPlace(
+  state: SchedulerState,
+  members: readonly Member[],
+  agentId: string,
+): Amounts {
+  const sum = noAmounts()
+  const named = new Map<string, number>()
+  for (const { name, template, count, tasks, homes } of members) {
+    const running = tasks.filter(({ agent_id }) => agent_id === agentId).length
+    const reserved = Object.entries(homes).filter(
+      ([index, { agent_id }]) => agent_id === agentId && +index >= running && +index < count,
+    )
+    const missing = count - running - reserved.length
+    if (missing <= 0) continue
+    const { cpus, mem, disk, gpus } = launchAmounts(template)
+    addAmounts(sum, { cpus, mem, disk, gpus }, missing)
+    for (const size of Object.values(ownStorage(template) ?? {})) sum.disk += missing * size
+    for (const need of storageNeeds(state, name, template))
+      if (need.binding?.used !== true) named.set(need.name, need.size)
+  }
+  for (const size of named.values()) sum.disk += size
+  return sum
+}
+
+/** Empty if the reason is not a lack of resources. */
+function shortageText({ lacks = [] }: Misfit, needed: Amounts, free: Amounts): string {
+  const names = AMOUNT_NAMES.filter((name) => lacks.includes(name) && needed[name] > free[name])
+  if (names.length === 0) return ''
+  const amounts = names.map((name) => {
+    const [wanted, left] = [needed[name], free[name]].map((each) => Number(each.toFixed(3)))
+    return name === 'mem' || name === 'disk'
+      ? `${wanted} MB of ${name} (free: ${left} MB)`
+      : `${wanted} ${name} (free: ${left})`
+  })
+  const less = names.includes('disk')
+    ? 'Give its storage a smaller size (in a Compose file, "x-meseta: { size: 200M }" on a named volume)'
+    : 'Ask for less'
+  return `. The group still needs ${amounts.join(' and ')}. ${less}, or make room on the agent.`
+}

@@ -1,0 +1,50 @@
+/**
+ * Keeps the instances that hold a service's replicated state (actors/state/replicated). Pure. A replica leaves
+ * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
+ */
+import { STATE_NODES, STATE_REPLICAS } from '../../../protocol/state.ts'
+import { nodeNameOf } from '../../../protocol/work/names.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { setCount } from './scaling/indexes.ts'
+import { isAvailable, type Service, versionOf } from './service.ts'
+
+/** Tells an instance who should have a replica, and who else may have data. */
+export function stateVariables(service: Service, version: number): Record<string, string> {
+  const count = versionOf(service, version)?.template.state_replicas
+  if (count === undefined) return {}
+  const replicas = [...Array(count).keys()]
+  const bound = Object.keys(service.homes ?? {}).map(Number)
+  const others = bound.filter((index) => index >= count && service.homes?.[index]?.used)
+  const names = (indexes: readonly number[]) =>
+    indexes.map((index) => nodeNameOf(`${service.name}-${index}`)).join(',')
+  return { [STATE_REPLICAS]: names(replicas), [STATE_NODES]: names([...replicas, ...others]) }
+}
+
+/** Why a service cannot have this count: the end of a sentence. With 0, all data stays as it is. */
+export function problemOfCount(
+  { state_replicas: wanted = 0 }: Pick<ServiceDocument, 'state_replicas'>,
+  count: number,
+  held = 0,
+): string | undefined {
+  if (count === 0 || count >= Math.max(wanted, held)) return undefined
+  if (count < wanted)
+    return `has ${wanted} state_replicas, so its count cannot be ${count}: use at least ${wanted}, or lower state_replicas first`
+  return `still has replicas of its state on ${held} instances: lower state_replicas first, and count when that update is complete`
+}
+
+/** Returns whether the service changed. */
+export function settleReplicas(service: Service, nowMs: number): boolean {
+  const { state_holders: held = 0, count, members, target } = service
+  const wanted = versionOf(service)?.template.state_replicas ?? 0
+  const hasFollowed = (index: number) =>
+    members.some(
+      (task) =>
+        task.index === index && task.version === target && isAvailable(service, task, nowMs),
+    )
+  if (wanted > held || (wanted < held && [...Array(held).keys()].every(hasFollowed)))
+    service.state_holders = wanted
+  // A revert cannot be refused, and restores the count.
+  else if (count > 0 && count < held) setCount(service, held)
+  else return false
+  return true
+}

@@ -1,0 +1,108 @@
+/** Deletes what a transfer leaves: the former volumes, or after a failure the new ones. */
+import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import { CloseVolumes } from '../../../protocol/volume-copies.ts'
+import type { Holder } from '../data/colocation.ts'
+import { bindingOf, saveHolder } from '../data/holders.ts'
+import { partsOf, type Transfer, transferPrefix } from '../data/transfer.ts'
+import { bindingIdOf, isVolume, type VolumeBinding } from '../data/volumes/bindings.ts'
+import type { SchedulerState } from '../state.ts'
+import { agentOf, idOf, volumeIds, volumesOn } from './places.ts'
+import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
+import { sideId } from './switch.ts'
+
+/** Attempts before the caller hears that an agent is missing. The first deletes, the next confirms. */
+const QUICK_ATTEMPTS = 4
+const QUICK_MS = 200
+const AGAIN_MS = 5000
+/** Once an agent has been away for an hour. */
+const SELDOM_MS = 300_000
+const HOUR_MS = 3_600_000
+const GIVE_UP_MS = 7 * 24 * HOUR_MS
+/** The outcome stays this long, for a caller that has missed it. */
+const KEEP_MS = 60_000
+
+interface Leftover {
+  readonly holder: Holder
+  readonly binding: VolumeBinding
+  readonly side: string
+  /** Otherwise only its copy is closed. */
+  readonly isObsolete: boolean
+}
+
+export function* cleanUp(state: SchedulerState, transfer: Transfer): Steps {
+  const { cx } = state
+  const { record } = transfer
+  const parts = partsOf(record)
+  // These writes fail if another leader has written since, so no two leaders delete one copy each.
+  for (const part of parts) yield* waitFor((resume) => saveHolder(state, part, resume))
+  yield* saveRecord(state, transfer)
+  let left = parts.flatMap((holder): Leftover[] => {
+    const { source, target } = holder
+    const isMoved = target !== undefined && target.id !== source?.id
+    const leftover = (
+      binding: VolumeBinding | undefined,
+      mode: 'read' | 'write',
+      isOver: boolean,
+    ) =>
+      binding
+        ? [{ holder, binding, side: sideId(record, mode), isObsolete: isMoved && isOver }]
+        : []
+    const isDone = record.isDone === true
+    return [...leftover(source, 'read', isDone), ...leftover(target, 'write', !isDone)]
+  })
+  const beginMs = cx.now()
+  for (let attempt = 1; cx.now() - beginMs < GIVE_UP_MS; attempt++) {
+    const rest: Leftover[] = []
+    for (const each of left) if (!(yield* remove(state, each))) rest.push(each)
+    left = rest
+    if (left.length === 0) break
+    if (attempt === QUICK_ATTEMPTS && record.phase !== 'ended') {
+      const hosts = left.flatMap(({ binding, isObsolete }) => (isObsolete ? binding.host : []))
+      for (const host of new Set(hosts))
+        record.notes.push(`the copy on ${host} will be deleted when that host answers`)
+      enter(transfer, 'ended')
+    }
+    const laterMs = cx.now() - beginMs < HOUR_MS ? AGAIN_MS : SELDOM_MS
+    yield* pause(cx, attempt < QUICK_ATTEMPTS ? QUICK_MS : laterMs)
+  }
+  enter(transfer, 'ended')
+  yield* pause(cx, KEEP_MS)
+  state.transfers.all.delete(record.id)
+  state.records.remove(transferPrefix + record.id)
+}
+
+/** Returns whether its agent has confirmed that nothing is left. */
+function* remove(
+  state: SchedulerState,
+  { holder, binding, side, isObsolete }: Leftover,
+): Steps<boolean> {
+  const { cx } = state
+  const find = function* (): Steps<AgentState | undefined> {
+    const agents = yield* listAgents(cx)
+    return agents.ok ? agentOf(agents.value, binding) : undefined
+  }
+  const found = yield* find()
+  if (found === undefined) return false
+  const agent_id = { value: idOf(found) }
+  const close = () => request(cx, { agent: agent_id.value }, CloseVolumes, { id: side })
+  let closed = yield* close()
+  while (closed.ok && 'busy' in closed.value) closed = yield* close()
+  // An older release has opened nothing, and cannot confirm.
+  const isOlder = !closed.ok && closed.error.code === 'INVALID_MESSAGE'
+  if (!closed.ok && !isOlder) return false
+  if (!isObsolete || bindingOf(state, holder)?.id === binding.id) return true
+
+  const volumes = [...volumesOn(found, binding).values()]
+  if (volumes.length > 0)
+    yield* request(cx, {}, DestroyVolumes, { destroy_volumes: { agent_id, volumes } })
+  const resources = ((yield* find()) ?? found).total_resources?.filter(
+    (each) => bindingIdOf(each) === binding.id && !isVolume(each),
+  )
+  if (resources?.length)
+    yield* request(cx, {}, UnreserveResources, { unreserve_resources: { agent_id, resources } })
+  const { homes: labels = [], volumes: ids = [] } = closed.ok ? closed.value : {}
+  const isOnAgent =
+    labels.includes(binding.id) || Object.values(volumeIds(binding)).some((id) => ids.includes(id))
+  return !isOnAgent && volumes.length === 0 && !resources?.length
+}

@@ -1,0 +1,300 @@
+/**
+ * Carries out a transfer. The data is copied while the instance runs. Then the instance stops, and
+ * only the changes follow. Its record gets the new volumes when they are complete and verified.
+ */
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import {
+  type CopiedPiece,
+  CopyVolumes,
+  OpenVolumes,
+  SwitchVolumes,
+} from '../../../protocol/volume-copies.ts'
+import { transferLeaseMs } from '../../../protocol/work/index.ts'
+import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
+import { counted } from '../../../src/base/counted.ts'
+import { type Holder, type Host, holderText, isSameHolder } from '../data/colocation.ts'
+import { bindingOf, holdersFor, serviceOf, setBinding, tasksOfHolders } from '../data/holders.ts'
+import {
+  heldIndexes,
+  isInPlace,
+  notify,
+  partsOf,
+  subjectOf,
+  type Transfer,
+} from '../data/transfer.ts'
+import type { ServiceWorkload } from '../services/workload.ts'
+import type { SchedulerState } from '../state.ts'
+import { volumeIds } from './places.ts'
+import { type Order, partsWithStorage, prepare } from './prepare.ts'
+import { findUnrecorded } from './sources.ts'
+import {
+  enter,
+  onChange,
+  pause,
+  request,
+  type Steps,
+  saveRecord,
+  setHeld,
+  TransferFailure,
+  waitFor,
+} from './steps.ts'
+import { bindTargets, KEEP_OPEN_MS, PAUSE_MS, type Side, sideOf, switchInPlace } from './switch.ts'
+import { fileUsersOf } from './users.ts'
+
+/** An agent that is silent for this long ends the transfer. */
+const SILENCE_MS = 15_000
+/** The second one catches up with what was written during the first, which may take hours. */
+const LIVE_PASSES = 2
+
+interface OpenSide extends Side {
+  piece: number
+  calledMs: number
+}
+
+export class Copy {
+  readonly #state: SchedulerState
+  readonly #transfer: Transfer
+  /** Undefined if the subject is named storage. */
+  readonly #workload: ServiceWorkload | undefined
+  readonly #order: Order
+  /** The ids of the bindings, which nothing else must change meanwhile. */
+  readonly #homes: ReadonlyMap<Holder, string | undefined>
+  readonly #sides: OpenSide[] = []
+
+  constructor(
+    state: SchedulerState,
+    transfer: Transfer,
+    workload: ServiceWorkload | undefined,
+    order: Order,
+  ) {
+    this.#state = state
+    this.#transfer = transfer
+    this.#workload = workload
+    this.#order = order
+    this.#homes = new Map(
+      partsOf(transfer.record).map((part) => [part, bindingOf(state, part)?.id]),
+    )
+  }
+
+  /** @throws TransferFailure */
+  *run(): Steps {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const { record } = transfer
+    if (record.kind === 'adopt') return yield* this.#adopt()
+    // Otherwise it could start on empty volumes, and make them its own.
+    const isNew = partsWithStorage(state, record).some((part) => !bindingOf(state, part)?.used)
+    if (record.kind === 'restore' && isNew) setHeld(state, transfer, true)
+    if (!(yield* prepare(state, transfer, this.#order))) return
+    const reader = record.kind === 'restore' ? undefined : yield* this.#open('read')
+    const writer = yield* this.#open('write')
+    enter(transfer, 'copying')
+    if (reader !== undefined) {
+      for (let pass = 0; pass < LIVE_PASSES && this.#isRunning(); pass++)
+        yield* this.#pass(reader, writer, 'live')
+      yield* this.#stop()
+      enter(transfer, 'finishing')
+      yield* this.#pass(reader, writer, 'final')
+    } else if (writer !== undefined) {
+      yield* this.#receive(writer)
+      yield* this.#stop()
+    }
+    if (writer !== undefined) yield* this.#switch(writer)
+  }
+
+  /** The record names neither side, so nothing is deleted afterwards. */
+  *#adopt(): Steps {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const subject = subjectOf(transfer.record)
+    const own = bindingOf(state, subject)
+    // This confirms the volumes that it has, so nothing needs to stop.
+    if (own && Object.values(volumeIds(own)).includes(this.#order.volume ?? '')) return
+    const found = yield* findUnrecorded(state, subject, this.#order.volume)
+    yield* this.#stop()
+    const former = bindingOf(state, subject)
+    state.transfers.choices?.settle([former])
+    if (former?.used)
+      transfer.record.notes.push(
+        `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,
+      )
+    yield* waitFor((resume) => setBinding(state, subject, found, resume))
+  }
+
+  #isRunning(): boolean {
+    return tasksOfHolders(this.#state, partsOf(this.#transfer.record)).length > 0
+  }
+
+  #check(): void {
+    const state = this.#state
+    const { record, cancelled, heardMs } = this.#transfer
+    if (cancelled !== undefined) throw new TransferFailure(cancelled, 'CANCELLED')
+    if (serviceOf(state, record.service) !== this.#workload)
+      throw new TransferFailure('the service was removed')
+    for (const [holder, id] of this.#homes) {
+      if ('service' in holder && serviceOf(state, holder.service) === undefined)
+        throw new TransferFailure(`the service ${holder.service} was removed`)
+      if (bindingOf(state, holder)?.id !== id)
+        throw new TransferFailure('the instance has got other volumes in the meantime')
+    }
+    if (record.kind !== 'move' && state.cx.monotonic() - heardMs > transferLeaseMs)
+      throw new TransferFailure('the command has not answered', 'TIMEOUT')
+  }
+
+  /** Repeats a call until the agent has carried it out. */
+  *#call<M extends Message>(
+    { agent_id: agent, host }: Host,
+    message: M,
+    payload: Omit<Payload<M>, 'type'>,
+  ): Steps<Reply<M>> {
+    const { cx } = this.#state
+    for (let heardMs = cx.monotonic(); ; yield* pause(cx, PAUSE_MS)) {
+      this.#check()
+      const outcome = yield* request(cx, { agent }, message, payload)
+      if (outcome.ok) {
+        if (!(outcome.value as CopiedPiece).busy) return outcome.value
+        heardMs = cx.monotonic()
+        yield* this.#keepOpen(agent)
+        continue
+      }
+      const { code, message: problem } = outcome.error
+      if (isUnknownCall(outcome.error))
+        throw new TransferFailure(`${host} runs an older release: upgrade it first`)
+      // A new volume is known to the master before it is to its agent.
+      if (!['TIMEOUT', 'NO_RESPONDERS', 'NOT_FOUND'].includes(code))
+        throw new TransferFailure(`${host}: ${problem}`)
+      if (cx.monotonic() - heardMs < SILENCE_MS) continue
+      throw new TransferFailure(code === 'NOT_FOUND' ? problem : `${host} does not answer`)
+    }
+  }
+
+  *#open(mode: 'read' | 'write'): Steps<OpenSide | undefined> {
+    const { record } = this.#transfer
+    const found = sideOf(record, mode)
+    if (found === undefined) return undefined
+    const { users, ...mainUsers } = fileUsersOf(this.#state, record)
+    if (users.length === 0 && !this.#order.isTrusted && record.kind !== 'move')
+      throw new TransferFailure(
+        'nothing mounts it, so its files have no user: apply a service that does, with count = 0',
+      )
+    yield* this.#call(found, OpenVolumes, {
+      ...{ id: found.id, mode, users, volumes: found.volumes },
+      ...mainUsers,
+      // The data of a move passes through nobody's hands.
+      trusted: this.#order.isTrusted || this.#transfer.record.kind === 'move',
+    })
+    const side = { ...found, piece: 0, calledMs: this.#state.cx.monotonic() }
+    this.#sides.push(side)
+    return side
+  }
+
+  *#step(side: OpenSide, step: { pass?: 'live' | 'final'; data?: Uint8Array }): Steps<CopiedPiece> {
+    side.calledMs = Number.POSITIVE_INFINITY
+    const call = { id: side.id, piece: side.piece++, ...step }
+    const answer = yield* this.#call(side, CopyVolumes, call)
+    side.calledMs = this.#state.cx.monotonic()
+    return answer
+  }
+
+  /** Also notices an agent that is lost while the transfer waits for something else. */
+  *#keepOpen(except?: string): Steps {
+    for (const side of this.#sides) {
+      const isDue = this.#state.cx.monotonic() - side.calledMs > KEEP_OPEN_MS
+      if (isDue && side.agent_id !== except) yield* this.#step(side, {})
+    }
+  }
+
+  *#until(condition: () => boolean): Steps {
+    for (this.#check(); !condition(); this.#check()) {
+      yield* this.#keepOpen()
+      if (condition()) continue
+      yield* waitFor((resume) => onChange(this.#state.cx, this.#transfer, PAUSE_MS, resume))
+    }
+  }
+
+  /** Without a writer, the caller gets the pieces. */
+  *#pass(reader: OpenSide, writer: OpenSide | undefined, pass: 'live' | 'final'): Steps {
+    const transfer = this.#transfer
+    for (let isOver = false; !isOver; ) {
+      const { data, last, bytes = 0, total = 0 } = yield* this.#step(reader, { pass })
+      if (data === undefined) throw new TransferFailure(`${reader.host} has sent no data`)
+      isOver = last === true
+      Object.assign(transfer, { bytes: transfer.bytes + bytes, total })
+      if (writer !== undefined) yield* this.#step(writer, { data })
+      else {
+        yield* this.#until(() => transfer.data === undefined)
+        transfer.data = data
+        notify(transfer)
+      }
+    }
+    // The instance need not wait for the caller to take the last piece.
+    if (pass === 'final' && writer === undefined) setHeld(this.#state, transfer, false)
+    yield* this.#until(() => transfer.data === undefined)
+  }
+
+  *#receive(writer: OpenSide): Steps {
+    const transfer = this.#transfer
+    for (;;) {
+      yield* this.#until(() => transfer.data !== undefined)
+      const data = transfer.data as Uint8Array
+      transfer.data = undefined
+      notify(transfer)
+      const { last, changed = 0 } = yield* this.#step(writer, { data })
+      if (!last) continue
+      if (changed > 0)
+        transfer.record.notes.push(
+          `${counted(changed, 'file')} had an owner or a setuid bit that the service's tasks cannot give, and did not keep it`,
+        )
+      return
+    }
+  }
+
+  *#stop(): Steps {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const { service } = transfer.record
+    // One member of a database at a time.
+    const isOwn = (index: number) =>
+      partsOf(transfer.record).some((part) => isSameHolder(part, { service, index }))
+    const others = () => heldIndexes(state.transfers, service).filter((index) => !isOwn(index))
+    yield* this.#until(() => others().length === 0 || !this.#isRunning())
+    setHeld(state, transfer, true)
+    if (this.#isRunning()) enter(transfer, 'stopping')
+    yield* this.#until(() => {
+      const own = tasksOfHolders(state, partsOf(transfer.record))
+      const lost = own.find((task) => task.state === 'unreachable')
+      if (lost !== undefined) throw new TransferFailure(`${lost.host} does not answer`)
+      return own.length === 0
+    })
+  }
+
+  *#switch(side: Side): Steps {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const { record } = transfer
+    enter(transfer, 'switching')
+    if (isInPlace(record)) {
+      // From here on, a new leader completes it: some volumes may have their new contents.
+      yield* saveRecord(state, transfer)
+      yield* switchInPlace(state, transfer)
+      return
+    }
+    yield* this.#call(side, SwitchVolumes, { id: side.id, volumes: side.volumes })
+    this.#check()
+    const parts = partsOf(record)
+    if (record.kind === 'move') {
+      const added = holdersFor(state, 'move', subjectOf(record)).find(
+        (holder) => !parts.some((part) => isSameHolder(part, holder)),
+      )
+      if (added !== undefined)
+        throw new TransferFailure(
+          `${holderText(added)} has joined its group meanwhile`,
+          'INTERRUPTED',
+        )
+      const others = parts.slice(1).map(holderText)
+      if (others.length > 0) record.notes.push(`it has taken along ${others.join(', ')}`)
+    }
+    if (record.others !== undefined) {
+      // Each has its own record, so this one decides for all.
+      record.is_binding = true
+      yield* saveRecord(state, transfer)
+    }
+    yield* bindTargets(state, transfer)
+  }
+}

@@ -1,0 +1,202 @@
+/** Finds the sources of a transfer, and chooses and reserves its targets. */
+import type { Failure } from '../../../protocol/errors.ts'
+import { CreateVolumes, ReserveResources } from '../../../protocol/operator/index.ts'
+import type { Result } from '../../../protocol/result.ts'
+import type { Resource } from '../../../protocol/v1/index.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
+import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
+import { hasLiveMounts } from '../../../src/workloads/import/compose/site.ts'
+import { holderText, isSameHolder, type Member, onlyHostOf, splitText } from '../data/colocation.ts'
+import { colocationOf, declaredSizes, folderIn } from '../data/holders.ts'
+import {
+  type Part,
+  partsOf,
+  subjectOf,
+  type Transfer,
+  type TransferRecord,
+} from '../data/transfer.ts'
+import type { SchedulerState } from '../state.ts'
+import { agentOf, idOf, type Place, placesFor, type Wanted } from './places.ts'
+import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
+import { request, type Steps, saveRecord, TransferFailure } from './steps.ts'
+
+const LISTED_MAX = 5
+
+/** The parts of the call that no later leader needs. */
+export interface Order {
+  readonly to?: string | undefined
+  readonly volume?: string | undefined
+  readonly volumes?: Readonly<Record<string, number>> | undefined
+  /** The caller has the rights of root. */
+  readonly isTrusted: boolean
+  /** The quota of its team applies to the new volumes. */
+  readonly isMember: boolean
+}
+
+/** Those that have storage. An instance that mounts only named storage is no more than the subject. */
+export function partsWithStorage(state: SchedulerState, record: TransferRecord): Part[] {
+  return partsOf(record).filter((part) => Object.keys(declaredSizes(state, part)).length > 0)
+}
+
+/** Returns false if there is nothing to do. */
+export function* prepare(state: SchedulerState, transfer: Transfer, order: Order): Steps<boolean> {
+  const { record } = transfer
+  const { kind } = record
+  const parts = partsWithStorage(state, record)
+  if (parts.length === 0) throw new TransferFailure('its group has no data yet', 'NOT_FOUND')
+  const agents = yield* agentsNow(state)
+  for (const part of parts) {
+    const source = yield* findSource(state, record, part, agents)
+    if (source !== undefined) part.source = source
+  }
+  const data = parts.flatMap((holder) => (holder.source ? { holder, binding: holder.source } : []))
+  const from = onlyHostOf(data)
+  if (from === undefined && data.length > 0) throw new TransferFailure(`it ${splitText(data)}`)
+  if (kind === 'move' && order.to === from?.agent_id) {
+    record.notes.push(`it was already on ${from?.host}`)
+    return false
+  }
+  if (kind === 'save') {
+    yield* saveRecord(state, transfer)
+    return true
+  }
+  const wanted = wantedFor(state, record, parts, order.volumes)
+  const subject = subjectOf(record)
+  const to = globalHostOf(state, subject, order.to) ?? groupHostOf(state, record, agents, order.to)
+  const fitsInPlace = wanted.every(({ part, sizes }) =>
+    Object.keys(sizes).every(
+      (folder) =>
+        (part.source?.volumes[folder] ?? -1) * mebibyte >=
+        (order.volumes?.[folderIn(record, part, folder)] ?? 0),
+    ),
+  )
+  if (kind === 'restore' && from && fitsInPlace && (to ?? from.agent_id) === from.agent_id) {
+    for (const { part, sizes } of wanted) {
+      const { source } = part as Required<Part>
+      const volumes = Object.entries(source.volumes).filter(([each]) => Object.hasOwn(sizes, each))
+      part.target = { ...source, volumes: Object.fromEntries(volumes) }
+    }
+    yield* saveRecord(state, transfer)
+    return true
+  }
+  const candidates = agents.filter((agent) =>
+    to === undefined ? kind === 'restore' || idOf(agent) !== from?.agent_id : idOf(agent) === to,
+  )
+  const place = yield* choose(state, record, wanted, candidates, from?.agent_id)
+  for (const [part, binding] of place.bindings) part.target = binding
+  // First, so that a new leader frees whatever is reserved.
+  yield* saveRecord(state, transfer)
+  yield* reserve(state, place, order.isMember ? record.by : undefined)
+  return true
+}
+
+/** The agent that it must go to, because other data of its group is there; or else `to`. */
+function groupHostOf(
+  state: SchedulerState,
+  record: TransferRecord,
+  agents: readonly AgentState[],
+  to: string | undefined,
+): string | undefined {
+  const parts = partsOf(record)
+  const others = (colocationOf(state, subjectOf(record))?.data ?? []).flatMap(
+    ({ holder, binding }) => {
+      const agent = agentOf(agents, binding)
+      const isLeft = agent?.active && !parts.some((part) => isSameHolder(part, holder))
+      return isLeft ? { holder, binding, id: idOf(agent) } : []
+    },
+  )
+  const [first] = others
+  if (first === undefined || others.some(({ id }) => id === to)) return to
+  if (to === undefined) return first.id
+  throw new TransferFailure(
+    `it must be on ${first.binding.host} with ${holderText(first.holder)}: leave out --to, and move the group before or afterwards`,
+  )
+}
+
+/** The volumes that get data, and their sizes if they are made anew, MB. */
+function wantedFor(
+  state: SchedulerState,
+  record: TransferRecord,
+  parts: readonly Part[],
+  given: Order['volumes'],
+): Wanted[] {
+  const unknown = new Set(Object.keys(given ?? {}))
+  const all = parts.map((part) => {
+    const declared = declaredSizes(state, part)
+    const present = part.source?.volumes ?? {}
+    const sizes: Record<string, number> = {}
+    for (const folder of Object.keys(given === undefined ? present : { ...declared, ...present })) {
+      const name = folderIn(record, part, folder)
+      const own = [declared, present].filter((each) => Object.hasOwn(each, folder))
+      const size = Math.max(...own.map((each) => each[folder] ?? 0))
+      if (given !== undefined && !unknown.delete(name)) {
+        if (!Object.hasOwn(declared, folder)) continue
+        throw new TransferFailure(`the file has no data for the volume ${name}`)
+      }
+      const bytes = given?.[name] ?? 0
+      if (bytes > size * mebibyte)
+        throw new TransferFailure(
+          `the volume ${name} has room for ${size} MB, but the data takes ${Math.ceil(bytes / mebibyte)} MB: raise "storage" in the service's document`,
+        )
+      sizes[folder] = size
+    }
+    return { part, sizes }
+  })
+  const [first] = unknown
+  if (first !== undefined) throw new TransferFailure(`the service has no volume ${first}`)
+  return all
+}
+
+function* choose(
+  state: SchedulerState,
+  record: TransferRecord,
+  wanted: readonly Wanted[],
+  candidates: readonly AgentState[],
+  preferred: string | undefined,
+): Steps<Place> {
+  const members = colocationOf(state, subjectOf(record))?.members ?? []
+  // After a loss, the data matters more than that all of the group can run.
+  const { places, reasons } = placesFor(state, candidates, wanted, members, record.kind === 'move')
+  const rank = ({ agent_id }: Place) => (agent_id === preferred ? 0 : 1)
+  for (const place of places.toSorted((a, b) => rank(a) - rank(b)).slice(0, LISTED_MAX)) {
+    if (yield* answers(state, place.agent_id)) return place
+    reasons.unshift(`${place.host}: does not answer`)
+  }
+  const pinned = members.filter((each) => isPinned(each, candidates)).map(({ name }) => name)
+  if (record.kind === 'move' && pinned.length > 0)
+    throw new TransferFailure(
+      `the live folders of ${pinned.join(', ')} keep its group on their machine: run "meseta plan" with the Compose file there, which says how to replace them`,
+    )
+  const listed = reasons.slice(0, LISTED_MAX).join('; ') || 'there is no other agent'
+  const what = members.length > 0 ? 'its group and their' : 'the instance and its'
+  throw new TransferFailure(`no host has room for ${what} volumes (${listed})`)
+}
+
+/** Whether it mounts folders beside a Compose file that none of the agents has. */
+function isPinned({ template, place }: Member, agents: readonly AgentState[]): boolean {
+  if (!hasLiveMounts(template) || place.on.host === undefined) return false
+  const matches = attributePattern(place.on.host)
+  return matches.ok && !agents.some(({ agent_info }) => matches.value(agent_info.hostname))
+}
+
+function* reserve({ cx }: SchedulerState, place: Place, principal: string | undefined): Steps {
+  const agent_id = { value: place.agent_id }
+  const plain = (list: readonly Resource[] = []) =>
+    list.map(({ allocation_info: _, ...resource }) => resource)
+  for (const { reserve, create } of place.operations) {
+    const outcome: Result<object, Failure> = yield* reserve === undefined
+      ? request(cx, { principal }, CreateVolumes, {
+          create_volumes: { agent_id, volumes: plain(create?.volumes) },
+        })
+      : request(cx, { principal }, ReserveResources, {
+          reserve_resources: { agent_id, resources: plain(reserve.resources) },
+        })
+    if (outcome.ok) continue
+    const { message, code } = outcome.error
+    throw new TransferFailure(
+      `cannot reserve room for a second copy on ${place.host}: ${message}`,
+      code,
+    )
+  }
+}

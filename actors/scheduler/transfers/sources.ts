@@ -1,0 +1,103 @@
+/** Finds the volumes that a transfer reads, or that it gives back. */
+import { GetHealth } from '../../../protocol/operator/index.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import { type Holder, type Host, titleOf } from '../data/colocation.ts'
+import { bindingOf, declaredSizes, serviceOf, tasksOfHolders } from '../data/holders.ts'
+import type { TransferRecord } from '../data/transfer.ts'
+import type { VolumeBinding } from '../data/volumes/bindings.ts'
+import { unrecordedOf } from '../data/volumes/unrecorded.ts'
+import { lossAdvice } from '../data/watch.ts'
+import { isGlobal } from '../services/global.ts'
+import type { SchedulerState } from '../state.ts'
+import { agentOf, idOf, presentOn, volumeIds } from './places.ts'
+import { listAgents, pause, request, type Steps, TransferFailure } from './steps.ts'
+
+/** For a master that has just been elected. */
+const ATTEMPTS_MAX = 20
+
+export function* agentsNow({ cx }: SchedulerState): Steps<readonly AgentState[]> {
+  for (let attempt = 1; ; attempt++) {
+    const agents = yield* listAgents(cx)
+    if (agents.ok) return agents.value
+    if (attempt === ATTEMPTS_MAX) throw new TransferFailure(agents.error.message, agents.error.code)
+    yield* pause(cx, 500)
+  }
+}
+
+export function* answers({ cx }: SchedulerState, agent: string): Steps<boolean> {
+  const outcome = yield* request(cx, { agent }, GetHealth, {})
+  return outcome.ok || !['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code)
+}
+
+/** An instance of a global service belongs to its host. Undefined for anything else. */
+export function globalHostOf(
+  state: SchedulerState,
+  holder: Holder,
+  to: string | undefined,
+): string | undefined {
+  if ('storage' in holder) return undefined
+  const service = serviceOf(state, holder.service)?.document
+  if (service === undefined || !isGlobal(service)) return undefined
+  const own = service.hosts?.find(({ index }) => index === holder.index)?.agent_id
+  if ((to ?? own) === own) return own
+  throw new TransferFailure(`instance ${holder.index} of a global service cannot change its host`)
+}
+
+/** The volumes to adopt. */
+export function* findUnrecorded(
+  state: SchedulerState,
+  holder: Holder,
+  volume = '',
+): Steps<VolumeBinding> {
+  const found = unrecordedOf(state, holder, yield* agentsNow(state)).find((each) =>
+    Object.values(volumeIds(each)).includes(volume),
+  )
+  if (found === undefined)
+    throw new TransferFailure(
+      `no agent has a volume ${volume} that this ${'storage' in holder ? 'storage' : 'instance'} has left: see "meseta volume ls"`,
+      'NOT_FOUND',
+    )
+  globalHostOf(state, holder, found.agent_id)
+  for (const task of tasksOfHolders(state, [holder]))
+    if (!(yield* answers(state, task.agent_id))) throw mayStillRun(task, holder)
+  return found
+}
+
+function mayStillRun({ agent_id, host }: Host, holder: Holder): TransferFailure {
+  const who = 'storage' in holder ? `a task with ${titleOf(holder)}` : `instance ${holder.index}`
+  return new TransferFailure(
+    `${host} does not answer, so ${who} may still be running there. If the host is lost, first run "meseta agent gone ${agent_id} --yes". If you just have, try again in a minute`,
+  )
+}
+
+/** Only a restore can do without one. */
+export function* findSource(
+  state: SchedulerState,
+  { kind, notes }: TransferRecord,
+  holder: Holder,
+  agents: readonly AgentState[],
+): Steps<VolumeBinding | undefined> {
+  const home = bindingOf(state, holder)
+  if (kind !== 'restore' && home?.used !== true)
+    throw new TransferFailure(`${titleOf(holder)} has no data yet`, 'NOT_FOUND')
+  if (home === undefined) return undefined
+  const advice = lossAdvice(holder, unrecordedOf(state, holder, agents))
+  const agent = agentOf(agents, home)
+  if (agent !== undefined && (yield* answers(state, idOf(agent)))) {
+    const source = presentOn(agent, home)
+    const lost = Object.keys(declaredSizes(state, holder)).find(
+      (folder) => folder in home.volumes && !(folder in source.volumes),
+    )
+    if (kind === 'restore' || (lost === undefined && Object.keys(source.volumes).length > 0))
+      return source
+    throw new TransferFailure(`its volume on ${home.host} was deleted: ${advice}`)
+  }
+  if (kind !== 'restore')
+    throw new TransferFailure(
+      `the agent with its data on ${home.host} does not answer. If the data is lost, ${advice}`,
+    )
+  if (tasksOfHolders(state, [holder]).length > 0) throw mayStillRun(home, holder)
+  const note = `if the former data on ${home.host} returns, "meseta volume ls" shows it and "meseta volume rm" deletes it`
+  if (home.used && !notes.includes(note)) notes.push(note)
+  return undefined
+}

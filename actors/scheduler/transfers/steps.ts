@@ -1,0 +1,109 @@
+/**
+ * A transfer is a long sequence of requests, so it is written as a generator. Each step yields to
+ * the scheduler's actor, and goes on in a later turn.
+ */
+import { decode, encode } from '../../../protocol/codec.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { subjects } from '../../../protocol/subjects.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { serviceOf, usersOf } from '../data/holders.ts'
+import {
+  notify,
+  partsOf,
+  type Transfer,
+  type TransferRecord,
+  transferPrefix,
+} from '../data/transfer.ts'
+import { isGlobal } from '../services/global.ts'
+import { askAgents } from '../services/hosts.ts'
+import { type SchedulerState, scheduleEvaluation } from '../state.ts'
+
+export type Steps<T = void> = Generator<(resume: (value: unknown) => void) => void, T, unknown>
+
+const REQUEST_MS = 5000
+
+/** Ends a transfer, with a message for its caller. */
+export class TransferFailure extends Error {
+  readonly code: string
+
+  constructor(message: string, code = 'CONFLICT') {
+    super(message)
+    this.code = code
+  }
+}
+
+export function runSteps(steps: Steps, value?: unknown): void {
+  const next = steps.next(value)
+  if (!next.done) next.value((result) => runSteps(steps, result))
+}
+
+export function* waitFor<T = void>(start: (resume: (value: T) => void) => void): Steps<T> {
+  return (yield start) as T
+}
+
+export function pause(cx: Context, ms: number): Steps {
+  return waitFor((resume) => cx.after(`transfer ${cx.newId()}`, ms, resume))
+}
+
+/** Calls `then` at the next change of a transfer, or after a time. */
+export function onChange(cx: Context, { listeners }: Transfer, ms: number, then: () => void): void {
+  const timer = `transfer ${cx.newId()}`
+  const listener = () => {
+    listeners.delete(listener)
+    cx.cancel(timer)
+    then()
+  }
+  listeners.add(listener)
+  cx.after(timer, ms, listener)
+}
+
+/** To the agent with this id, or else to the master. Without an answer, the code is TIMEOUT. */
+export function request<M extends Message>(
+  cx: Context,
+  to: { readonly agent?: string; readonly principal?: string | undefined },
+  message: M,
+  payload: Omit<Payload<M>, 'type'>,
+): Steps<Result<Reply<M>, Failure>> {
+  const names = subjects(cx.cluster)
+  const subject = to.agent === undefined ? names.masterCall : names.agentCall(to.agent)
+  const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, to.principal))
+  return waitFor((resume) =>
+    cx.request(subject, call, { timeoutMs: REQUEST_MS }, (outcome) => {
+      // A copy, because the data of a piece would be a view into a buffer of the connection.
+      const decoded = outcome.ok ? decode(new Uint8Array(outcome.value)) : undefined
+      if (!decoded?.ok) return resume(fail('TIMEOUT', { subject, timeoutMs: REQUEST_MS }))
+      const { error } = decoded.value.value as { readonly error?: Failure }
+      resume(error === undefined ? ok(decoded.value.value as Reply<M>) : err(error))
+    }),
+  )
+}
+
+export function listAgents(cx: Context): Steps<Result<readonly AgentState[], Failure>> {
+  return waitFor((resume) => askAgents(cx, resume))
+}
+
+export function* saveRecord(state: SchedulerState, { record }: Transfer): Steps {
+  yield* waitFor((resume) => state.records.put(transferPrefix + record.id, record, resume))
+}
+
+export function enter(transfer: Transfer, phase: TransferRecord['phase']): void {
+  transfer.record.phase = phase
+  notify(transfer)
+}
+
+/** Stops the tasks that have its data, or lets them run again. */
+export function setHeld(state: SchedulerState, transfer: Transfer, isHeld: boolean): void {
+  const { record, heldMs } = transfer
+  const nowMs = state.cx.monotonic()
+  const workload = serviceOf(state, record.service)
+  const isScaledToZero = workload?.document.count === 0 && !isGlobal(workload.document)
+  if (!isHeld && heldMs !== undefined && !isScaledToZero)
+    record.stopped_seconds = (nowMs - heldMs) / 1000
+  transfer.heldMs = isHeld ? (heldMs ?? nowMs) : undefined
+  for (const user of usersOf(state, partsOf(record))) state.dirty.add(user.record)
+  scheduleEvaluation(state)
+}

@@ -1,0 +1,75 @@
+/** The last step of a transfer, which a new leader completes. */
+import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
+import type { Host } from '../data/colocation.ts'
+import { bindingOf, folderIn, setBinding } from '../data/holders.ts'
+import { partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
+import { type VolumeBinding, volumeId } from '../data/volumes/bindings.ts'
+import type { SchedulerState } from '../state.ts'
+import { agentOf, idOf } from './places.ts'
+import { listAgents, pause, request, type Steps, TransferFailure, waitFor } from './steps.ts'
+
+export const PAUSE_MS = 100
+export const KEEP_OPEN_MS = 3000
+
+/** The volumes that a transfer reads or writes. They are on one agent. */
+export interface Side extends Host {
+  readonly id: string
+  /** Ids, by their names in the copy. */
+  readonly volumes: Record<string, string>
+}
+
+export function sideId({ id }: TransferRecord, mode: 'read' | 'write'): string {
+  return `${id}-${mode}`
+}
+
+export function sideOf(record: TransferRecord, mode: 'read' | 'write'): Side | undefined {
+  const all = partsOf(record).flatMap((part) => {
+    const binding = mode === 'read' ? part.source : part.target
+    return binding === undefined ? [] : { part, binding }
+  })
+  if (all[0] === undefined) return undefined
+  const volumes = all.flatMap(({ part, binding }) =>
+    Object.keys(binding.volumes).map((each) => [
+      folderIn(record, part, each),
+      volumeId(binding, each),
+    ]),
+  )
+  const { agent_id, host } = all[0].binding
+  return { id: sideId(record, mode), agent_id, host, volumes: Object.fromEntries(volumes) }
+}
+
+/** Waits for the agent as long as it takes, because the instance could not run without it anyway. */
+export function* switchInPlace(state: SchedulerState, { record }: Transfer): Steps {
+  const { cx } = state
+  const { id, volumes, agent_id, host } = sideOf(record, 'write') as Side
+  const parts = partsOf(record).filter(({ target }) => target !== undefined)
+  for (let agent = agent_id; ; ) {
+    if (parts.some((part) => bindingOf(state, part)?.id !== part.target?.id))
+      throw new TransferFailure('the instance has got other volumes in the meantime')
+    const outcome = yield* request(cx, { agent }, SwitchVolumes, { id, volumes })
+    if (outcome.ok && !outcome.value.busy) break
+    if (!outcome.ok && ['CONFLICT', 'NOT_FOUND'].includes(outcome.error.code))
+      throw new TransferFailure(`${host}: ${outcome.error.message}`)
+    yield* pause(cx, outcome.ok ? PAUSE_MS : KEEP_OPEN_MS)
+    const agents = outcome.ok ? undefined : yield* listAgents(cx)
+    const found = agents?.ok ? agentOf(agents.value, parts[0]?.target as VolumeBinding) : undefined
+    if (found !== undefined) agent = idOf(found)
+  }
+  for (const part of parts) {
+    const present = bindingOf(state, part)
+    // It may have been given other volumes during the last request.
+    if (present !== undefined && present.id === part.target?.id)
+      yield* waitFor((resume) => setBinding(state, part, present, resume))
+  }
+}
+
+/** Gives each part its new volumes. */
+export function* bindTargets(state: SchedulerState, { record }: Transfer): Steps {
+  const parts = partsOf(record).filter(({ target }) => target !== undefined)
+  let left = parts.length
+  // All in one turn, so that no evaluation sees the group on two hosts.
+  yield* waitFor((resume) => {
+    for (const part of parts)
+      setBinding(state, part, part.target as VolumeBinding, () => --left === 0 && resume())
+  })
+}
