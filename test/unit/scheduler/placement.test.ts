@@ -51,7 +51,7 @@ function hostsOf(
 ): string[] {
   const all = placeAll(Array(given.count ?? 1).fill(requestFor(given, region)), candidates)
   return all instanceof Map
-    ? [[...all].map(([host, why]) => `${host}: ${why}`).join()]
+    ? [[...all].map(([host, why]) => `${host}: ${why.text}`).join()]
     : all.map(({ offer }) => offer.hostname)
 }
 
