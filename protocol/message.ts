@@ -3,8 +3,8 @@
  * compiled check, and its entry in the AsyncAPI document.
  */
 import type { Static, TSchema } from 'typebox'
-import { Errors } from 'typebox/value'
 import { compile, type Predicate } from './compile.ts'
+import { firstProblem, type Problem } from './unions.ts'
 
 /**
  * Describes the first error of a value in a sentence that names the place. Returns undefined if the
@@ -70,18 +70,9 @@ export function checker(name: string, schema: TSchema): Check {
   return (value) => {
     isValid ??= compile(schema)
     if (isValid(value)) return undefined
-    const [problem]: Problem[] = Errors(schema, value)
+    const problem = firstProblem(schema, value)
     return problem ? sentence(name, problem) : `${name}: is not valid`
   }
-}
-
-/** TypeBox's description of one error. */
-interface Problem {
-  readonly keyword: string
-  /** JSON pointer (RFC 6901). */
-  readonly instancePath: string
-  readonly params: object
-  readonly message: string
 }
 
 /** Maximum length of a path in a sentence, since the sender chooses the keys of maps. */

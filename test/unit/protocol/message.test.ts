@@ -229,4 +229,22 @@ test('a thrown error carries code, details and cause', () => {
   assert.equal(error.details, { path: '/x', reason: 'full' })
 })
 
+test('a wrong value of a union is compared with the branch that was meant, or with all', () => {
+  const tagged = (kind: string) => Type.Object({ kind: Type.Literal(kind), [kind]: Type.Number() })
+  const fields = {
+    size: Type.Union([Type.Literal('s'), Type.Literal('m')]),
+    count: Type.Union([Type.Null(), Type.Integer({ minimum: 1 })]),
+    shapes: Type.Array(Type.Union([tagged('a'), tagged('b')])),
+  }
+  const { check } = document('M', Type.Partial(Type.Object(fields)))
+  for (const [given, expected] of [
+    [{ size: 'l' }, 'M.size: must be one of "s", "m"'],
+    [{ count: 'x' }, 'M.count: must be one of null, integer'],
+    [{ count: 0 }, 'M.count: must be >= 1'],
+    [{ shapes: [{ kind: 'c' }] }, 'M.shapes.0.kind: must be one of "a", "b"'],
+    [{ shapes: [{ kind: 'b', b: 'x' }] }, 'M.shapes.0.b: must be number'],
+  ] as const)
+    assert.is(check(given), expected)
+})
+
 test.run()
