@@ -52,6 +52,17 @@ const actorInfo = Type.Object({
 export interface ActorInfo extends Static<typeof actorInfo> {}
 export const ActorInfo = named<ActorInfo>('ActorInfo', actorInfo)
 
+/** The messages that full mailboxes have refused: their number, and the time and receiver of the last. */
+export const Overflow = Type.Object({
+  count: Type.Integer(),
+  time_ms: Type.Number(),
+  to: Type.String(),
+})
+export type Overflow = Static<typeof Overflow>
+
+/** Beside the ready file of a node, with its `Overflow` in JSON. It is for those whose login does not reach the node. */
+export const overflowSuffix = '.overflow'
+
 const nodeInfo = Type.Object({
   node: Type.String(),
   cluster: Type.String(),
@@ -78,6 +89,7 @@ const nodeInfo = Type.Object({
       }),
     ),
   }),
+  overflow: Type.Optional(Overflow),
   /** Lost frames from other nodes, broken connections between nodes, and invalid frames. */
   gaps: Type.Integer(),
   breaks: Type.Integer(),
@@ -86,8 +98,19 @@ const nodeInfo = Type.Object({
   actors: Type.Array(ActorInfo),
   /** Number of actors that the bounded list leaves out. */
   truncated: Type.Integer(),
+  /** The `after` of the next page; absent on the last one, and before 0.5.0. */
+  next: Type.Optional(Type.Integer()),
 })
-/** A node and its actors: the answer on `<c>.node.<node>.actors`. `{ actors_max: 0 }` omits them. */
+/** The request on `<c>.node.<node>.actors`. Nodes before 0.5.0 know only `actors_max: 0`. */
+export interface ActorsQuery {
+  readonly actors_max?: number
+  /** The `next` of the page before. */
+  readonly after?: number
+  /** Only actors with this text in their id or label, in any case, and their ancestors. */
+  readonly matching?: string
+}
+
+/** A node and its actors: the answer to an `ActorsQuery`. */
 export interface NodeInfo extends Static<typeof nodeInfo> {}
 export const NodeInfo = named<NodeInfo>('NodeInfo', nodeInfo)
 

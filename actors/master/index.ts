@@ -66,14 +66,14 @@ export { MasterOptions } from './options.ts'
  * Messages of agents and allocations share one mailbox, with room for the re-registration of 50,000
  * agents at once.
  */
-const MAILBOX_MAX = 500_000
+const mailbox = { mailboxMax: 500_000, mailboxMemory: 2 ** 31 }
 
 /** Open while this node holds the lease. */
 const FENCE = 'leadership'
 
 /** The child spec of a master, called `master`. Its registrar and allocator live on the same node. */
 export function master(args: MasterArgs): ChildSpec {
-  return child({ id: 'master', behaviour, args, restart: 'permanent', mailboxMax: MAILBOX_MAX })
+  return child({ id: 'master', behaviour, args, restart: 'permanent', ...mailbox })
 }
 
 const messages = [

@@ -1,6 +1,6 @@
 /** The nodes of a cluster, as they announce themselves, and requests to their actors. */
 import { encode } from '../../protocol/codec.ts'
-import { type NodeInfo, nodeServiceName } from '../../protocol/node.ts'
+import { type ActorsQuery, type NodeInfo, nodeServiceName } from '../../protocol/node.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { afterInput } from '../adapters/system/timers.ts'
 import { CommandError } from '../base/command-error.ts'
@@ -19,13 +19,37 @@ const askedMax = 1000
 /**
  * All nodes of the cluster that answer, by name.
  * @param thorough waits longer, and does not limit their number
+ * @param matching lets the nodes leave out the actors that have this text in neither id nor label
  */
 export async function nodesOf(
   client: ClusterClient,
-  { thorough = false } = {},
+  { thorough = false, matching }: { readonly thorough?: boolean; readonly matching?: string } = {},
 ): Promise<NodeInfo[]> {
   const names = await discover(client, thorough ? patient : quick)
-  return askEach(names, (name) => client.request(client.subjects.nodeActors(name), {}))
+  return askEach(names, (name) => readNode(client, name, matching))
+}
+
+/** Reads page by page. */
+export async function readNode(
+  client: Pick<ClusterClient, 'request' | 'subjects'>,
+  name: string,
+  matching?: string,
+): Promise<NodeInfo> {
+  const page = async (after: number) => {
+    const query: ActorsQuery = { after, ...(matching !== undefined && { matching }) }
+    return (await client.request(client.subjects.nodeActors(name), query)) as NodeInfo
+  }
+  const { next: second, ...node } = await page(0)
+  if (second === undefined) return node
+  const total = node.actors.length + node.truncated
+  // Actors that start meanwhile come last, and could otherwise keep this going for ever.
+  for (let next: number | undefined = second; next !== undefined && node.actors.length < total; ) {
+    const more = await page(next)
+    if (more.incarnation !== node.incarnation) return node
+    node.actors.push(...more.actors)
+    next = more.next
+  }
+  return { ...node, truncated: 0 }
 }
 
 /** All nodes that answer, by name. Only those before 0.4.0, which do not tell their kind, come with their actors. */
@@ -94,7 +118,7 @@ async function discover(
  * @throws CommandError NOT_FOUND if there is none
  */
 export async function nodesWith(client: ClusterClient, actor: string): Promise<NodeInfo[]> {
-  const nodes = (await nodesOf(client)).filter(({ actors }) =>
+  const nodes = (await nodesOf(client, { matching: actor })).filter(({ actors }) =>
     actors.some(({ id }) => id === actor),
   )
   if (nodes.length > 0) return nodes

@@ -35,6 +35,9 @@ import { SteadyClock } from './steady-clock.ts'
 
 export type { Interceptor }
 
+/** Mailboxes get an eighth of the process's memory, because garbage and waiting frames take as much again and more. */
+const MAILBOX_MEMORY_MAX = 128 * 2 ** 20
+
 /**
  * If each node has its own login, the subject of a frame can name its sender, and the broker
  * prevents others from using it. A node sends its frames in this way, or accepts such frames in
@@ -126,6 +129,8 @@ export class Node {
   #failed = false
 
   readonly deadLetters: DeadLetters
+  /** Bytes for all mailboxes, except below an actor that has its own `mailboxMemory`. */
+  readonly mailboxMemory: number
 
   constructor(options: NodeOptions, connections: Connections) {
     const { clock, random } = options.ports
@@ -140,7 +145,8 @@ export class Node {
     this.incarnation = random.uuid().replaceAll('-', '').slice(0, 12)
     this.startedMs = clock.monotonic()
     this.steadyClock = new SteadyClock(clock)
-    this.deadLetters = new DeadLetters(this.ports.log)
+    this.deadLetters = new DeadLetters(this.ports)
+    this.mailboxMemory = Math.min(MAILBOX_MEMORY_MAX, Math.floor(this.ports.host.memory() / 8))
     this.registry = new Registry(this)
     this.requests = new Requests(connections.lane(), clock, this.incarnation)
     this.connectionEvents = new ConnectionEvents(this, (reason) =>
@@ -150,6 +156,7 @@ export class Node {
     this.router = new Router(this)
     this.receiver = new FrameReceiver({
       clock,
+      bytesMax: this.mailboxMemory / 2,
       decode: (delivery) => this.peers.receive(delivery),
       schedule: () => this.turns.schedule(),
     })
@@ -158,6 +165,7 @@ export class Node {
     const beat = () => {
       this.#heartbeat = clock.setTimeout(beat, heartbeatMs)
       this.steadyClock.now()
+      this.deadLetters.warn()
       if (this.peers.beat() || this.#crashed) return
       clock.clearTimeout(this.#heartbeat)
       this.#heartbeat = clock.setTimeout(beat, 0)
@@ -309,7 +317,7 @@ export class Node {
 
   /** Runs a function as a turn of the cell. With `bounded`, false if its mailbox is full. */
   call(cell: Cell, run: () => void, bounded = false, urgent = false): boolean {
-    if (bounded && cell.mailbox.size >= cell.mailboxMax) return false
+    if (bounded && !cell.mailbox.fits(0)) return false
     this.router.enqueue(cell, call(run, cell.self, urgent))
     return true
   }

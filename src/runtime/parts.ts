@@ -25,6 +25,7 @@ export interface NodeParts<Cell> {
   readonly incarnation: string
   readonly startedMs: number
   readonly backlog: number
+  readonly mailboxMemory: number
   readonly vouched: 'sends' | 'hears' | undefined
   readonly ports: Ports
   readonly subjects: Subjects
@@ -39,7 +40,7 @@ export interface NodeParts<Cell> {
   readonly peers: PeersPart<Cell>
   readonly turns: TurnsPart<Cell>
   cells(): IterableIterator<Cell>
-  call(cell: Cell, run: () => void, bounded?: boolean, urgent?: boolean): boolean
+  call(cell: Cell, run: () => void): void
   log(level: LogLevel, message: string, fields?: Record<string, unknown>): void
   report(cell: Cell, where: string, error: unknown): void
   rootEnded(reason: ExitReason): void

@@ -1,6 +1,4 @@
 import Type from 'typebox'
-import { test } from 'uvu'
-import * as assert from 'uvu/assert'
 import { message } from '../../protocol/message.ts'
 import { connectActors } from '../../src/framework/index.ts'
 import {
@@ -15,6 +13,9 @@ import {
   table,
 } from '../../src/runtime/index.ts'
 import { type World, world } from '../../src/testing/index.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('asking actors from ordinary code')
 
 const Where = message('WHERE', 'Names the node.', Type.Object({ n: Type.Integer() }), Type.String())
 const Hold = message('HOLD', 'Is never answered.', Type.Object({}), Type.String())

@@ -147,4 +147,26 @@ test('many children of one kind stop together, and the others keep their order',
   assert.equal([...new Set(ends)], ['front 20', 'cart 40', 'order 40', 'store 60'])
 })
 
+test('spawning with an invalid id throws at the call', async () => {
+  const spawner = actor((cx) => cx.spawn({ ...actor(() => {}), id: 'order/17' }))
+  const probe = await w.probe(await w.start('n', { children: [spawner] }))
+  await probe.send(address, Do, {})
+  assert.match(troubles(), "TypeError: 'order/17' is not a valid actor id: use letters")
+})
+
+test('a wrapped function of a job gets the signal', async () => {
+  const given: unknown[] = []
+  const waiter = actor((cx) => cx.job(async (...args) => given.push(...args)))
+  const probe = await w.probe(await w.start('n', { children: [waiter] }))
+  await probe.send(address, Do, {})
+  assert.instance(given[0], AbortSignal)
+})
+
+test('an invalid message that expects no answer leaves a warning', async () => {
+  await w.start('n', { children: [actor(() => {})] })
+  const probe = await w.probe(await w.start('other'))
+  await probe.send(address, Do, 7 as never)
+  await w.until(() => troubles().includes('dropped a message, DO to a@n: DO: must be object'))
+})
+
 test.run()

@@ -1,6 +1,7 @@
 import { decode, encode, type NodeInfo, subjects } from '../../protocol/index.ts'
 import { checker } from '../../protocol/message.ts'
 import { NodeInfo as NodeInfoSchema } from '../../protocol/node.ts'
+import { readNode } from '../../src/cluster/nodes.ts'
 import { type Connection, nameOf, type Pid } from '../../src/runtime/index.ts'
 import { worker } from '../support/actors.ts'
 import { type World, world } from '../support/nodes.ts'
@@ -98,6 +99,27 @@ test('a node lists as many actors as fit into one message, and says how many are
   assert.ok(actors.length > 10 && truncated > 0)
   assert.is(actors.length + truncated, node.registry.size)
   await client.close()
+  await w.stop()
+})
+
+test('pages hold every actor, also while others end, and a search finds the last one', async () => {
+  const w = world({ broker: { maxPayload: 16_384 } })
+  const ids = Array.from({ length: 500 }, (_, index) => `w${index}`)
+  const node = await w.start('a', {
+    children: ids.map((id) => worker({ id, restart: 'temporary' })),
+  })
+  const connection = await w.broker.transport('client').connect({ name: 'client' })
+  let pages = 0
+  const request = async (subject: string, query: unknown) => {
+    if (pages++ === 1) node.registry.bury(node.cell('w0'), { kind: 'normal' })
+    return text((await ask(w, connection, subject, encode(query, 'json')))[0] as Uint8Array)
+  }
+  const idsOf = async (matching?: string) =>
+    (await readNode({ request, subjects: node.subjects }, 'a', matching)).actors.map(({ id }) => id)
+  assert.equal(await idsOf(), ['root', ...ids])
+  assert.ok(pages > 3)
+  assert.equal(await idsOf('W499'), ['root', 'w499'])
+  await connection.close()
   await w.stop()
 })
 

@@ -19,6 +19,8 @@ table({
       cx.reply(state.names)
       cx.answer(cx.hold(), ['a'])
       state.held.push(cx.hold())
+      const later: ReplyTo<string[]> | undefined = cx.hold()
+      cx.answer(later, state.names)
       helper(cx)
       // @ts-expect-error The answer is a list.
       cx.reply('a')

@@ -37,7 +37,7 @@ const info = clusterCommand({
   ],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
-    const { actor, node } = resolveId('actor', operands[0]!, await actorsOf(client))
+    const { actor, node } = resolveId('actor', operands[0]!, await actorsOf(client, operands[0]!))
     if (options.output === 'json') return terminal.out(renderJson(actor))
     if (options.output === 'name') return terminal.out(`${actor.pid}\n`)
     terminal.out(renderFacts(factsOf(actor, node), terminal))
@@ -55,7 +55,7 @@ const ask = clusterCommand({
   ],
   async run({ client, options, operands: [given = '', name = '', text = '{}'], terminal }) {
     const body = bodyOf(text)
-    const all = await actorsOf(client)
+    const all = await actorsOf(client, given)
     // Not by a prefix: while an actor restarts, that would match another one.
     const named = all.filter(({ id, names }) => id === given || names.includes(given))
     if (named.length === 0) throw notFound('actor', given, all)
@@ -72,8 +72,12 @@ export const actorCommand = noun('actor', 'Inspect the actors that the nodes con
   ask,
 ])
 
-async function actorsOf(client: ClusterClient) {
-  return (await nodesOf(client)).flatMap((node) =>
+/** Those that a name may mean. If there are none, all, so that the error can suggest one. */
+async function actorsOf(client: ClusterClient, given: string) {
+  const [id = ''] = given.split('@')
+  const some = await nodesOf(client, { matching: id })
+  const isFound = some.some(({ actors }) => actors.some((actor) => actor.id.startsWith(id)))
+  return (isFound ? some : await nodesOf(client)).flatMap((node) =>
     node.actors.map((actor) => {
       const name = `${actor.id}@${node.node}`
       return { id: name, names: [actor.id, actor.pid], label: name, actor, node }

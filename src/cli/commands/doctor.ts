@@ -42,6 +42,7 @@ import {
   checkService,
   stateDirectories,
 } from '../../host/doctor/host.ts'
+import { checkMailboxes } from '../../host/doctor/mailboxes.ts'
 import { checkOffers } from '../../host/doctor/offers.ts'
 import { checkRules } from '../../host/doctor/rules.ts'
 import { checkServers } from '../../host/doctor/servers.ts'
@@ -120,7 +121,7 @@ export async function* examine(
       }
       const seen = await look().catch(() => [])
       yield* checkExpiries(await expiriesOf(client, seen.length > 0), Date.now())
-      agents = yield* isAgent ? checkAsAgent(client) : checkCluster(client, seen)
+      agents = yield* isAgent ? checkAsAgent(client) : checkCluster(client, seen, !isRefused)
     } finally {
       await client.close()
     }
@@ -241,6 +242,7 @@ async function* checkBroker(
 async function* checkCluster(
   client: ClusterClient,
   seen: readonly AgedReport[],
+  mayAskNodes: boolean,
 ): AsyncGenerator<Finding, readonly AgentState[] | undefined> {
   const answer = await client.master(GetMaster).catch((error) => {
     if (!(error instanceof CommandError)) throw error
@@ -271,6 +273,7 @@ async function* checkCluster(
   const facts = { ...told, reports: [...seen, ...told.reports], scheduler: work.scheduler }
   yield* healthFindings(judge(facts), facts)
   if (work.scheduler === 'up') yield* checkServices(work.services)
+  yield* await checkMailboxes(client, work.scheduler === 'up' ? work.services : [], mayAskNodes)
   yield* checkFeatures(agents)
   yield* await checkRules(client)
   yield* checkOffers(frameworks)

@@ -23,7 +23,7 @@ export interface Place {
 
 /** The replicas of all nodes that answer. */
 export async function findReplicas(client: ClusterClient): Promise<Place[]> {
-  return (await nodesOf(client)).flatMap(({ node, kind, actors }) =>
+  return (await nodesOf(client, { matching: 'log replica' })).flatMap(({ node, kind, actors }) =>
     actors
       .filter(({ label }) => label === 'log replica')
       // Nodes before 0.4.0 do not tell their kind.

@@ -1,6 +1,7 @@
 /** `--ready-file`: tells a health check whether a node is ready, without a port or a login. */
 import { rmSync, writeFileSync } from 'node:fs'
 import type { AnyMachineSnapshot } from 'xstate'
+import { type Overflow, overflowSuffix } from '../../../protocol/node.ts'
 import type { Node } from '../../runtime/index.ts'
 
 const CHECK_MS = 500
@@ -8,9 +9,14 @@ const CHECK_MS = 500
 /** Keeps the file for as long as no statechart of the node is in a state with the tag `unready`. */
 export function reportReadiness(node: Node, path: string, until: AbortSignal): void {
   let reported: boolean | undefined
+  let overflow: Overflow | undefined
   const report = (isReady: boolean) => {
-    if (isReady === reported) return
     try {
+      if (overflow !== node.deadLetters.overflow) {
+        overflow = node.deadLetters.overflow
+        writeFileSync(path + overflowSuffix, JSON.stringify(overflow))
+      }
+      if (isReady === reported) return
       if (isReady) writeFileSync(path, '')
       else rmSync(path, { force: true })
       reported = isReady

@@ -109,7 +109,7 @@ export class Asks {
   }
 
   /** An answer is being sent. */
-  answered({ to, ask }: Envelope): void {
+  answered({ to, ask }: ReplyTo): void {
     this.#unanswered.delete(`${ask} ${to}`)
   }
 

@@ -26,14 +26,8 @@ export type Handlers<S, Ms extends readonly Message[], Cx = Context> = {
   ) => NoPromise
 }
 
-/** An answer is copied, so it may be read-only. Without a declaration it may be anything. */
-type Answer<M extends Message> = M['reply'] extends undefined ? unknown : DeepReadonly<Reply<M>>
-
-type DeepReadonly<T> = T extends string | number | Uint8Array
-  ? T
-  : T extends object
-    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
-    : T
+/** Without a declaration, an answer may be anything. */
+type Answer<M extends Message> = M['reply'] extends undefined ? unknown : Reply<M>
 
 /** A message before its handler. */
 interface Admissible {
@@ -132,12 +126,12 @@ export interface RuntimeContext extends Context {
   /** Takes what the actor's code has returned. If that is a promise, its rejection crashes the actor. */
   watch(result: unknown): void
   /** Counts a message that no handler took and answers it, if it was a request. */
-  unhandled(
-    envelope: Envelope,
-    code: 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE',
-    why?: string,
-  ): void
+  unhandled(envelope: Envelope, code: Unhandled, why?: string): void
+  /** Keeps a message until the statechart no longer defers it, or refuses it if `max` are kept. */
+  defer(envelope: Envelope, max: number): void
 }
+
+export type Unhandled = 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE' | 'MAILBOX_FULL'
 
 /** What the options of both kinds have in common. */
 interface Common<S> extends Hooks<S> {

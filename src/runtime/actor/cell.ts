@@ -3,12 +3,13 @@
  * with the `Context` that uses it. The registry controls its life cycle, and the run queue gives it
  * turns.
  */
-import { type Actor, createActor, type Snapshot } from 'xstate'
+import { type Actor, type AnyMachineSnapshot, createActor, type Snapshot } from 'xstate'
 import { version } from '../../version.ts'
 import { Meter } from '../inspect/meter.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Pid } from '../pid.ts'
-import type { RuntimeContext } from './behaviour.ts'
+import { admissionOf } from './accepted.ts'
+import type { RuntimeContext, Unhandled } from './behaviour.ts'
 import type { Behaviour, ChildSpec, ReplyTo } from './context.ts'
 import { EffectRecorder } from './effects.ts'
 import { call, type Envelope, REPLY } from './envelope.ts'
@@ -50,10 +51,9 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   readonly parent: Cell | undefined
   /** In the order of starting. */
   readonly children = new Set<Cell>()
-  readonly mailboxMax: number
   /** Its own fence, or its parent's. */
   readonly fencedBy: string | undefined
-  readonly mailbox = new Mailbox()
+  readonly mailbox: Mailbox
 
   phase: CellPhase = 'active'
   /** Whether it is in the run queue. */
@@ -100,7 +100,11 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     this.serial = serial
     this.parent = parent
     this.restarts = restarts
-    this.mailboxMax = spec.mailboxMax ?? MAILBOX_MAX
+    const memory =
+      spec.mailboxMemory === undefined
+        ? (parent?.mailbox.memory ?? { free: node.mailboxMemory })
+        : { free: spec.mailboxMemory }
+    this.mailbox = new Mailbox(spec.mailboxMax ?? MAILBOX_MAX, memory)
     this.fencedBy = spec.fence ?? parent?.fencedBy
     if (spec.steadyClock !== undefined) node.steadyClock.advanceTo(spec.steadyClock.notBeforeMs)
     this.startedMs = this.monotonic()
@@ -139,18 +143,25 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     })
   }
 
-  unhandled(
-    envelope: Envelope,
-    code: 'NOT_UNDERSTOOD' | 'NOT_ACCEPTED' | 'INVALID_MESSAGE',
-    why?: string,
-  ): void {
-    this.owner.deadLetters.add(envelope, code)
+  unhandled(envelope: Envelope, code: Unhandled, why?: string): void {
+    this.owner.deadLetters.add(envelope, code, why)
     if (envelope.ask === 0) return
     const held = { to: envelope.from, ask: envelope.ask }
     this.deny(held, {
       code,
       message: why ?? `${this.id} does not accept ${envelope.type} in its current state`,
     })
+  }
+
+  defer(envelope: Envelope, max: number): void {
+    if (this.mailbox.deferred >= max) {
+      const why = `${this.id} has already deferred ${max} messages, and does not accept ${envelope.type} yet`
+      this.unhandled(envelope, 'MAILBOX_FULL', why)
+      return
+    }
+    // The mailbox answers for it again.
+    this.asks.answered({ to: envelope.from, ask: envelope.ask })
+    this.mailbox.defer(envelope)
   }
 
   // ---- life cycle, driven by the registry and the run queue
@@ -216,7 +227,14 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     if (this.spec.behaviour.settled !== undefined) this.#settle(this.spec.behaviour.settled)
     this.current = undefined
     this.inTurn = false
+    if (this.mailbox.deferred > 0 && this.#failure === undefined) this.#resumeDeferred()
     return this.#failure
+  }
+
+  #resumeDeferred(): void {
+    const snapshot = this.snapshot as AnyMachineSnapshot
+    if (this.mailbox.resume(({ type }) => admissionOf(snapshot, type) !== 'deferred'))
+      this.owner.turns.wake(this, false)
   }
 
   #drainRaised(): void {

@@ -81,7 +81,7 @@ export interface Context {
    * not a request.
    */
   hold(): ReplyTo | undefined
-  answer<Answer = unknown>(held: ReplyTo<Answer> | undefined, body: NoInfer<Answer>): void
+  answer<Answer = unknown>(held: ReplyTo<Answer> | undefined, body: NoInfer<Sent<Answer>>): void
   deny(held: ReplyTo | undefined, error: AskError): void
   /** A request. `then` runs as a turn of this actor, once, unless the actor dies before. */
   ask<M extends Message>(
@@ -157,9 +157,18 @@ export interface Context {
 
 /** The context of a handler, whose answers have the type that its message declares. */
 export interface RequestContext<Answer> extends Context {
-  reply(body: Answer): void
+  reply(body: Sent<Answer>): void
   hold(): ReplyTo<Answer> | undefined
 }
+
+/** An answer is copied, so it may be read-only. */
+type Sent<T> = T | DeepReadonly<T>
+
+type DeepReadonly<T> = T extends string | number | Uint8Array
+  ? T
+  : T extends object
+    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
+    : T
 
 export type JobOutcome<T> =
   | { readonly ok: true; readonly value: T }
@@ -202,6 +211,11 @@ export interface ChildSpec<A = unknown> {
    * 100,000.
    */
   readonly mailboxMax?: number
+  /**
+   * Bytes of memory for the mailboxes of this actor and all below it, of which one can take half. Default: they
+   * share their parent's.
+   */
+  readonly mailboxMemory?: number
   /** The actor does nothing after the time that `cx.fence` sets for this name; see there. */
   readonly fence?: string
   /**

@@ -7,14 +7,43 @@
 /** Deeper nesting is refused, also on the wire. */
 export const DEPTH_MAX = 64
 
+/** Roughly what V8 needs for an object, an array or a buffer, and for each value in one. */
+const OBJECT_BYTES = 48
+const BUFFER_BYTES = 192
+const VALUE_BYTES = 16
+
+/** Counted on the way, because a second walk would slow every local message. */
+let copied = 0
+
+/** The `sizeOf` the last copy, without its frozen parts, which are shared. */
+export function sizeOfCopy(): number {
+  return copied
+}
+
+/** An estimate of the memory that a body takes, bytes. */
+export function sizeOf(value: unknown): number {
+  if (typeof value === 'string') return value.length
+  if (typeof value !== 'object' || value === null) return 0
+  if (value instanceof Uint8Array) return BUFFER_BYTES + value.length
+  let size = OBJECT_BYTES
+  if (Array.isArray(value)) for (const item of value) size += VALUE_BYTES + sizeOf(item)
+  else
+    for (const key in value)
+      size += VALUE_BYTES + key.length + sizeOf((value as Record<string, unknown>)[key])
+  return size
+}
+
 /** @throws TypeError for values that cannot be sent (functions, class instances, symbols) */
 export function copy<T>(value: T): T {
+  copied = 0
   return copyAt(value, 0) as T
 }
 
 function copyAt(value: unknown, depth: number): unknown {
   switch (typeof value) {
     case 'string':
+      copied += value.length
+      return value
     case 'number':
     case 'boolean':
     case 'bigint':
@@ -26,9 +55,14 @@ function copyAt(value: unknown, depth: number): unknown {
       throw unsendable(value)
   }
   if (value === null || Object.isFrozen(value)) return value
-  if (value instanceof Uint8Array) return new Uint8Array(value)
+  if (value instanceof Uint8Array) {
+    copied += BUFFER_BYTES + value.length
+    return new Uint8Array(value)
+  }
+  copied += OBJECT_BYTES
   if (depth >= DEPTH_MAX) throw tooDeep()
   if (Array.isArray(value)) {
+    copied += VALUE_BYTES * value.length
     const items = new Array<unknown>(value.length)
     for (let i = 0; i < value.length; i++) items[i] = copyAt(value[i] ?? null, depth + 1)
     return items
@@ -37,6 +71,7 @@ function copyAt(value: unknown, depth: number): unknown {
   const target: Record<string, unknown> = {}
   for (const key in source) {
     const field = source[key]
+    copied += VALUE_BYTES + key.length
     if (field !== undefined) setField(target, key, copyAt(field, depth + 1))
   }
   return target

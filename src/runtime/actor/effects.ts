@@ -5,7 +5,7 @@
  */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { NodeParts } from '../parts.ts'
-import { exactPid, nameOf, type Pid, parsePid } from '../pid.ts'
+import { exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
 import { writeValues } from '../remote/value-writer.ts'
@@ -19,9 +19,10 @@ import type {
   RawSubscribe,
   ReplyTo,
 } from './context.ts'
-import { payloadOf } from './copy.ts'
+import { payloadOf, sizeOf } from './copy.ts'
 import {
   type AskError,
+  call,
   DEMONITOR,
   Envelope,
   LINK,
@@ -31,6 +32,7 @@ import {
   UNLINK,
 } from './envelope.ts'
 import { type ExitReason, NORMAL } from './exit.ts'
+import type { Mailbox } from './mailbox.ts'
 import { Timers } from './timers.ts'
 
 export const ASK_TIMEOUT_MS = 5000
@@ -41,7 +43,7 @@ type Effect = Envelope | (() => void)
 interface Recorded {
   readonly id: string
   readonly spec: ChildSpec
-  readonly mailboxMax: number
+  readonly mailbox: Mailbox
   readonly phase: string
 }
 
@@ -297,6 +299,8 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   spawn<A>(spec: ChildSpec<A>): Pid {
+    if (typeof spec.id !== 'string' || !isToken(spec.id))
+      throw new TypeError(`'${spec.id}' is not a valid actor id: use letters, digits and _-:,()+=`)
     const { registry } = this.owner
     const serial = registry.nextSerial()
     this.#record(() => registry.spawn(spec as unknown as ChildSpec, this.cell, serial))
@@ -357,9 +361,8 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
         return then?.(outcome)
       })
     this.#record(() => {
-      // Created on demand, because a signal is expensive and few jobs use it.
-      if (start.length > 0) this.#aborter ??= new AbortController()
-      const signal = this.#aborter?.signal as AbortSignal
+      this.#aborter ??= new AbortController()
+      const { signal } = this.#aborter
       // `start` may throw before it returns a promise.
       new Promise<T>((resolve) => resolve(start(signal))).then(
         (value) => settle({ ok: true, value }),
@@ -375,10 +378,14 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     { queue, lane, urgent = false }: RawSubscribe = {},
   ): void {
     const deliver = ({ subject, reply, caller, callerTags, noResponders, data }: Delivery) => {
+      const size = sizeOf(data)
+      if (!this.cell.mailbox.fits(size)) return this.#refuseDelivery(subject, reply, lane)
       // Views into the connection's buffer do not outlive the delivery.
       const kept = { subject, reply, caller, callerTags, noResponders, data: new Uint8Array(data) }
-      const fits = this.owner.call(this.cell, () => handle(kept), true, urgent)
-      if (!fits) this.#refuseDelivery(kept, lane)
+      this.owner.router.enqueue(
+        this.cell,
+        call(() => handle(kept), this.self, urgent, size),
+      )
     }
     this.#record(() => {
       this.#subscriptions.get(subject)?.close()
@@ -390,14 +397,12 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   /** If the mailbox is full, the message is refused with an answer if one is expected. */
-  #refuseDelivery({ subject, reply }: Delivery, lane: string | undefined): void {
-    const { id, mailboxMax } = this.cell
-    this.owner.deadLetters.add(
-      new Envelope(subject, undefined, '' as Pid, this.self, 0),
-      'MAILBOX_FULL',
-    )
+  #refuseDelivery(subject: string, reply: string | undefined, lane: string | undefined): void {
+    const full = this.cell.mailbox.describeFull(this.id)
+    const lost = new Envelope(subject, undefined, '' as Pid, this.self, 0)
+    this.owner.deadLetters.add(lost, 'MAILBOX_FULL', full)
     if (reply === undefined) return
-    const message = `the mailbox of ${id} is full (${mailboxMax} messages): try again later`
+    const message = `${full}: try again later`
     const refusal = JSON.stringify({ error: { code: 'MAILBOX_FULL', message } })
     this.owner.router.publish(this.cell, reply, new TextEncoder().encode(refusal), { lane })
   }

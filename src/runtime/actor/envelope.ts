@@ -28,6 +28,8 @@ export class Envelope {
   readonly remote: boolean
   /** Whether it is served before other messages. */
   readonly urgent: boolean
+  /** The memory that its body takes, bytes. */
+  readonly size: number
 
   constructor(
     type: string,
@@ -38,6 +40,7 @@ export class Envelope {
     wire?: Uint8Array,
     remote = false,
     urgent = false,
+    size = 0,
   ) {
     this.type = type
     this.body = body
@@ -47,6 +50,7 @@ export class Envelope {
     this.wire = wire
     this.remote = remote
     this.urgent = urgent
+    this.size = size
   }
 
   get [mark](): true {
@@ -60,8 +64,8 @@ export function isEnvelope(event: object): event is Envelope {
 }
 
 /** A turn of `to`: a function of the runtime, a timer or a job. */
-export function call(run: () => void, to: Pid, urgent = false): Envelope {
-  return new Envelope(CALL, run, '' as Pid, to, 0, undefined, false, urgent)
+export function call(run: () => void, to: Pid, urgent = false, size = 0): Envelope {
+  return new Envelope(CALL, run, '' as Pid, to, 0, undefined, false, urgent, size)
 }
 
 /** The result of an ask. */

@@ -186,7 +186,7 @@ export function announceEnd(node: Owner, cell: Cell, reason: ExitReason): void {
 /** A full mailbox refused a message. If the two actors are linked, both learn of the loss. */
 export function overload(node: Owner, cell: Cell, sender: Pid): void {
   if (sender === '' || isFamily(node, cell, sender)) return
-  const detail = `the mailbox of ${cell.id} is full (${cell.mailboxMax} messages)`
+  const detail = cell.mailbox.describeFull(cell.id)
   const reason: ExitReason = { kind: 'overloaded', detail }
   for (const other of [sender, nameOf(sender)]) {
     for (const me of [cell.self, nameOf(cell.self)]) {

@@ -1,26 +1,69 @@
 /**
- * Waiting messages of one actor: a queue for urgent ones, which are served first, and one for all
- * others. The owner enforces the limit.
+ * Waiting messages of one actor: a queue for urgent ones, which are served first, one for all others, and those
+ * that its statechart has deferred.
  */
 import type { Envelope } from './envelope.ts'
 import { Ring } from './ring.ts'
 
-export class Mailbox {
-  readonly #others = new Ring<Envelope>()
-  /** Created on demand, because few actors need it. */
-  #urgent: Ring<Envelope> | undefined
+/** The memory of an envelope, besides its body. */
+const ENVELOPE_BYTES = 100
+/** An empty mailbox always takes such a message, so that a flood does not cut off the node's other actors. */
+const SMALL_BYTES = 1024
 
-  /** Length of both queues. */
+/** The memory that several mailboxes share, bytes. */
+export interface MailboxMemory {
+  free: number
+}
+
+export class Mailbox {
+  readonly max: number
+  readonly memory: MailboxMemory
+  readonly #others = new Ring<Envelope>()
+  /** Created on demand, because few actors need them. */
+  #urgent: Ring<Envelope> | undefined
+  #deferred: Envelope[] | undefined
+  /** Index of the deferred message that is served next; -1 if all must wait. */
+  #due = -1
+  #size = 0
+  #bytes = 0
+
+  constructor(max: number, memory: MailboxMemory) {
+    this.max = max
+    this.memory = memory
+  }
+
   get size(): number {
-    return this.#others.size + (this.#urgent?.size ?? 0)
+    return this.#size
+  }
+
+  get deferred(): number {
+    return this.#deferred?.length ?? 0
+  }
+
+  /**
+   * Whether it has room for a user's message with a body of this size. A mailbox may hold only as much as is still
+   * free. So one that is flooded gets half of the memory, and several leave some for the rest.
+   */
+  fits(size: number): boolean {
+    if (this.#size >= this.max) return false
+    return this.#bytes < this.memory.free || (this.#size === 0 && size <= SMALL_BYTES)
+  }
+
+  /** Why a message does not fit. */
+  describeFull(id: string): string {
+    const size = `${this.#size} messages, ${(this.#bytes / 2 ** 20).toFixed(1)} MiB`
+    return this.#size >= this.max
+      ? `the mailbox of ${id} is full (${this.max} messages)`
+      : `the mailbox of ${id} is full (${size}; the node has no more memory for it)`
   }
 
   /** Whether anything waits in a queue. */
   has(urgent: boolean): boolean {
-    return (urgent ? (this.#urgent?.size ?? 0) : this.#others.size) > 0
+    return urgent ? (this.#urgent?.size ?? 0) > 0 : this.#others.size > 0 || this.#due >= 0
   }
 
   push(envelope: Envelope): void {
+    this.#count(envelope, 1)
     if (envelope.urgent) {
       this.#urgent ??= new Ring()
       this.#urgent.push(envelope)
@@ -29,16 +72,44 @@ export class Mailbox {
 
   /** Puts a message before all others that are not urgent. */
   unshift(envelope: Envelope): void {
+    this.#count(envelope, 1)
     this.#others.unshift(envelope)
+  }
+
+  /** Keeps a message until `resume` chooses it. */
+  defer(envelope: Envelope): void {
+    this.#count(envelope, 1)
+    this.#deferred ??= []
+    this.#deferred.push(envelope)
+  }
+
+  /** Serves the oldest deferred message that is due before all that came later. Returns whether there is one. */
+  resume(isDue: (envelope: Envelope) => boolean): boolean {
+    this.#due = this.#deferred?.findIndex(isDue) ?? -1
+    return this.#due >= 0
   }
 
   /** Takes the next message of one queue. */
   shift(urgent: boolean): Envelope | undefined {
-    return urgent ? this.#urgent?.shift() : this.#others.shift()
+    if (urgent) return this.#count(this.#urgent?.shift(), -1)
+    if (this.#due < 0) return this.#count(this.#others.shift(), -1)
+    const [due] = this.#deferred?.splice(this.#due, 1) ?? []
+    this.#due = -1
+    return this.#count(due, -1)
   }
 
-  /** Takes the next message of either queue. */
+  /** Takes the next message of any kind. */
   take(): Envelope | undefined {
-    return this.#urgent?.shift() ?? this.#others.shift()
+    this.#due = -1
+    return this.#count(this.#urgent?.shift() ?? this.#deferred?.shift() ?? this.#others.shift(), -1)
+  }
+
+  #count(envelope: Envelope | undefined, by: 1 | -1): Envelope | undefined {
+    if (envelope === undefined) return undefined
+    const bytes = by * (ENVELOPE_BYTES + envelope.size)
+    this.#size += by
+    this.#bytes += bytes
+    this.memory.free -= bytes
+    return envelope
   }
 }

@@ -17,6 +17,7 @@ import { requireOwnNode } from './versions.ts'
 
 /** A machine that takes more steps in one turn is in a loop. They take about a second. */
 const STEPS_MAX = 100_000
+const DEFERRED_MAX = 1000
 
 /** XState's types are classes, so a machine from a project's own copy is no `AnyStateMachine`. */
 interface MachineOfAnotherCopy {
@@ -34,6 +35,8 @@ export interface StatechartOptions<S, Ms extends readonly Message[]> extends Hoo
    */
   readonly machine: AnyStateMachine | MachineOfAnotherCopy
   readonly handlers: Partial<Handlers<S, Ms>>
+  /** How many messages may wait because a state lists them in `meta: { defers: [...] }`. Default 1000. */
+  readonly deferredMax?: number
   /** Answers a message that the current state does not accept; default: refused as NOT_ACCEPTED. */
   readonly refused?: (state: S, type: string, cx: Context) => NoPromise
 }
@@ -72,7 +75,12 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
     const { cx } = scope.system as unknown as System
     const state = stateOf<S>(snapshot)
     const message = declared.get(event.type)
-    if (message !== undefined && admissionOf(snapshot, event.type) !== 'accepted') {
+    const admission = message && admissionOf(snapshot, event.type)
+    if (admission === 'deferred') {
+      if (isValid(event, message, cx)) cx.defer(event, options.deferredMax ?? DEFERRED_MAX)
+      return snapshot
+    }
+    if (admission === 'refused') {
       if (options.refused) cx.watch(options.refused(state, event.type, cx))
       else cx.unhandled(event, 'NOT_ACCEPTED')
       return snapshot

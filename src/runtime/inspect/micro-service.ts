@@ -7,6 +7,7 @@
 import { decode, encode } from '../../../protocol/codec.ts'
 import {
   type ActorInfo,
+  type ActorsQuery,
   expiryPrefix,
   type NodeInfo,
   nodeServiceName,
@@ -83,8 +84,7 @@ export function openService(node: Owner): Subscription[] {
       const decoded = decode(delivery.data)
       // Any payload is a request; an empty one, as tools send it, is answered in JSON.
       const { format, value } = decoded.ok ? decoded.value : { format: 'json' as const, value: {} }
-      const isBrief = (value as { readonly actors_max?: unknown } | null)?.actors_max === 0
-      respondListing(node, delivery, format, isBrief ? 0 : ACTORS_MAX)
+      respondListing(node, delivery, format, Object(value))
       stats.requests++
       stats.processingMs += node.ports.clock.monotonic() - before
     }),
@@ -113,26 +113,42 @@ function respondListing(
   node: Owner,
   { reply }: Delivery,
   format: 'json' | 'msgpack',
-  wanted: number,
+  query: ActorsQuery,
 ): void {
   if (reply === undefined) return
   const clients = node.connections.lane()
-  let actorsMax = wanted
-  let bytes = encode(describeNode(node, actorsMax), format)
-  while (bytes.length > clients.maxPayload && actorsMax > 1) {
-    actorsMax = Math.floor(Math.min(actorsMax, node.registry.size) / 2)
-    bytes = encode(describeNode(node, actorsMax), format)
+  const { actors_max: wanted } = query
+  const max = typeof wanted === 'number' && wanted >= 0 ? Math.min(wanted, ACTORS_MAX) : ACTORS_MAX
+  const cells = max === 0 ? [] : cellsOf(node, query)
+  const actors = cells.slice(0, max).map((cell) => describeCell(node, cell))
+  for (;;) {
+    const next = actors.length < cells.length ? cells[actors.length - 1]?.serial : undefined
+    const bytes = encode({ ...describeNode(node, actors), ...(next && { next }) }, format)
+    if (bytes.length <= clients.maxPayload || actors.length <= 1) {
+      clients.publish(reply, bytes)
+      return
+    }
+    actors.length = Math.floor((0.9 * actors.length * clients.maxPayload) / bytes.length) || 1
   }
-  clients.publish(reply, bytes)
 }
 
-/** The node and at most so many of its actors, parents before their children. */
-function describeNode(node: Owner, actorsMax: number = ACTORS_MAX): NodeInfo {
-  const actors: ActorInfo[] = []
-  for (const cell of node.cells()) {
-    if (actors.length === actorsMax) break
-    actors.push(describeCell(node, cell))
+/** By serial, so parents come before their children, and no page skips an actor when others end. */
+function cellsOf(node: Owner, { after, matching }: ActorsQuery): Cell[] {
+  let cells = [...node.cells()]
+  if (typeof matching === 'string') {
+    const matches = (text: string) => String(text).toLowerCase().includes(matching.toLowerCase())
+    const found = new Set(
+      cells.filter(({ id, spec }) => matches(id) || matches(spec.behaviour.label)),
+    )
+    for (const { parent } of found) if (parent !== undefined) found.add(parent)
+    cells = [...found]
   }
+  const first = typeof after === 'number' ? after : 0
+  return cells.filter(({ serial }) => serial > first).sort((a, b) => a.serial - b.serial)
+}
+
+function describeNode(node: Owner, actors: ActorInfo[]): NodeInfo {
+  const { overflow } = node.deadLetters
   const { gaps, breaks, malformed } = node.peers
   const { host } = node.ports
   const usage = host.ownProcess?.()
@@ -150,6 +166,7 @@ function describeNode(node: Owner, actorsMax: number = ACTORS_MAX): NodeInfo {
       count: node.deadLetters.count,
       last: node.deadLetters.last.map((letter) => ({ ...letter })),
     },
+    ...(overflow && { overflow }),
     gaps,
     breaks,
     malformed,
@@ -170,7 +187,7 @@ function describeCell(node: Owner, cell: Cell): ActorInfo {
     phase: cell.phase,
     ...(state !== undefined && { state }),
     mailbox: cell.mailbox.size,
-    mailbox_max: cell.mailboxMax,
+    mailbox_max: cell.mailbox.max,
     handled: cell.handled,
     rate,
     busy,

@@ -9,11 +9,11 @@ import type { Clock, Delivery } from '../ports.ts'
 
 /** Time for decoding in one round of the event loop, ms. */
 const ROUND_MS = 2
-/** Limit of waiting frames. Beyond it decoding continues without a pause, and the sockets wait. */
-const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 export interface FrameReceiverOptions {
   readonly clock: Clock
+  /** Limit of waiting frames. Beyond it decoding continues without a pause, and the sockets wait. */
+  readonly bytesMax: number
   readonly decode: (delivery: Delivery) => void
   /** Requests another call of `round` soon. */
   readonly schedule: () => void
@@ -43,7 +43,7 @@ export class FrameReceiver {
     this.#waiting.push(delivery)
     this.#bytes += delivery.data.length
     this.#options.schedule()
-    while (this.#bytes > WAITING_BYTES_MAX) this.#decodeNext()
+    while (this.#bytes > this.#options.bytesMax) this.#decodeNext()
   }
 
   /** Decodes for another round of the event loop. Returns whether frames are still waiting. */

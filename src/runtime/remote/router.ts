@@ -5,7 +5,7 @@
 import type { PendingAsk } from '../actor/asks.ts'
 import type { Cell, Owner } from '../actor/cell.ts'
 import type { RawPublish } from '../actor/context.ts'
-import { copy } from '../actor/copy.ts'
+import { copy, sizeOf, sizeOfCopy } from '../actor/copy.ts'
 import { type AskError, Envelope, isOutcome, REPLY } from '../actor/envelope.ts'
 import * as links from '../actor/links.ts'
 import type { Way } from '../parts.ts'
@@ -46,7 +46,7 @@ export class Router {
   ): Envelope {
     const target = parsePid(to)
     if (target.node === this.#node.name)
-      return new Envelope(type, copy(body), from, to, ask, undefined, false, urgent)
+      return new Envelope(type, copy(body), from, to, ask, undefined, false, urgent, sizeOfCopy())
     this.#node.connections.addressed(target)
     const { incarnation } = this.#node.peers.addressed(to)
     const wire = encodeEnvelope(type, from, to, ask, body, incarnation)
@@ -81,7 +81,8 @@ export class Router {
     // The actor's own string if it exists, because links keep it.
     const exact = () => cell?.self ?? exactPid(id, this.#node.name, toIncarnation, toSerial)
     const to = isExact ? exact() : pid(id, this.#node.name)
-    const envelope = new Envelope(type, wire.body, from, to, wire.ask, undefined, true)
+    const { body, ask } = wire
+    const envelope = new Envelope(type, body, from, to, ask, undefined, true, false, sizeOf(body))
     if (links.isControl(type)) {
       if (!stale) links.receive(this.#node, cell, envelope)
     } else if (type === REPLY) {
@@ -97,10 +98,10 @@ export class Router {
     else if (envelope.type === REPLY) {
       if (cell.asks.admit(envelope.ask)) this.enqueue(cell, envelope)
       else this.#node.deadLetters.add(envelope, 'LATE_REPLY')
-    } else if (cell.mailbox.size < cell.mailboxMax) this.enqueue(cell, envelope)
+    } else if (cell.mailbox.fits(envelope.size)) this.enqueue(cell, envelope)
     else {
-      this.#node.deadLetters.add(envelope, 'MAILBOX_FULL')
-      const message = `the mailbox of ${cell.id} is full (${cell.mailboxMax} messages)`
+      const message = cell.mailbox.describeFull(cell.id)
+      this.#node.deadLetters.add(envelope, 'MAILBOX_FULL', message)
       this.#refuse(envelope, { code: 'MAILBOX_FULL', message })
       links.overload(this.#node, cell, envelope.from)
     }

@@ -18,6 +18,7 @@ function receiverOf(frameMs: number) {
   const scheduled = { count: 0 }
   const receiver = new FrameReceiver({
     clock: { ...systemClock, monotonic: () => nowMs },
+    bytesMax: 64 * 2 ** 20,
     decode({ subject }) {
       nowMs += frameMs
       decoded.push(subject)

@@ -82,7 +82,9 @@ export async function actorsView(
 ): Promise<ActorsView> {
   const { cluster, subjects } = sources.context
   const { nodes, node } = await nodesOf(location, sources)
-  const info = (await cluster.call(subjects.nodeActors(node), {})) as unknown as NodeInfo
+  const matching = location.query.get('q')?.trim()
+  const query = matching ? { matching } : {}
+  const info = (await cluster.call(subjects.nodeActors(node), query)) as unknown as NodeInfo
   const matches = textFilter(location)
   const rows = treeOf(info.actors).filter(
     ({ id, label }) => matches === undefined || matches(id, label),
