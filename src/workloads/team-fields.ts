@@ -45,6 +45,14 @@ function addedCapabilities({ added_capabilities }: LinuxInfo, { team, hasImage }
   return [{ problem, capabilities }]
 }
 
+/** An agent accepts from a team only the name of the profile that `default` gives anyway. */
+function chosenFilter(info: LinuxInfo, scope: Scope): Denial[] {
+  const name = info.seccomp?.profile_name
+  if (name === undefined || scope.team?.seccomp === false) return optionChecks.seccomp(info, scope)
+  const problem = `asks for the seccomp profile ${name}, but a team must use the default one`
+  return [{ problem, option: '--no-seccomp' }]
+}
+
 function memoryLimit(
   { mem, limits }: Pick<TaskDocument, 'mem' | 'limits'>,
   { team }: Scope,
@@ -66,7 +74,7 @@ export const taskFieldsOfTeams: Classification<TaskDocument> = {
   group_add: needs('--capabilities', asOption(optionChecks.group_add)),
   tmpfs: needs('--no-memory-limit', asOption(optionChecks.tmpfs)),
   shm_size: needs('--no-memory-limit', asOption(optionChecks.shm_size)),
-  seccomp: needs('--no-seccomp', asOption(optionChecks.seccomp)),
+  seccomp: needs('--no-seccomp', asOption(chosenFilter)),
   ulimits: needs('--capabilities', raisedLimits),
   cap_add: needs('--capabilities', asOption(addedCapabilities)),
   limits: needs('--no-memory-limit', memoryLimit),

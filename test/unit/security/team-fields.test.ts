@@ -235,6 +235,12 @@ test('a document of a team gets each guarded field only with its permission, in 
   }
 })
 
+test('a document of a team names a seccomp profile only if the team may choose one', () => {
+  assert.ok(applies({ seccomp: 'default' }, []))
+  assert.not.ok(applies({ seccomp: 'strict.json' }, []))
+  assert.ok(applies({ seccomp: 'strict.json' }, ['--no-seccomp']))
+})
+
 test('a document without an image is refused MKNOD, as its task would be', () => {
   const { acls, team } = shopWith([])
   team.capabilities.push('MKNOD')
