@@ -231,6 +231,28 @@ export const errors = {
     message: 'The log {log} has {limit} {what} waiting.',
     advice: 'Wait for answers before sending more.',
   },
+  STATE_FULL: {
+    message: 'The state has reached its limit of {limit} variables.',
+    advice:
+      'Remove variables or entities. Or raise `variablesMax` in the module, and give its nodes more memory.',
+  },
+  ENTITY_FAILED: {
+    message: '{entity} threw in {turn}: {reason}',
+    advice: 'Nothing was changed. The log of the service has the stack.',
+  },
+  ENTITY_UNREADABLE: {
+    message: '{entity} cannot be loaded: {reason}',
+    advice:
+      'Its stored state is untouched. Update the service to a version that can read or migrate it.',
+  },
+  ENTITY_LIMIT: {
+    message: '{entity} has reached a limit: {reason}.',
+    advice: 'Nothing was changed. Spread the data or the requests over more entities.',
+  },
+  ENTITY_UNAVAILABLE: {
+    message: '{entity} is not available: {reason}',
+    advice: 'The request may or may not have taken effect. Send it again with the same key.',
+  },
   LOG_ENSEMBLE: {
     message:
       '{node} is configured with {replicas} replicas and a quorum of {quorum}; this replica is not.',

@@ -13,9 +13,12 @@ export * as scheduler from './scheduler.ts'
 export * from './schema.ts'
 export * from './splice.ts'
 export {
+  CommitVariables,
   ExpungeVariable,
   FetchVariable,
+  FetchVariables,
   ListVariables,
+  SnapshotVariables,
   StoreVariable,
   type Variable,
 } from './state.ts'

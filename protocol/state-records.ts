@@ -1,7 +1,7 @@
 /**
  * Variables in the log. A change is written either as the whole value (SNAPSHOT) or as its
  * difference to the previous one (DIFF), so that small changes of a large value do not fill the
- * log.
+ * log. A BATCH changes several variables at once.
  */
 import Type, { type Static } from 'typebox'
 import { encodeText, pack, unpack } from './codec.ts'
@@ -31,7 +31,7 @@ export function bytesOf(value: Stored): Uint8Array {
 const Splice = Type.Object({ at: size, remove: size, insert: Stored })
 export type Splice = Static<typeof Splice>
 
-const Record = Type.Union([
+const Single = Type.Union([
   Type.Object({
     type: Type.Literal('SNAPSHOT'),
     name: Type.String(),
@@ -46,7 +46,34 @@ const Record = Type.Union([
   }),
   Type.Object({ type: Type.Literal('EXPUNGE'), name: Type.String() }),
 ])
-export type Record = Static<typeof Record>
+export type Single = Static<typeof Single>
+
+const Batch = Type.Object({
+  type: Type.Literal('BATCH'),
+  /** Of the variables that have none of their own. */
+  version: Type.String(),
+  store: Type.Array(
+    Type.Object({ name: Type.String(), version: Type.Optional(Type.String()), value: Stored }),
+  ),
+  expunge: Type.Array(Type.String()),
+})
+
+const Record = Type.Union([...Single.anyOf, Batch])
+export type Record = Single | Static<typeof Batch>
+
+/** What a record does to each variable. */
+export function recordsOf(record: Record): Single[] {
+  if (record.type !== 'BATCH') return [record]
+  const stored = record.store.map(
+    ({ name, version = record.version, value }): Single => ({
+      type: 'SNAPSHOT',
+      name,
+      version,
+      value,
+    }),
+  )
+  return [...stored, ...record.expunge.map((name): Single => ({ type: 'EXPUNGE', name }))]
+}
 
 /**
  * The content of a position. A replaced writer may have begun to write after the end that its successor found,
@@ -54,7 +81,10 @@ export type Record = Static<typeof Record>
  * confirmation for it, and its base is obsolete: an entry with a lower epoch than an earlier one is void.
  */
 const Entry = Type.Object({ epoch: Type.Integer({ minimum: 1 }), record: Record })
-export type Entry = Static<typeof Entry>
+export interface Entry {
+  readonly epoch: number
+  readonly record: Record
+}
 
 const check = checker('entry', Entry)
 
@@ -65,9 +95,9 @@ export function encodeRecord(epoch: number, record: Record): Uint8Array {
 /** The error is a sentence. */
 export function decodeRecord(data: Uint8Array): Result<Entry> {
   try {
-    const entry = unpack(data) as { record?: { name?: unknown } }
+    const entry = unpack(data) as { record?: { type?: unknown; name?: unknown } }
     // Such a writer also took any name. The prefix keeps 5 from replacing '5'.
-    if (entry.record && typeof entry.record.name !== 'string')
+    if (entry.record && entry.record.type !== 'BATCH' && typeof entry.record.name !== 'string')
       entry.record.name = `invalid-name/${encodeText(entry.record.name)}`
     const problem = check(entry)
     return problem === undefined ? ok(entry as Entry) : err(problem)

@@ -10,8 +10,24 @@ import { Bytes } from './schema.ts'
 /** Maximum number of bytes in one value. Use several variables or a file for more. */
 export const VALUE_BYTES_MAX = 4 * 1024 * 1024
 
+/** Maximum size of the names and values in one commit. */
+export const COMMIT_BYTES_MAX = 6 * 1024 * 1024
+/** A good size for a commit of unrelated changes. Reading one of its values means reading all. */
+export const BATCH_BYTES = 32 * 1024
+/** Maximum number of names in one list of a request. */
+export const NAMES_MAX = 4096
+
+/** The variables with which singletons exclude each other. Lists and snapshots leave them out. */
+export const LEASE_PREFIX = '@singleton/'
+/** This variable exists while a state is restored, and so is incomplete. */
+export const RESTORING = '@restoring'
+
 const Name = Type.String({ minLength: 1, maxLength: 256 })
 const Version = Type.String({ maxLength: 64 })
+
+const Names = Type.Array(Name, { maxItems: NAMES_MAX })
+const Bound = Type.Optional(Type.String({ maxLength: 256 }))
+const NamedValue = Type.Object({ name: Name, value: Bytes })
 
 export const Variable = Type.Object({
   version: Version,
@@ -49,9 +65,55 @@ export const ExpungeVariable = message(
 
 export const ListVariables = message(
   'LIST_VARIABLES',
-  'The names of all variables that begin with a prefix, sorted.',
-  Type.Object({ prefix: Type.Optional(Type.String({ maxLength: 256 })) }),
-  Type.Object({ names: Type.Array(Name) }),
+  'The names of the variables that begin with a prefix, sorted.',
+  Type.Object({
+    prefix: Bound,
+    /** Only the names between these two. For the next page, give the last name as `after`. */
+    after: Bound,
+    before: Bound,
+    limit: Type.Optional(Type.Integer({ minimum: 1 })),
+  }),
+  Type.Object({ names: Type.Array(Name), more: Type.Optional(Type.Boolean()) }),
+)
+
+export const FetchVariables = message(
+  'FETCH_VARIABLES',
+  'Several variables as of one moment, in the order of their names in the request. Beyond 2 MiB, only the first ones.',
+  Type.Object({ names: Names }),
+  Type.Object({ variables: Type.Array(Variable) }),
+)
+
+export const CommitVariables = message(
+  'COMMIT_VARIABLES',
+  'Sets and removes several variables at once, if the expected versions all hold. After LOG_NOT_WRITER the result is unknown.',
+  Type.Object({
+    expect: Type.Optional(
+      Type.Array(Type.Object({ name: Name, version: Version }), { maxItems: NAMES_MAX }),
+    ),
+    store: Type.Optional(Type.Array(NamedValue, { maxItems: NAMES_MAX })),
+    expunge: Type.Optional(Names),
+  }),
+  Type.Object({
+    /** The variables that have another version. If there are any, nothing was changed. */
+    conflicts: Type.Array(Name),
+    /** The new version of each stored variable. */
+    version: Version,
+  }),
+)
+
+export const SnapshotVariables = message(
+  'SNAPSHOT_VARIABLES',
+  'A page of all variables as of one moment. Without `snapshot`, that moment is now.',
+  Type.Object({
+    snapshot: Type.Optional(Type.String({ maxLength: 64 })),
+    /** The number of variables on the earlier pages. */
+    offset: Type.Optional(Type.Integer({ minimum: 0 })),
+  }),
+  Type.Object({
+    snapshot: Type.String(),
+    count: Type.Integer(),
+    variables: Type.Array(NamedValue),
+  }),
 )
 
 /** Backups read the log itself, which gives one point in time and does not disturb the writer. */
@@ -59,11 +121,25 @@ export const LocateState = message(
   'LOCATE_STATE',
   'The id of the log that holds the variables.',
   Type.Object({}),
-  Type.Object({ log: Type.String() }),
+  Type.Object({
+    log: Type.String(),
+    /** Only from a replicated state. It is the same on all nodes that share the state. */
+    name: Type.Optional(Type.String()),
+    /** This node still reads the log, and would serve a request only after that. */
+    is_behind: Type.Optional(Type.Boolean()),
+  }),
 )
 
 /** Messages that a state accepts. */
-export const stateMessages = [FetchVariable, StoreVariable, ExpungeVariable, ListVariables] as const
+export const stateMessages = [
+  FetchVariable,
+  StoreVariable,
+  ExpungeVariable,
+  ListVariables,
+  FetchVariables,
+  CommitVariables,
+  SnapshotVariables,
+] as const
 
 /** Variables of an instance with `state_replicas`: the nodes that should have a replica, and all that may have one. */
 export const STATE_REPLICAS = 'MESETA_STATE_REPLICAS'

@@ -1,19 +1,9 @@
-/** Changes of variables: checked against the version in memory, written to the log, then told. */
+/** Changes of variables: written to the log, then taken into the catalog, then told. */
 import { failure } from '../../protocol/errors.ts'
 import { Append } from '../../protocol/log.ts'
-import { difference, encodeRecord, type Record } from '../../protocol/state-records.ts'
+import { difference, encodeRecord, type Record, recordsOf } from '../../protocol/state-records.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { failureOf } from './opening.ts'
-import {
-  close,
-  forget,
-  inTerm,
-  newVariable,
-  type Operation,
-  recordSnapshot,
-  type StateActor,
-  type Variable,
-} from './state.ts'
+import { close, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
 /** Longer than the writer waits for a quorum, because the writer knows why there is none. */
 export const APPEND_TIMEOUT_MS = 30_000
@@ -23,112 +13,47 @@ export const APPEND_TIMEOUT_MS = 30_000
  */
 const DIFFS_MAX = 32
 
-/** Sets the variable's value. It must not have a pending change. */
-export function store(
-  state: StateActor,
-  name: string,
-  value: Uint8Array,
-  cx: Context,
-  { done, fail }: { readonly done: (version: string) => void; readonly fail: Operation['fail'] },
-): void {
-  const variable = state.variables.get(name) ?? newVariable()
-  state.variables.set(name, variable)
-  const version = cx.newId()
-  const record = recordOf(state, variable, name, version, value)
-  const isDiff = record.type === 'DIFF'
-  if (isDiff) {
-    variable.diffs++
-    variable.diffBytes += record.splice.insert.length
-  } else {
-    variable.diffs = 0
-    variable.diffBytes = 0
-    variable.snapshotBytes = value.length
-  }
-  variable.version = version
-  state.values.set(name, value)
-  append(state, variable, record, cx, {
-    done(position, bytes) {
-      if (isDiff) variable.positions.push(position)
-      else recordSnapshot(state, name, variable, position, bytes)
-      done(version)
-    },
-    fail,
-  })
-}
-
-/** Removes the variable. It must not have a pending change. */
-export function expunge(
-  state: StateActor,
-  name: string,
-  variable: Variable,
-  cx: Context,
-  { done, fail }: { readonly done: () => void; readonly fail: Operation['fail'] },
-): void {
-  append(state, variable, { type: 'EXPUNGE', name }, cx, {
-    done() {
-      forget(state, name)
-      state.values.delete(name)
-      // Retries the requests that wait for this variable.
-      done()
-    },
-    fail,
-  })
-}
-
-function recordOf(
-  { values }: StateActor,
-  variable: Variable,
+/** The record that gives a variable this value: its difference, if that is much smaller. */
+export function recordOf(
+  { catalog }: StateActor,
   name: string,
   version: string,
   value: Uint8Array,
 ): Record {
   const snapshot = { type: 'SNAPSHOT', name, version, value } as const
-  const before = variable.version === '' ? undefined : values.get(name)
-  if (before === undefined || variable.diffs >= DIFFS_MAX) return snapshot
+  const [variable, before] = [catalog.variables.get(name), catalog.values.get(name)]
+  const { positions = [], bytes = 0 } = variable?.diffs ?? {}
+  if (!variable || !before || positions.length >= DIFFS_MAX) return snapshot
   const splice = difference(before, value)
-  const bytes = variable.diffBytes + splice.insert.length
-  return bytes > variable.snapshotBytes / 2 ? snapshot : { type: 'DIFF', name, version, splice }
+  const isSmall = bytes + splice.insert.length <= variable.bytes / 2
+  return isSmall ? { type: 'DIFF', name, version, splice } : snapshot
 }
 
 /**
- * Appends a change of a variable without other pending changes, then continues with the waiting ones. If there
- * is no answer, the change may or may not be in the log.
+ * Appends a change of variables that have no other one under way, then continues with the requests that wait
+ * for them. After a failure, the change may or may not be in the log.
  */
-export function append(
-  state: StateActor,
-  variable: Variable,
-  record: Record,
-  cx: Context,
-  operation: {
-    readonly done: (position: number, bytes: number) => void
-    readonly fail: Operation['fail']
-  },
-): void {
+export function append(state: StateActor, record: Record, cx: Context, then: Operation): void {
   const current = inTerm(state)
-  const body = { epoch: state.epoch, data: encodeRecord(state.epoch, record) }
-  const bytes = body.data.length
-  variable.inFlight = true
-  cx.ask(state.writer, Append, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
+  const { epoch, writer, changing } = state
+  const data = encodeRecord(epoch, record)
+  const names = recordsOf(record).map(({ name }) => name)
+  const waiting: Operation[] = []
+  for (const name of names) changing.set(name, waiting)
+  // Frozen, so that it is not copied.
+  const body = Object.freeze({ epoch, data })
+  cx.ask(writer, Append, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
     if (!current() || !outcome.ok) {
       const error = outcome.ok
-        ? failure('LOG_NOT_WRITER', {
-            log: state.writer,
-            epoch: body.epoch,
-            reason: 'it was closed',
-          })
+        ? failure('LOG_NOT_WRITER', { log: writer, epoch, reason: 'it was closed' })
         : failureOf(outcome.error)
       if (current()) close(state, error, cx)
-      operation.fail(error)
-      return
+      return then.fail(error)
     }
-    variable.inFlight = false
     state.heardMs = cx.monotonic()
-    const { position } = outcome.value
-    state.chosen = Math.max(state.chosen, position)
-    state.written += bytes
-    operation.done(position, bytes)
-    const { waiting } = variable
-    variable.waiting = []
+    state.catalog.take(outcome.value.position, data.length, { epoch, record }, true)
+    for (const name of names) changing.delete(name)
+    then.run()
     for (const { run } of waiting) run()
   })
 }

@@ -4,105 +4,105 @@
  * next oldest one is truncated.
  */
 import { Truncate } from '../../protocol/log.ts'
+import { BATCH_BYTES } from '../../protocol/state.ts'
+import type { Record } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { APPEND_TIMEOUT_MS, append } from './changing.ts'
-import { readValue } from './reading.ts'
-import { inTerm, recordSnapshot, type StateActor, type Variable } from './state.ts'
+import { pageOf, readValues, sizeOf } from './reading.ts'
+import { inTerm, type Named, type StateActor } from './state.ts'
 
-/** A log is compacted if it has this many positions or bytes, and is `RATIO` times what its variables need. */
+/** A log is compacted if it has this many positions or bytes, and that many times what its variables need. */
 const LENGTH_MIN = 1_000
+const LENGTH_RATIO = 4
 const BYTES_MIN = 16 * mebibyte
-const RATIO = 4
-/** One step truncates at least this many positions or bytes, or rewrites at most that much. */
+const BYTES_RATIO = 2
+/** One step truncates at least this many positions or bytes. */
 const STEP_LENGTH = 256
 const STEP_BYTES = 4 * mebibyte
+/** One step rewrites at most this many variables, if they can share entries. */
+const STEP_BATCHED = 2_048
 
 /** Takes steps of compaction while they are worth it, unless one is under way. */
 export function compactIfNeeded(state: StateActor, cx: Context): void {
-  if (state.shortening || state.phase !== 'open') return
-  const isLong =
-    state.chosen - state.begin + 1 >= Math.max(LENGTH_MIN, RATIO * state.variables.size)
-  const isLarge = state.written - state.truncated >= Math.max(BYTES_MIN, RATIO * state.live)
+  if (state.isCompacting || state.phase !== 'open') return
+  const { catalog } = state
+  const { variables, begin, next } = catalog
+  const isLong = next - begin >= Math.max(LENGTH_MIN, LENGTH_RATIO * variables.size)
+  const isLarge = catalog.bytesBefore(next) >= Math.max(BYTES_MIN, BYTES_RATIO * catalog.liveBytes)
   if (!isLong && !isLarge) return
-  const oldest = oldestOf(state)
-  const { positions: [to = state.chosen + 1] = [], offset = state.written } = oldest[0]?.[1] ?? {}
-  if (to - state.begin >= STEP_LENGTH || offset - state.truncated >= STEP_BYTES)
-    truncate(state, to, offset, cx)
-  // The version of a variable that is being changed is ahead of its positions.
-  else if (oldest[0]?.[1].inFlight === false)
-    rewriteAll(
-      state,
-      oldest.filter(([, { inFlight }]) => !inFlight),
-      cx,
-    )
+  const isWorthIt = (to: number) =>
+    to - begin >= STEP_LENGTH || catalog.bytesBefore(to) >= STEP_BYTES
+  const [oldest] = variables.values()
+  const needed = oldest?.position ?? next
+  const to = Math.min(needed, ...state.readers.values())
+  if (isWorthIt(to)) truncate(state, to, cx)
+  else if (!isWorthIt(needed)) rewriteOldest(state, cx)
 }
 
-/** As many as one step may rewrite. A new variable is placed after all others. */
-function oldestOf({ variables }: StateActor): Array<[string, Variable]> {
-  const oldest: Array<[string, Variable]> = []
-  let bytes = 0
-  for (const entry of variables) {
-    if (entry[1].positions.length === 0) continue
-    oldest.push(entry)
-    bytes += entry[1].entryBytes
-    if (oldest.length === STEP_LENGTH || bytes >= STEP_BYTES) break
-  }
-  return oldest
-}
-
-function truncate(state: StateActor, to: number, offset: number, cx: Context): void {
+function truncate(state: StateActor, to: number, cx: Context): void {
   const current = inTerm(state)
-  state.shortening = true
+  state.isCompacting = true
   const body = { epoch: state.epoch, to }
   cx.ask(state.writer, Truncate, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
     if (!current()) return
-    state.shortening = false
+    state.isCompacting = false
     // After a refusal the next change is refused too, and closes the state.
     if (!outcome.ok) return
-    state.begin = to
-    state.truncated = offset
+    state.catalog.truncated(to)
     compactIfNeeded(state, cx)
   })
 }
 
-function rewriteAll(state: StateActor, all: ReadonlyArray<[string, Variable]>, cx: Context): void {
+function rewriteOldest(state: StateActor, cx: Context): void {
   const current = inTerm(state)
-  let [left, hasFailed] = [all.length, false]
-  state.shortening = true
-  const end = (isFailure: boolean) => {
-    hasFailed ||= isFailure
-    if (--left > 0 || !current()) return
-    state.shortening = false
-    if (!hasFailed) compactIfNeeded(state, cx)
+  const { catalog, changing } = state
+  const oldest = pageOf(catalog.variables, sizeOf, catalog.hasBatches ? STEP_BATCHED : STEP_LENGTH)
+  const isUntouched = ([name, variable]: Named) =>
+    catalog.variables.get(name) === variable && !changing.has(name)
+  // The end of that change leads here again.
+  if (oldest[0] === undefined || !isUntouched(oldest[0])) return
+  const fail = () => {
+    if (current()) state.isCompacting = false
   }
-  for (const [name, variable] of all) rewrite(state, name, variable, cx, end)
-}
-
-function rewrite(
-  state: StateActor,
-  name: string,
-  variable: Variable,
-  cx: Context,
-  end: (isFailure: boolean) => void,
-): void {
-  const current = inTerm(state)
-  const { version, positions } = variable
-  const fail = () => end(true)
-  readValue(state, name, positions, cx, {
-    done(value) {
-      // Another change has replaced or removed the variable, or is about to.
-      const isSame = state.variables.get(name) === variable && variable.version === version
-      if (!current() || variable.inFlight || !isSame) return end(false)
-      Object.assign(variable, { diffs: 0, diffBytes: 0, snapshotBytes: value.length })
-      append(state, variable, { type: 'SNAPSHOT', name, version, value }, cx, {
-        done(position, bytes) {
-          recordSnapshot(state, name, variable, position, bytes)
-          end(false)
-        },
-        fail,
-      })
+  state.isCompacting = true
+  readValues(state, oldest, cx, {
+    done(values) {
+      if (!current()) return
+      const snapshots = oldest.flatMap((named, index) =>
+        isUntouched(named)
+          ? { name: named[0], version: named[1].version, value: values[index]! }
+          : [],
+      )
+      const records = catalog.hasBatches
+        ? batchesOf(snapshots)
+        : snapshots.map((snapshot) => ({ type: 'SNAPSHOT', ...snapshot }) as const)
+      let left = records.length + 1
+      const run = () => {
+        if (--left > 0) return
+        state.isCompacting = false
+        compactIfNeeded(state, cx)
+      }
+      for (const record of records) append(state, record, cx, { run, fail })
+      run()
     },
     fail,
   })
+}
+
+type Snapshot = { readonly name: string; readonly version: string; readonly value: Uint8Array }
+
+function batchesOf(snapshots: readonly Snapshot[]): Record[] {
+  const batches: Snapshot[][] = []
+  let bytes = BATCH_BYTES
+  for (const snapshot of snapshots) {
+    const size = snapshot.name.length + snapshot.value.length
+    bytes += size
+    if (bytes > BATCH_BYTES) {
+      batches.push([])
+      bytes = size
+    }
+    batches.at(-1)!.push(snapshot)
+  }
+  return batches.map((store) => ({ type: 'BATCH', version: '', store, expunge: [] }))
 }

@@ -5,8 +5,7 @@
  */
 import { Confirm } from '../../protocol/log.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { failureOf } from './opening.ts'
-import { close, enqueue, inTerm, type Operation, type StateActor } from './state.ts'
+import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
 /**
  * Runs the request once a quorum has confirmed, after this call, that the state knows all changes.

@@ -1,18 +1,10 @@
-/** How a state becomes the writer: it is elected, and reads the variables from the log. */
+/** How a state becomes the writer: it is elected, and reads the rest of the log into its catalog. */
 import { type Failure, failure } from '../../protocol/errors.ts'
 import { Elect, Positions, Read } from '../../protocol/log.ts'
-import { applySplice, decodeRecord } from '../../protocol/state-records.ts'
-import type { AskError, Context } from '../../src/runtime/index.ts'
-import {
-  close,
-  enqueue,
-  forget,
-  inTerm,
-  newVariable,
-  type Operation,
-  recordSnapshot,
-  type StateActor,
-} from './state.ts'
+import { decodeRecord } from '../../protocol/state-records.ts'
+import type { Context } from '../../src/runtime/index.ts'
+import { Catalog } from './catalog.ts'
+import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
 /** The log may have to be completed first. */
 const ELECT_TIMEOUT_MS = 60_000
@@ -20,6 +12,7 @@ const READ_TIMEOUT_MS = 30_000
 /** Number of elections before a request is refused, and the longest pause between two. */
 const ELECTIONS_MAX = 10
 const PAUSE_MS = 200
+const FOLLOW_MS = 500
 
 /** Runs the request once the state is open. */
 export function whenOpen(state: StateActor, operation: Operation, cx: Context): void {
@@ -36,11 +29,9 @@ function elect(state: StateActor, attempt: number, cx: Context): void {
   cx.ask(state.writer, Elect, {}, { timeoutMs: ELECT_TIMEOUT_MS }, (outcome) => {
     if (!current()) return
     if (outcome.ok) {
-      const { epoch, position } = outcome.value
-      state.epoch = epoch
-      state.chosen = position
+      state.epoch = outcome.value.epoch
       state.heardMs = cx.monotonic()
-      load(state, cx)
+      load(state, outcome.value.position, cx)
     } else if (attempt < ELECTIONS_MAX) {
       const pauseMs = cx.random.next() * PAUSE_MS
       cx.after('elect', pauseMs, () => {
@@ -50,106 +41,82 @@ function elect(state: StateActor, attempt: number, cx: Context): void {
   })
 }
 
-function load(state: StateActor, cx: Context): void {
+function load(state: StateActor, last: number, cx: Context): void {
   const current = inTerm(state)
   cx.ask(state.replica, Positions, {}, {}, (outcome) => {
     if (!current()) return
     if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
-    state.begin = outcome.value.begin
-    Object.assign(state, { readEpoch: 0, written: 0, truncated: 0, live: 0 })
-    readOn(state, state.begin, new Map(), cx)
+    beginAt(state, outcome.value.begin, cx)
+    readTo(state, last, cx, (error) => {
+      if (!current()) return
+      const problem = error ?? missingSnapshot(state)
+      if (problem !== undefined) return close(state, problem, cx)
+      state.phase = 'open'
+      for (const { run } of state.queue.splice(0)) run()
+    })
   })
 }
 
-/**
- * Positions of differences whose snapshot is truncated, by variable. The log begins at the oldest
- * snapshot that is still needed, which may lie between a former snapshot of another variable and its
- * differences. A later snapshot of that variable, or its removal, must follow.
- */
-type Incomplete = Map<string, number>
+/** Keeps the catalog near the end of the log while other nodes write, so that this one can take over at once. */
+export function follow(state: StateActor, cx: Context): void {
+  const current = inTerm(state)
+  const again = () => cx.after('follow', FOLLOW_MS, () => follow(state, cx))
+  cx.ask(state.replica, Positions, {}, {}, (outcome) => {
+    if (!outcome.ok || outcome.value.status !== 'VOTING' || !current()) return again()
+    const { begin, learned, promised } = outcome.value
+    if (state.phase === 'open' && promised > state.epoch) {
+      const details = { log: state.writer, epoch: state.epoch, reason: 'a newer epoch has begun' }
+      close(state, failure('LOG_NOT_WRITER', details), cx)
+    }
+    if (state.phase !== 'idle') return again()
+    beginAt(state, begin, cx)
+    readTo(state, learned, cx, again)
+  })
+}
 
-function readOn(state: StateActor, from: number, incomplete: Incomplete, cx: Context): void {
-  const refuse = (position: number, reason: string) =>
-    close(state, failure('LOG_POSITION', { log: state.writer, position, reason }), cx)
-  if (from > state.chosen) {
-    const [first] = incomplete
-    if (first === undefined) opened(state)
-    else refuse(first[1], `the entry before the change of ${first[0]} is missing`)
+/** A replica that starts again may have been refilled from another log. */
+export function replicaEnded(state: StateActor, cx: Context): void {
+  const details = { log: state.writer, epoch: state.epoch, reason: 'its replica has ended' }
+  close(state, failure('LOG_NOT_WRITER', details), cx)
+  Object.assign(state, { catalog: new Catalog(), hasCaughtUp: false, monitor: undefined })
+}
+
+function beginAt(state: StateActor, begin: number, cx: Context): void {
+  if (state.follows) state.monitor ??= cx.monitor(state.replica)
+  if (begin <= state.catalog.next) state.catalog.truncated(begin)
+  // The entries that it has missed may have removed variables.
+  else Object.assign(state, { catalog: new Catalog(begin), hasCaughtUp: false })
+}
+
+/** Calls `then` in any case, also if another term has begun. */
+function readTo(state: StateActor, to: number, cx: Context, then: (error?: Failure) => void): void {
+  const current = inTerm(state)
+  const { catalog } = state
+  if (catalog.next > to) {
+    state.hasCaughtUp = true
+    then()
     return
   }
-  const current = inTerm(state)
-  const range = { from, to: state.chosen }
+  const range = { from: catalog.next, to }
   cx.ask(state.replica, Read, range, { timeoutMs: READ_TIMEOUT_MS }, (outcome) => {
-    if (!current()) return
-    if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
-    const { entries, next } = outcome.value
-    for (const { position, data } of entries) {
-      const problem = take(state, position, data, incomplete)
-      if (problem !== undefined)
-        return refuse(position, `the entry is not a change of a variable: ${problem}`)
+    if (!current()) return then()
+    if (!outcome.ok) return then(failureOf(outcome.error))
+    for (const { position, data } of outcome.value.entries) {
+      const entry = decodeRecord(data)
+      if (!entry.ok) {
+        const reason = `the entry is not a change of a variable: ${entry.error}`
+        return then(failure('LOG_POSITION', { log: state.writer, position, reason }))
+      }
+      catalog.take(position, data.length, entry.value, state.phase === 'opening')
     }
-    readOn(state, next, incomplete, cx)
+    catalog.next = outcome.value.next
+    readTo(state, to, cx, then)
   })
 }
 
-function opened(state: StateActor): void {
-  state.phase = 'open'
-  const { queue } = state
-  state.queue = []
-  for (const { run } of queue) run()
-}
-
-/** Applies one entry of the log. Returns the problem if it is invalid. */
-function take(
-  state: StateActor,
-  position: number,
-  data: Uint8Array,
-  incomplete: Incomplete,
-): string | undefined {
-  state.written += data.length
-  const decoded = decodeRecord(data)
-  if (!decoded.ok) return decoded.error
-  const { epoch, record } = decoded.value
-  if (epoch < state.readEpoch) return undefined
-  state.readEpoch = epoch
-  const { variables, values } = state
-  const { name } = record
-  incomplete.delete(name)
-  switch (record.type) {
-    case 'EXPUNGE':
-      forget(state, name)
-      values.delete(name)
-      return undefined
-    case 'SNAPSHOT': {
-      const variable = { ...newVariable(), version: record.version }
-      variable.snapshotBytes = record.value.length
-      recordSnapshot(state, name, variable, position, data.length)
-      // A copy: what was read is a view into a much larger part of the log.
-      if (record.value instanceof Uint8Array) values.set(name, record.value.slice())
-      // Without a value in memory, the next change is a snapshot.
-      else values.delete(name)
-      return undefined
-    }
-    case 'DIFF': {
-      const variable = variables.get(name)
-      if (variable === undefined) {
-        incomplete.set(name, position)
-        return undefined
-      }
-      variable.version = record.version
-      variable.positions.push(position)
-      variable.diffs++
-      variable.diffBytes += record.splice.insert.length
-      const before = values.get(name)
-      const after = before === undefined ? undefined : applySplice(before, record.splice)
-      if (after instanceof Uint8Array) values.set(name, after)
-      else values.delete(name)
-      return undefined
-    }
-  }
-}
-
-/** Entries read from the log count as confirmed. */
-export function failureOf({ code, message, details }: AskError): Failure {
-  return { code, message, details } as Failure
+function missingSnapshot({ catalog, writer }: StateActor): Failure | undefined {
+  const [first] = catalog.incomplete
+  if (first === undefined) return undefined
+  const reason = `the entry before the change of ${first[0]} is missing`
+  return failure('LOG_POSITION', { log: writer, position: first[1], reason })
 }

@@ -1,25 +1,7 @@
-/** The contents of a state: its variables, and the positions of their values in the log. */
-import { LRUCache } from 'lru-cache'
+/** What the actor of a state knows: its catalog, its term as the log's writer, and the requests that wait. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import type { Context, Pid } from '../../src/runtime/index.ts'
-
-export interface Variable {
-  /** Empty once the variable is expunged. */
-  version: string
-  /** Positions of its last snapshot and of the later differences, in order, without pending ones. */
-  positions: number[]
-  /** Size in bytes of the snapshot and of its differences. */
-  snapshotBytes: number
-  diffBytes: number
-  diffs: number
-  /** The bytes of the log before its last snapshot, as `StateActor.written` counts them, and those of that entry. */
-  offset: number
-  entryBytes: number
-  /** An append of this variable is under way. */
-  inFlight: boolean
-  /** Requests that wait for that append. */
-  waiting: Operation[]
-}
+import type { AskError, Context, Pid } from '../../src/runtime/index.ts'
+import { Catalog, type Variable } from './catalog.ts'
 
 /** A request, and what to do if it cannot be served. */
 export interface Operation {
@@ -27,9 +9,13 @@ export interface Operation {
   readonly fail: (error: Failure) => void
 }
 
+export type Named = readonly [name: string, variable: Variable]
+
 export interface StateArgs {
   readonly replica: Pid
   readonly writer: Pid
+  readonly follows: boolean
+  readonly variablesMax: number
 }
 
 export interface StateActor extends StateArgs {
@@ -41,9 +27,17 @@ export interface StateActor extends StateArgs {
   /** Counts openings. Results of an earlier one are ignored. */
   term: number
   epoch: number
-  /** In the order of their last snapshots, oldest first. */
-  readonly variables: Map<string, Variable>
-  readonly values: LRUCache<string, Uint8Array>
+  catalog: Catalog
+  /** Whether the catalog has once reached the end of the log. */
+  hasCaughtUp: boolean
+  /** The monitor of the replica. */
+  monitor: number | undefined
+  /** The variables with an append under way, and the requests that wait for it. */
+  readonly changing: Map<string, Operation[]>
+  /** Those that read values from the log, each with the first position that it needs. */
+  readonly readers: Map<object, number>
+  /** By id: the variables of one moment, which somebody reads in pages. */
+  readonly snapshots: Map<string, readonly Named[]>
   /** Requests that wait for the state to open. */
   queue: Operation[]
   /**
@@ -52,22 +46,11 @@ export interface StateActor extends StateArgs {
    */
   confirming: Operation[] | undefined
   nextToConfirm: Operation[]
-  /** Highest epoch of the entries read so far: see protocol/state-records.ts. */
-  readEpoch: number
-  /** First position of the log, and the last one known to be chosen. */
-  begin: number
-  chosen: number
-  /** Bytes of all entries that this term has read or written, of those it has truncated, and of the last snapshots. */
-  written: number
-  truncated: number
-  live: number
-  shortening: boolean
+  isCompacting: boolean
   /** Monotonic time at which a quorum last confirmed that no other node writes. */
   heardMs: number
 }
 
-/** Maximum size of the values in memory, bytes. Others are read from the log on request. */
-const CACHE_BYTES_MAX = 64 * 1024 * 1024
 /** Maximum number of waiting requests. */
 const QUEUE_MAX = 10_000
 
@@ -77,55 +60,22 @@ export function newState(args: StateArgs): StateActor {
     phase: 'idle',
     term: 0,
     epoch: 0,
-    variables: new Map(),
-    values: new LRUCache({ maxSize: CACHE_BYTES_MAX, sizeCalculation: ({ length }) => length + 1 }),
+    catalog: new Catalog(),
+    hasCaughtUp: false,
+    monitor: undefined,
+    changing: new Map(),
+    readers: new Map(),
+    snapshots: new Map(),
     queue: [],
     confirming: undefined,
     nextToConfirm: [],
-    readEpoch: 0,
-    begin: 0,
-    chosen: -1,
-    written: 0,
-    truncated: 0,
-    live: 0,
-    shortening: false,
+    isCompacting: false,
     heardMs: 0,
   }
 }
 
-export function newVariable(): Variable {
-  return {
-    version: '',
-    positions: [],
-    snapshotBytes: 0,
-    diffBytes: 0,
-    diffs: 0,
-    offset: 0,
-    entryBytes: 0,
-    inFlight: false,
-    waiting: [],
-  }
-}
-
-/** Notes the entry that was counted last as its snapshot. That makes it the youngest variable. */
-export function recordSnapshot(
-  state: StateActor,
-  name: string,
-  variable: Variable,
-  position: number,
-  bytes: number,
-): void {
-  forget(state, name)
-  variable.positions = [position]
-  variable.offset = state.written - bytes
-  variable.entryBytes = bytes
-  state.live += bytes
-  state.variables.set(name, variable)
-}
-
-export function forget(state: StateActor, name: string): void {
-  state.live -= state.variables.get(name)?.entryBytes ?? 0
-  state.variables.delete(name)
+export function versionOf({ catalog }: StateActor, name: string): string {
+  return catalog.variables.get(name)?.version ?? ''
 }
 
 /** Adds a request to a queue, or refuses it if the queue is full. */
@@ -145,15 +95,19 @@ export function inTerm(state: StateActor): () => boolean {
   return () => term === state.term
 }
 
-/** Closes the state, whose data may be wrong: all waiting requests fail, and the next request starts afresh. */
+/** Ends the term as the writer: all waiting requests fail, and the next one starts an election. */
 export function close(state: StateActor, error: Failure, cx: Context): void {
   const waiting = [...state.queue, ...(state.confirming ?? []), ...state.nextToConfirm]
-  for (const variable of state.variables.values()) waiting.push(...variable.waiting)
+  for (const operations of new Set(state.changing.values())) waiting.push(...operations)
   state.term++
   state.phase = 'idle'
-  state.variables.clear()
-  state.values.clear()
-  Object.assign(state, { queue: [], confirming: undefined, nextToConfirm: [], shortening: false })
+  for (const each of [state.changing, state.readers, state.snapshots]) each.clear()
+  if (!state.follows) state.catalog = new Catalog()
+  Object.assign(state, { queue: [], confirming: undefined, nextToConfirm: [], isCompacting: false })
   for (const { fail } of waiting) fail(error)
   cx.log('info', 'closed the state', { why: error.message })
+}
+
+export function failureOf({ code, message, details }: AskError): Failure {
+  return { code, message, details } as Failure
 }

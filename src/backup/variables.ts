@@ -1,12 +1,18 @@
 /** Reads and replaces all variables of a state. Their values are opaque. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { CatchUp, Positions, Read } from '../../protocol/log.ts'
-import { ExpungeVariable, FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import {
+  ExpungeVariable,
+  FetchVariable,
+  LEASE_PREFIX,
+  StoreVariable,
+} from '../../protocol/state.ts'
 import {
   applySplice,
   bytesOf,
   decodeRecord,
-  type Record,
+  recordsOf,
+  type Single,
   type Stored,
 } from '../../protocol/state-records.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
@@ -60,7 +66,8 @@ async function replay(ask: Ask, replica: Pid): Promise<Variables> {
       if (!entry.ok) throw unreadable(replica, `entry ${position} is invalid: ${entry.error}`)
       if (entry.value.epoch < epoch) continue
       epoch = entry.value.epoch
-      apply(values, entry.value.record)
+      for (const record of recordsOf(entry.value.record))
+        if (!record.name.startsWith(LEASE_PREFIX)) apply(values, record)
     }
     next = part.next
   }
@@ -71,7 +78,7 @@ async function replay(ask: Ask, replica: Pid): Promise<Variables> {
   return values as Variables
 }
 
-function apply(values: Map<string, Stored | undefined>, record: Record): void {
+function apply(values: Map<string, Stored | undefined>, record: Single): void {
   const { name } = record
   const before = values.get(name)
   if (record.type === 'EXPUNGE') values.delete(name)

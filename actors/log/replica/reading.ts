@@ -10,8 +10,9 @@ import { membersOf, type ReplicaState } from './state.ts'
 /** Limits of one answer: number of positions and total size of bodies. */
 const ANSWER_POSITIONS_MAX = 1_024
 const ANSWER_BYTES_MAX = 1024 * 1024
-/** Number of records read from the store at a time. */
-const CHUNK = 64
+/** Number of records read from the store at first, and at most. Their size decides in between. */
+const CHUNK_FIRST = 4
+const CHUNK_MAX = 256
 
 type Messages = readonly [typeof Fetch, typeof Positions, typeof Read]
 
@@ -84,7 +85,8 @@ function readLearned(
     let bytes = 0
     let next = from
     while (next <= to && found.length < ANSWER_POSITIONS_MAX && bytes < ANSWER_BYTES_MAX) {
-      const last = Math.min(to, next + CHUNK - 1)
+      const fitting = Math.ceil(((ANSWER_BYTES_MAX - bytes) * found.length) / (bytes + 1))
+      const last = Math.min(to, next + Math.min(fitting || CHUNK_FIRST, CHUNK_MAX) - 1)
       const stored = new Map(await store.range(recordKey(next), recordKey(last + 1)))
       for (; next <= last && bytes < ANSWER_BYTES_MAX; next++) {
         const record = decodeRecord(next, stored.get(recordKey(next)))

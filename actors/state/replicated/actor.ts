@@ -6,13 +6,7 @@
  */
 import { setup } from 'xstate'
 import { ChangeMembers, Initialize, Positions } from '../../../protocol/log.ts'
-import {
-  ExpungeVariable,
-  FetchVariable,
-  ListVariables,
-  StoreVariable,
-  stateMessages,
-} from '../../../protocol/state.ts'
+import { LocateState, stateMessages } from '../../../protocol/state.ts'
 import {
   type ChildSpec,
   type Context,
@@ -23,8 +17,15 @@ import {
 } from '../../../src/runtime/index.ts'
 import { log } from '../../log/index.ts'
 import { state as server } from '../variables.ts'
-import { forward, SERVER_ID } from './forwarding.ts'
-import { latestEnsemble, nextStep, type Report, type Step, votersOf } from './next-step.ts'
+import { forward, type Route, SERVER_ID, switchTo } from './forwarding.ts'
+import {
+  latestEnsemble,
+  nextStep,
+  type Report,
+  type Reports,
+  type Step,
+  votersOf,
+} from './next-step.ts'
 import { type ReplicatedStateOptions, type Settings, settingsOf } from './settings.ts'
 
 /** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
@@ -48,6 +49,7 @@ interface Keeper {
   /** The members, as last heard. */
   members: readonly string[]
   server: string | undefined
+  readonly attempts: Route['attempts']
   /** Its disk is known to hold no other state. */
   belongs: boolean
   why: string
@@ -55,7 +57,8 @@ interface Keeper {
   isBusy: boolean
 }
 
-const meta = { accepts: stateMessages.map(({ name }) => name) }
+const messages = [...stateMessages, LocateState] as const
+const meta = { accepts: messages.map(({ name }) => name) }
 
 const machine = setup({
   types: {} as {
@@ -73,6 +76,7 @@ const machine = setup({
       log: undefined,
       members: [],
       server: undefined,
+      attempts: new Set(),
       belongs: false,
       why: '',
       isBusy: false,
@@ -84,15 +88,18 @@ const machine = setup({
   states: { waiting: { tags: 'unready', meta }, voting: { meta }, forwarding: { meta } },
 })
 
-const behaviour = statechart<Keeper, typeof stateMessages, ReplicatedStateOptions>({
+const behaviour = statechart<Keeper, typeof messages, ReplicatedStateOptions>({
   label: 'replicated state',
-  messages: stateMessages,
+  messages,
   machine,
   handlers: {
-    FETCH_VARIABLE: (keeper, body, cx) => forward(keeper, FetchVariable, body, cx),
-    STORE_VARIABLE: (keeper, body, cx) => forward(keeper, StoreVariable, body, cx),
-    EXPUNGE_VARIABLE: (keeper, body, cx) => forward(keeper, ExpungeVariable, body, cx),
-    LIST_VARIABLES: (keeper, body, cx) => forward(keeper, ListVariables, body, cx),
+    ...Object.fromEntries(
+      stateMessages.map((message) => [
+        message.name,
+        (keeper: Keeper, body: object, cx: Context) => forward(keeper, message, body, cx),
+      ]),
+    ),
+    LOCATE_STATE: ({ settings }, _body, cx) => cx.reply({ log: LOG_ID, name: settings.name }),
   },
   exited(keeper, { pid: ended, reason }, cx) {
     if (keeper.log === undefined && ended.startsWith(`${LOG_ID}-`)) emptyStore(keeper, cx)
@@ -102,7 +109,8 @@ const behaviour = statechart<Keeper, typeof stateMessages, ReplicatedStateOption
 
 function begin(keeper: Keeper, cx: Context): void {
   startLog(keeper, cx)
-  cx.spawn(server({ node: cx.node, log: LOG_ID, id: SERVER_ID }))
+  const { node, variablesMax } = keeper.settings
+  cx.spawn(server({ node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax }))
   survey(keeper, cx)
 }
 
@@ -119,16 +127,30 @@ function survey(keeper: Keeper, cx: Context): void {
     ...(keeper.members.length > 0 ? [...replicas, ...keeper.members] : nodes),
   ])
   const reports = new Map<string, Report>()
-  let outstanding = asked.size
+  const behind = new Set<string>()
+  let outstanding = 2 * asked.size
+  const heard = () => {
+    if (--outstanding === 0) conclude(keeper, reports, behind, cx)
+  }
+  const options = { timeoutMs: REPORT_MS }
   for (const each of asked) {
-    cx.ask(pid(LOG_ID, each), Positions, {}, { timeoutMs: REPORT_MS }, (outcome) => {
+    cx.ask(pid(LOG_ID, each), Positions, {}, options, (outcome) => {
       if (outcome.ok) reports.set(each, outcome.value)
-      if (--outstanding === 0) conclude(keeper, reports, cx)
+      heard()
+    })
+    cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
+      if (!outcome.ok || outcome.value.is_behind) behind.add(each)
+      heard()
     })
   }
 }
 
-function conclude(keeper: Keeper, reports: ReadonlyMap<string, Report>, cx: Context): void {
+function conclude(
+  keeper: Keeper,
+  reports: Reports,
+  behind: ReadonlySet<string>,
+  cx: Context,
+): void {
   const ensemble = latestEnsemble(reports)
   const voters = votersOf(reports)
   // Without members, the next survey asks all nodes. A new state may start only after such a one.
@@ -137,7 +159,10 @@ function conclude(keeper: Keeper, reports: ReadonlyMap<string, Report>, cx: Cont
   const step = nextStep(keeper.settings, reports)
   // Until its replica has first answered, a node cannot tell whether its data belongs to this state.
   if (reports.has(cx.node)) keeper.belongs = step.type !== 'REFUSE'
-  keeper.server = keeper.belongs && voters.length >= (ensemble?.quorum ?? 1) ? voters[0] : undefined
+  const hasQuorum = keeper.belongs && voters.length >= (ensemble?.quorum ?? 1)
+  // A replica that has returned serves again only when it has read the log.
+  const server = voters.find((node) => !behind.has(node)) ?? voters[0]
+  switchTo(keeper, hasQuorum ? server : undefined)
   const isReady = step.type === 'VOTE' || step.type === 'FORWARD'
   cx.raise({ type: isReady ? step.type : 'WAIT' })
   if (!keeper.isBusy && (ensemble !== undefined || wasComplete)) take(keeper, step, cx)

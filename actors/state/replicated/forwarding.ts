@@ -1,7 +1,7 @@
 /** Passes a request on to the replica that serves all nodes, and tries again while that changes. */
 import { failure } from '../../../protocol/errors.ts'
 import type { stateMessages } from '../../../protocol/state.ts'
-import { type AskError, type Context, pid } from '../../../src/runtime/index.ts'
+import { type AskError, type Context, type Outcome, pid } from '../../../src/runtime/index.ts'
 
 /** The actor that serves requests from the replica on its node. */
 export const SERVER_ID = 'state-server'
@@ -11,15 +11,45 @@ const PAUSE_MS = 200
 const GIVE_UP_MS = 30_000
 
 /** After these, a change was certainly not made. */
-const notServed = new Set(['NO_ACTOR', 'LOG_NOT_ELECTED', 'LOG_LEASED', 'LOG_BUSY', 'MAILBOX_FULL'])
+const notServed = new Set([
+  'NO_ACTOR',
+  'LOG_NOT_ELECTED',
+  'LOG_LEASED',
+  'LOG_BUSY',
+  'MAILBOX_FULL',
+  'NOT_UNDERSTOOD',
+])
 /** Another attempt would end in the same way. */
-const lasting = new Set(['TOO_LARGE', 'INVALID_MESSAGE', 'LOG_POSITION', 'DENIED'])
+const lasting = new Set([
+  'TOO_LARGE',
+  'INVALID_MESSAGE',
+  'LOG_POSITION',
+  'DENIED',
+  'STATE_FULL',
+  'PAGE_EXPIRED',
+])
+
+/** What only the requests have that change variables. */
+interface Change {
+  readonly version?: string
+  readonly store?: readonly unknown[]
+  readonly expunge?: readonly unknown[]
+}
 
 export interface Route {
   /** The same for all nodes, because replicas that both get requests depose each other as the writer. */
-  readonly server: string | undefined
+  server: string | undefined
+  /** For each attempt that waits for a server, a function that ends it unless that is this server. */
+  readonly attempts: Set<(server: string) => void>
   /** Why there is none. */
   readonly why: string
+}
+
+/** Requests do not wait for a former server, which may never answer. */
+export function switchTo(route: Route, server: string | undefined): void {
+  const isOther = server !== undefined && server !== route.server
+  route.server = server
+  if (isOther) for (const abandon of [...route.attempts]) abandon(server)
 }
 
 /** Answers the current request. */
@@ -31,36 +61,44 @@ export function forward(
 ): void {
   const held = cx.hold()
   const untilMs = cx.monotonic() + GIVE_UP_MS
-  // Only changes have one.
-  const { version } = body as { readonly version?: string }
+  const { version, store, expunge } = body as Change
+  const isCommit = Boolean(store?.length || expunge?.length)
   /** Set once an attempt may have made the change. */
   let doubt: AskError | undefined
   const again = (reason: string) => {
     if (cx.monotonic() < untilMs) cx.after(`forward ${cx.newId()}`, PAUSE_MS, attempt)
     else cx.deny(held, doubt ?? failure('LOG_NOT_ELECTED', { log: cx.id, reason }))
   }
+  const conclude = (outcome: Outcome<object>) => {
+    if (outcome.ok) {
+      // The other version may be that of the earlier attempt.
+      const isOther = 'changed' in outcome.value && !outcome.value.changed
+      return doubt !== undefined && isOther ? cx.deny(held, doubt) : cx.answer(held, outcome.value)
+    }
+    const { code, message: reason } = outcome.error
+    if ((version !== undefined || isCommit) && !notServed.has(code) && !lasting.has(code))
+      doubt = uncertain(outcome.error, cx)
+    // A version is replaced only once, so a second attempt is harmless. But a variable can be absent twice,
+    // and a commit need not expect any version.
+    if (lasting.has(code) || (doubt !== undefined && !version))
+      cx.deny(held, doubt ?? outcome.error)
+    else again(reason)
+  }
   function attempt(): void {
-    if (route.server === undefined) {
+    const { server, attempts } = route
+    if (server === undefined) {
       again(route.why)
       return
     }
-    const server = pid(SERVER_ID, route.server)
-    cx.ask(server, message, body as never, { timeoutMs: ATTEMPT_MS }, (outcome) => {
-      if (outcome.ok) {
-        // The other version may be that of the earlier attempt.
-        const isOther = 'changed' in outcome.value && !outcome.value.changed
-        return doubt !== undefined && isOther
-          ? cx.deny(held, doubt)
-          : cx.answer(held, outcome.value)
-      }
-      const { code, message: reason } = outcome.error
-      if (version !== undefined && !notServed.has(code) && !lasting.has(code))
-        doubt = uncertain(outcome.error, cx)
-      // A version is replaced only once, so a second attempt is harmless. But a variable can be absent twice.
-      if (lasting.has(code) || (doubt !== undefined && version === ''))
-        cx.deny(held, doubt ?? outcome.error)
-      else again(reason)
-    })
+    const end = (outcome: Outcome<object>) => attempts.delete(abandon) && conclude(outcome)
+    const abandon = (next: string) =>
+      next === server ||
+      end({
+        ok: false,
+        error: { code: 'TIMEOUT', message: `${next} serves in place of ${server}` },
+      })
+    attempts.add(abandon)
+    cx.ask(pid(SERVER_ID, server), message, body as never, { timeoutMs: ATTEMPT_MS }, end)
   }
   attempt()
 }

@@ -11,9 +11,14 @@ export interface ReplicatedStateOptions {
   readonly replicas?: readonly string[]
   /** Directory of this node's replica. Default `data/state`. */
   readonly path?: string
+  /** Beyond this number, `CommitVariables` creates none. Each needs memory. Default 500,000. */
+  readonly variablesMax?: number
 }
 
 export interface Settings {
+  /** The same on all nodes that share the state: that of their service, or of their first replica. */
+  readonly name: string
+  readonly variablesMax: number | undefined
   readonly node: string
   readonly path: string
   /** The nodes that should be members of the log. The first one starts a new log. */
@@ -33,5 +38,7 @@ export function settingsOf(options: ReplicatedStateOptions, { node, host }: Cont
   const replicas = given ?? options.replicas ?? [node]
   if (replicas.length === 0) throw new Error('a replicated state needs at least one replica')
   const nodes = env[STATE_NODES]?.split(',') ?? replicas
-  return { node, path: resolve(options.path ?? 'data/state'), replicas, nodes }
+  const { path = 'data/state', variablesMax } = options
+  const name = env.MESETA_SERVICE ?? replicas[0]!
+  return { name, variablesMax, node, path: resolve(path), replicas, nodes }
 }

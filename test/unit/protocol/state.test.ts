@@ -1,7 +1,10 @@
 import {
+  CommitVariables,
   ExpungeVariable,
   FetchVariable,
+  FetchVariables,
   ListVariables,
+  SnapshotVariables,
   StoreVariable,
 } from '../../../protocol/index.ts'
 import { stateMessages } from '../../../protocol/state.ts'
@@ -10,7 +13,8 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('protocol: states')
 
 test('every message that a state accepts is exported by meseta/protocol', () => {
-  assert.equal([FetchVariable, StoreVariable, ExpungeVariable, ListVariables], [...stateMessages])
+  const single = [FetchVariable, StoreVariable, ExpungeVariable, ListVariables]
+  assert.equal([...single, FetchVariables, CommitVariables, SnapshotVariables], [...stateMessages])
 })
 
 test.run()

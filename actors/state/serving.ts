@@ -1,0 +1,75 @@
+/** The steps that requests to a state share: they wait for their variables, and answer once that is safe. */
+import type { Record } from '../../protocol/state-records.ts'
+import type { Context, ReplyTo } from '../../src/runtime/index.ts'
+import { append } from './changing.ts'
+import { compactIfNeeded } from './compaction.ts'
+import { whenConfirmed } from './confirming.ts'
+import { whenOpen } from './opening.ts'
+import { readValues } from './reading.ts'
+import type { Named, Operation, StateActor } from './state.ts'
+
+/** Before a request is served, reports from replicas are requested again if they are older than this. */
+const FRESH_MS = 1_000
+
+/** The request of the current turn. */
+export class Request<Answer> {
+  readonly #state: StateActor
+  readonly #cx: Context
+  readonly #held: ReplyTo | undefined
+
+  constructor(state: StateActor, cx: Context & { hold(): ReplyTo<Answer> | undefined }) {
+    this.#state = state
+    this.#cx = cx
+    this.#held = cx.hold()
+  }
+
+  readonly fail: Operation['fail'] = (error) => this.#cx.deny(this.#held, error)
+
+  /**
+   * Calls `then` when the state is open and these variables have no change under way. After a quiet time,
+   * another node may be the writer. Checking that before a change avoids an uncertain answer, and the request
+   * can start afresh.
+   */
+  whenSettled(names: readonly string[], then: () => void, again = true): void {
+    const [state, cx] = [this.#state, this.#cx]
+    const run = () => {
+      const busy = names.find((name) => state.changing.has(name))
+      if (busy !== undefined) state.changing.get(busy)?.push({ run, fail: this.fail })
+      else if (cx.monotonic() - state.heardMs <= FRESH_MS) then()
+      else {
+        const fail = again ? () => this.whenSettled(names, then, false) : this.fail
+        whenConfirmed(state, { run, fail }, cx)
+      }
+    }
+    whenOpen(state, { run, fail: this.fail }, cx)
+  }
+
+  /** Answers from the catalog. */
+  answer(answer: Answer): void {
+    const run = () => this.#cx.answer(this.#held, answer)
+    whenConfirmed(this.#state, { run, fail: this.fail }, this.#cx)
+  }
+
+  /** Answers with the values of variables. They are read while a quorum confirms that they are current. */
+  read(variables: readonly Named[], answerOf: (values: Uint8Array[]) => Answer): void {
+    let [left, found] = [2, [] as Uint8Array[]]
+    const run = () => {
+      if (--left === 0) this.#cx.answer(this.#held, answerOf(found))
+    }
+    const done = (values: Uint8Array[]) => {
+      found = values
+      run()
+    }
+    whenConfirmed(this.#state, { run, fail: this.fail }, this.#cx)
+    readValues(this.#state, variables, this.#cx, { done, fail: this.fail })
+  }
+
+  /** Answers once the record is in the log. */
+  write(record: Record, answer: Answer): void {
+    const run = () => {
+      this.#cx.answer(this.#held, answer)
+      compactIfNeeded(this.#state, this.#cx)
+    }
+    append(this.#state, record, this.#cx, { run, fail: this.fail })
+  }
+}

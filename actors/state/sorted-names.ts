@@ -1,0 +1,54 @@
+/** A set of names in order, for lists in pages. It is kept in runs, so that a change moves few names. */
+
+const RUN_MAX = 512
+
+export class SortedNames {
+  /** None is empty. */
+  readonly #runs: string[][] = []
+
+  /** The name must be new. */
+  add(name: string): void {
+    const at = Math.min(this.#runOf(name), this.#runs.length - 1)
+    const run = this.#runs[at]
+    if (run === undefined) this.#runs.push([name])
+    else {
+      run.splice(placeIn(run, name), 0, name)
+      if (run.length > RUN_MAX) this.#runs.splice(at + 1, 0, run.splice(RUN_MAX / 2))
+    }
+  }
+
+  /** The name must be there. */
+  delete(name: string): void {
+    const at = this.#runOf(name)
+    const run = this.#runs[at]!
+    run.splice(placeIn(run, name), 1)
+    if (run.length === 0) this.#runs.splice(at, 1)
+  }
+
+  /** The names that do not sort before `first`. */
+  *from(first: string): Generator<string> {
+    for (let at = this.#runOf(first); at < this.#runs.length; at++) {
+      const run = this.#runs[at]!
+      for (let index = placeIn(run, first); index < run.length; index++) yield run[index]!
+    }
+  }
+
+  #runOf(name: string): number {
+    return countWhile(this.#runs, (run) => run.at(-1)! < name)
+  }
+}
+
+function placeIn(run: readonly string[], name: string): number {
+  return countWhile(run, (other) => other < name)
+}
+
+/** A binary search: the items that pass the test must come first. */
+function countWhile<T>(items: readonly T[], test: (item: T) => boolean): number {
+  let [low, high] = [0, items.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (test(items[middle]!)) low = middle + 1
+    else high = middle
+  }
+  return low
+}
