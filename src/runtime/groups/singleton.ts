@@ -1,17 +1,19 @@
 /** Runs an actor on one of several nodes: the oldest member of a group. Guide: docs/develop/actor-services.md. */
 import { child, table } from '../actor/behaviour.ts'
 import type { ChildSpec, Context } from '../actor/context.ts'
-import { isOrderly } from '../actor/exit.ts'
+import { isOrderly, SHUTDOWN } from '../actor/exit.ts'
 import { supervisorOf } from '../actor/supervisor.ts'
 import type { Pid } from '../pid.ts'
-import { GroupChanged, joinGroup } from './group.ts'
+import { GroupChanged, joinGroup, singletonGroup } from './group.ts'
+import { findLease, type Lease } from './lease.ts'
 
 /** A node that has just started, or has changed its broker, is alone in the group until the others have answered. */
 const LISTEN_MS = 2000
 
 /**
  * Of all nodes that have this child, or of those of one service, one runs the actor and supervises it. When that
- * node is lost, another starts the actor afresh. Nodes that cannot reach each other may each run one.
+ * node is lost, another starts the actor afresh. Nodes that cannot reach each other may each run one,
+ * unless they have a replicated state.
  * An actor that cannot start, or keeps crashing, ends its node, unless it has a `backoff`.
  */
 export function singleton(spec: ChildSpec): ChildSpec {
@@ -38,6 +40,10 @@ interface State {
   /** The supervisor of the actor. */
   running: Pid | undefined
   isStopping: boolean
+  /** `none` without a replicated state, and undefined until that is known. */
+  lease: Lease | 'none' | undefined
+  /** This actor ends after the one that it runs. */
+  isEnding: boolean
 }
 
 const messages = [GroupChanged] as const
@@ -46,15 +52,21 @@ const behaviour = table<State, typeof messages, ChildSpec>({
   label: 'singleton',
   messages,
   init(spec, cx) {
-    const state = {
+    const state: State = {
       spec,
       hasListened: false,
       isOldest: false,
       running: undefined,
       isStopping: false,
+      lease: undefined,
+      isEnding: false,
     }
-    const { MESETA_SERVICE, MESETA_JOB } = cx.host.env()
-    joinGroup(cx, `singleton/${MESETA_SERVICE ?? MESETA_JOB ?? ''}/${spec.id}`)
+    joinGroup(cx, singletonGroup(cx, spec.id))
+    const changed = () => follow(state, cx)
+    findLease(spec.id, cx, changed, (lease) => {
+      state.lease = lease ?? 'none'
+      changed()
+    })
     listen(state, cx)
     return state
   },
@@ -74,6 +86,10 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     state.isStopping = false
     follow(state, cx)
   },
+  stopping(state, cx) {
+    state.isEnding = true
+    follow(state, cx)
+  },
 })
 
 function listen(state: State, cx: Context): void {
@@ -85,14 +101,21 @@ function listen(state: State, cx: Context): void {
 }
 
 function follow(state: State, cx: Context): void {
-  const { spec, running, isOldest } = state
-  if (running === undefined && isOldest && state.hasListened) {
+  const { spec, running, isEnding } = state
+  const lease = state.lease === 'none' ? undefined : state.lease
+  const isWanted = state.isOldest && !isEnding
+  const mayRun = isWanted && (state.lease === 'none' || lease?.isHeld === true)
+  if (running !== undefined) {
+    if (mayRun || state.isStopping) return
+    if (!isEnding) cx.log('info', `${spec.id} moves to another node`)
+    state.isStopping = true
+    cx.stop(running, isEnding ? SHUTDOWN : undefined)
+  } else if (mayRun && state.hasListened) {
     cx.log('info', `${spec.id} runs on this node`)
     const limit = { intensity: 10, periodMs: 10_000 }
-    state.running = cx.spawn(supervisorOf(`${spec.id}-supervisor`, spec, limit))
-  } else if (running !== undefined && !isOldest && !state.isStopping) {
-    cx.log('info', `${spec.id} moves to an older node`)
-    state.isStopping = true
-    cx.stop(running)
-  }
+    const supervisor = supervisorOf(`${spec.id}-supervisor`, spec, limit)
+    state.running = cx.spawn({ ...supervisor, ...(lease && { fence: lease.name }) })
+  } else if (isWanted) lease?.want()
+  else if (lease !== undefined) lease.release(() => isEnding && cx.stop())
+  else if (isEnding) cx.stop()
 }
