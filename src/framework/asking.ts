@@ -25,8 +25,7 @@ export interface ActorsConnectOptions extends ClusterOptions {
   readonly service?: string
 }
 
-export interface ActorsClient {
-  readonly ask: Actors['ask']
+export interface ActorsClient extends Actors {
   /** Leaves the cluster. Pending requests end with CONNECTION_CLOSED. */
   close(): Promise<void>
 }
@@ -44,7 +43,7 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
   const { name, service } = options
   if (service === undefined) {
     const { asker, close } = await join({ ports, cluster, name }).catch(explainDenial)
-    return { ask: asker.ask, close }
+    return { ask: asker.ask, adopt: asker.adopt, close }
   }
   const own = await connectAsker(ports, cluster, { reachable: false })
   let login: LeasedLogin | undefined
@@ -59,6 +58,8 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
     const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })
     return {
       ask: (to, ...rest) => asker.ask(inService(to), ...rest),
+      adopt: asker.adopt,
+      service: full,
       close: () => close().finally(leave),
     }
   } catch (error) {

@@ -38,13 +38,17 @@ export interface Actors {
     body: Payload<M>,
     options?: RequestOptions,
   ): Promise<Reply<M>>
+  /** For libraries such as `meseta/entities`: starts an actor that ends with these requests. */
+  adopt(specOf: (cx: Context) => ChildSpec): void
+  /** The service that was named when connecting, with its role. */
+  readonly service?: string
 }
 
 /** For code that runs beside an actor, such as its HTTP server. Requests go through a child, and end with the actor. */
 export function actorsOf(cx: Context): Actors {
   const asker = new Asker(cx.ports.clock)
   cx.spawn(asker.spec(`asker-${cx.newId().slice(0, 13)}`))
-  return { ask: asker.ask }
+  return { ask: asker.ask, adopt: (specOf) => void cx.spawn(specOf(cx)) }
 }
 
 /** Sends a request that ends within this time. Returns a reason instead if it has no receiver yet. */
@@ -112,6 +116,11 @@ export class Asker implements Actors {
       if (wrong !== undefined) throw errorOf({ code: 'INVALID_MESSAGE', message: wrong })
       return void cx.ask(receiver, message, body, { timeoutMs }, then)
     })
+
+  readonly adopt: Actors['adopt'] = (specOf) => {
+    if (this.#isClosed || this.#cx === undefined) throw closed()
+    this.#cx.spawn(specOf(this.#cx))
+  }
 
   /** Sends a request on a raw subject, and resolves with the bytes of the answer. */
   request(subject: string, data: Uint8Array, options?: RequestOptions): Promise<Uint8Array> {

@@ -1,0 +1,405 @@
+/**
+ * An entity on one node, from its load until it is dropped: what waits for its turns, and its commits.
+ *
+ * Nothing relies on this being the only copy. Each commit expects the version of the record that this copy has
+ * read or written, also a commit that changes nothing, and no answer or message leaves before it. So only the
+ * copy that is current can have an effect. Any other is dropped, and its callers ask again.
+ */
+import { type EntityAddress, EntityChanged } from '../../protocol/entities.ts'
+import { failure } from '../../protocol/errors.ts'
+import type { AskError, ReplyTo } from '../../src/runtime/index.ts'
+import { Change } from './change.ts'
+import { decodeData, encodeData } from './data.ts'
+import { Instance } from './instance.ts'
+import { Invocations } from './invocations.ts'
+import type { Placement } from './placement.ts'
+import { type Attempt, type Identity, sum } from './receipts.ts'
+import { dueName, ENTITY_PREFIX, encodeStored, nameOf } from './record.ts'
+import type { Commit, Loaded, Storage } from './storage.ts'
+import { type InvocationEvent, ITEMS_MAX, type Surroundings, type Turn } from './turn.ts'
+
+/** Timers further ahead are found again by a sweep. */
+export const HORIZON_MS = 5_000
+const QUEUE_MAX = 10_000
+/** What an activation needs in memory besides its record. */
+const OWN_BYTES = 2_000
+
+export interface Request {
+  attempt: Attempt
+  held: ReplyTo | undefined
+  /** Monotonic. */
+  readonly untilMs: number
+  isDeferred?: boolean
+}
+
+export interface Mail {
+  readonly name: string
+  readonly version: string
+  readonly value: Uint8Array
+}
+
+/** What the host does for its activations. */
+export interface Home extends Surroundings {
+  readonly storage: Storage
+  readonly placement: Placement
+  /** The size of the activations, and of the requests that they have not answered. */
+  readonly bytes: { active: number; requests: number }
+  owns(address: EntityAddress): boolean
+  mailStored(to: EntityAddress): void
+  mailTaken(): void
+  dropped(activation: Activation): void
+}
+
+export class Activation {
+  readonly address: EntityAddress
+  readonly name: string
+  /** Monotonic. */
+  usedMs = 0
+  readonly #home: Home
+  /** Undefined while it loads. */
+  #instance: Instance | undefined
+  #version = ''
+  #bytes = 0
+  #queue: Array<Request | Mail | InvocationEvent> = []
+  readonly #unanswered = new Set<Request>()
+  /** The requests that are held or deferred, oldest first. */
+  #parked: Request[] = []
+  /** The number of messages from the state that are not committed yet. */
+  #mail = 0
+  /** The turns since the last commit began. */
+  #change: Change | undefined
+  #isCommitting = false
+  #invocations: Invocations | undefined
+  #isArmed = false
+  #isDropped = false
+
+  constructor(address: EntityAddress, home: Home) {
+    this.address = address
+    this.name = nameOf(address)
+    this.#home = home
+    home.storage.load(address, (loaded) => this.#loaded(loaded))
+  }
+
+  /** Whether turns are under way. */
+  get isBusy(): boolean {
+    return !this.#instance || this.#isCommitting || !!this.#change || this.#queue.length > 0
+  }
+
+  /** Whether it can be dropped unnoticed. */
+  get isIdle(): boolean {
+    return !this.isBusy && this.#parked.length === 0 && !this.#invocations?.size && !this.#isArmed
+  }
+
+  get takesMail(): boolean {
+    return this.#mail === 0 && this.#instance?.problem === undefined
+  }
+
+  ask(request: Request): void {
+    this.#unanswered.add(request)
+    this.#home.bytes.requests += sizeOf(request)
+    if (this.#queue.length >= QUEUE_MAX) this.#refuse(request, this.#unavailable('it is too busy'))
+    else this.#enqueue([request])
+  }
+
+  deliver(mail: readonly Mail[]): void {
+    this.#mail += mail.length
+    this.#enqueue(mail)
+  }
+
+  /** @param due the name of the variable that says so. Without it, the entity only proves that it is current */
+  wake(due?: string): void {
+    if (this.#instance === undefined) return
+    const { record, problem } = this.#instance
+    const dueMs = record.due_ms ?? -1
+    const isKnown = due === dueName(dueMs, this.name)
+    if (isKnown && problem) return
+    if (!isKnown || (dueMs <= this.#home.cx.now() && !this.#invocations?.size)) this.#open()
+    // It is outdated, or has lost its record. The commit fails if that is not so.
+    if (!isKnown && due !== undefined && !problem) this.#open().expunge(due)
+    this.#pump()
+  }
+
+  /** Forgets the requests whose callers no longer wait. */
+  expire(nowMs: number): void {
+    for (const request of this.#parked.filter(({ untilMs }) => untilMs <= nowMs))
+      this.#refuse(request, this.#unavailable('it has not answered in time'))
+  }
+
+  /** What was not committed may or may not be stored. Its callers ask again, and find out. */
+  drop(why: string | AskError): void {
+    if (this.#isDropped) return
+    this.#isDropped = true
+    const unavailable = this.#unavailable(typeof why === 'string' ? why : why.message)
+    for (const request of this.#unanswered) {
+      // An earlier attempt may have taken effect.
+      const isFinal = typeof why !== 'string' && !request.attempt.is_repeated
+      this.#refuse(request, isFinal ? why : unavailable)
+    }
+    this.abortInvocations()
+    if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
+    this.#home.bytes.active -= this.#bytes
+    this.#home.dropped(this)
+  }
+
+  abortInvocations(): void {
+    this.#invocations?.endAll()
+  }
+
+  #loaded(loaded: Loaded | string): void {
+    if (this.#isDropped) return
+    if (typeof loaded === 'string') return void this.drop(loaded)
+    this.#version = loaded.version
+    this.#instance = new Instance(this.address, loaded, this.#home, (turn, change) =>
+      this.#taken(turn, change),
+    )
+    if (loaded.error !== undefined) this.#instance.markUnreadable(loaded.error)
+    this.#open()
+    this.#pump()
+  }
+
+  #enqueue(items: ReadonlyArray<Request | Mail | InvocationEvent>): void {
+    this.#queue.push(...items)
+    this.#pump()
+  }
+
+  #open(): Change {
+    if (this.#change === undefined && !this.#isCommitting) this.#offer()
+    this.#change ??= new Change()
+    return this.#change
+  }
+
+  #offer(): void {
+    this.#home.storage.commit(() => (this.#isDropped ? undefined : this.#commit()))
+  }
+
+  /** Overdue timers come first, so that no request sees a state that has expired. */
+  #pump(): void {
+    const instance = this.#instance
+    if (instance === undefined || this.#isDropped) return
+    const { record } = instance
+    const nowMs = this.#home.cx.now()
+    const overdue = (instance.problem ? [] : record.timers)
+      .filter(({ at_ms }) => at_ms !== undefined && at_ms <= nowMs)
+      .sort((a, b) => a.at_ms! - b.at_ms!)
+    while (this.#change?.hasRoom !== false) {
+      if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
+      const timer = overdue.shift()
+      if (timer !== undefined) {
+        if (record.timers.includes(timer)) instance.fire(timer, this.#open())
+        continue
+      }
+      const next = this.#queue.shift()
+      if (next === undefined) break
+      if ('attempt' in next) this.#serve(instance, next)
+      else if ('run' in next) this.#hear(instance, next)
+      else this.#takeMail(instance, next)
+    }
+    this.#arm(instance, nowMs)
+  }
+
+  /** Takes the oldest message that the state no longer defers. */
+  #undefer(instance: Instance): boolean {
+    const still = new Set<string>()
+    for (const each of instance.record.deferred) {
+      if (!still.has(each.type) && instance.undefer(each, this.#open())) return true
+      still.add(each.type)
+    }
+    this.expire(this.#home.cx.monotonic())
+    for (const request of this.#parked) {
+      if (!request.isDeferred || still.has(request.attempt.message)) continue
+      this.#serve(instance, request)
+      if (!request.isDeferred) return true
+      still.add(request.attempt.message)
+    }
+    instance.mayUndefer = false
+    return false
+  }
+
+  #serve(instance: Instance, request: Request): void {
+    const change = this.#open()
+    const { attempt } = request
+    const former = this.#parked.find((each) => isSameRequest(each.attempt, attempt))
+    const hasRoom = former !== undefined || this.#parked.length < ITEMS_MAX
+    const served = instance.serve(attempt, change)
+    request.isDeferred = served === 'deferred'
+    const waits = request.isDeferred || served === 'held'
+    if (former !== undefined) {
+      // A new attempt takes the place of the earlier one.
+      this.#parked = this.#parked.flatMap((each) => (each !== former ? each : waits ? request : []))
+      if (former !== request) this.#refuse(former, this.#unavailable('it was sent again'))
+    }
+    if (served instanceof Uint8Array) change.effects.push(() => this.#answer(request, served))
+    else if (typeof served === 'object')
+      this.#refuse(request, this.#unavailable(served.unavailable))
+    else if (!hasRoom) {
+      const reason = `${ITEMS_MAX} requests wait for it`
+      const error = failure('ENTITY_LIMIT', { entity: this.name, reason })
+      // A held request has taken effect, so its caller must ask again.
+      const isFinal = request.isDeferred && !attempt.is_repeated
+      change.effects.push(() => this.#refuse(request, isFinal ? error : this.#unavailable(reason)))
+    } else if (former === undefined) this.#parked.push(request)
+  }
+
+  #takeMail(instance: Instance, { name, version, value }: Mail): void {
+    const change = this.#open()
+    // A copy, because the entity may keep what is a view into a much larger answer.
+    if (!instance.problem && instance.deliver(new Uint8Array(value), change, () => {})) {
+      change.expected.push({ name, version })
+      change.expunge(name)
+      change.effects.push(() => --this.#mail === 0 && this.#home.mailTaken())
+      return
+    }
+    // It stays in the state, and so must those behind it.
+    const others = this.#queue.filter((item) => !('value' in item))
+    this.#mail -= 1 + this.#queue.length - others.length
+    this.#queue = others
+  }
+
+  #hear(instance: Instance, heard: InvocationEvent): void {
+    if (!instance.hear(heard, this.#open())) this.#invocations?.fail(heard.run, this.#home.cx.now())
+  }
+
+  #taken({ answers, mail, sent, toInvocations }: Turn, { effects }: Change): void {
+    const home = this.#home
+    for (const [held, answer] of answers) {
+      const isFor = ({ attempt, isDeferred }: Request) =>
+        !isDeferred && (isSameRequest(attempt, held) || (!!held.key && attempt.key === held.key))
+      for (const request of this.#parked.filter(isFor))
+        effects.push(() => this.#answer(request, answer))
+      this.#parked = this.#parked.filter((request) => !isFor(request))
+    }
+    for (const [to] of mail) effects.push(() => home.mailStored(to))
+    for (const [to, message, body] of sent)
+      effects.push(() => this.#guard(() => home.cx.send(to, message, decodeData(body))))
+    for (const event of toInvocations) effects.push(() => this.#invocations?.send(event))
+  }
+
+  #guard(run: () => void): void {
+    try {
+      run()
+    } catch (error) {
+      this.#home.cx.log('error', `${this.name}: ${(error as Error).message}`, { entity: this.name })
+    }
+  }
+
+  #arm({ record, problem }: Instance, nowMs: number): void {
+    const { cx } = this.#home
+    const times = problem ? [] : record.timers.flatMap(({ at_ms }) => at_ms ?? [])
+    const dueMs = Math.min(this.#invocations?.dueMs ?? Number.POSITIVE_INFINITY, ...times)
+    // While a commit is under way, its end leads here again.
+    const isNear = dueMs <= nowMs + HORIZON_MS && !(this.isBusy && dueMs <= nowMs)
+    if (isNear)
+      cx.after(`due ${this.name}`, Math.max(0, dueMs - nowMs), () => {
+        this.#isArmed = false
+        this.#open()
+        this.#pump()
+      })
+    else if (this.#isArmed) cx.cancel(`due ${this.name}`)
+    this.#isArmed = isNear
+  }
+
+  #commit(): Commit {
+    const [change, instance] = [this.#change!, this.#instance!]
+    const variable = ENTITY_PREFIX + this.name
+    this.#change = undefined
+    this.#isCommitting = true
+    change.expected.push({ name: variable, version: this.#version })
+    if (instance.problem === undefined) this.#write(instance, variable, change)
+    const record = { ...instance.record }
+    const isNew = this.#version === ''
+    return {
+      change,
+      mayGrow: change.stored.size > change.expunged.size + (isNew ? 0 : 1),
+      failed: (why) => this.drop(why),
+      done: (version) => {
+        if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
+        this.#isCommitting = false
+        if (this.#isDropped) return
+        if (this.#change !== undefined) this.#offer()
+        this.#invoke(instance, record)
+        for (const effect of change.effects) effect()
+        this.#pump()
+        this.#settle(instance, change)
+      },
+    }
+  }
+
+  #write({ record, receipts }: Instance, variable: string, change: Change): void {
+    receipts.expire(this.#home.cx.now(), change)
+    // An entity with invocations is always due, so that a node resumes them after any failure.
+    const times = [
+      ...record.running.map(() => 0),
+      ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
+    ]
+    const dueMs = Math.ceil(Math.min(receipts.dueMs ?? Number.POSITIVE_INFINITY, ...times))
+    const next = Number.isFinite(dueMs) ? dueMs : undefined
+    if (next !== undefined) change.expunged.delete(dueName(next, this.name))
+    if (next !== record.due_ms) {
+      if (record.due_ms !== undefined) change.expunge(dueName(record.due_ms, this.name))
+      if (next !== undefined) change.store(dueName(next, this.name), new Uint8Array())
+      Object.assign(record, { due_ms: next })
+      change.isWrite = true
+    }
+    if (!change.isWrite) return
+    const isEmpty = !record.snapshot && next === undefined && record.deferred.length === 0
+    if (isEmpty) change.expunge(variable)
+    else change.store(variable, encodeStored(record))
+  }
+
+  #invoke(instance: Instance, record: Instance['record']): void {
+    const { cx } = this.#home
+    const wanted = instance.problem || !this.#home.owns(this.address) ? [] : record.running
+    if (wanted.length > 0)
+      this.#invocations ??= new Invocations((heard) => {
+        if (this.#isDropped) return
+        if (this.#queue.length < QUEUE_MAX) this.#queue.push(heard)
+        else this.#invocations?.fail(heard.run, cx.now())
+        cx.after(`heard ${this.name}`, 0, () => this.#pump())
+      })
+    this.#guard(() =>
+      this.#invocations?.keep(wanted, cx.now(), (run) => instance.invocation(record, run)),
+    )
+  }
+
+  #settle({ record, receipts }: Instance, change: Change): void {
+    const { cx, bytes, placement } = this.#home
+    const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
+    // A loaded record stays in memory beside its later snapshots.
+    const size = OWN_BYTES + 2 * (record.snapshot?.length ?? 0) + items + 3 * receipts.pagedBytes
+    bytes.active += size - this.#bytes
+    this.#bytes = size
+    if (this.#home.owns(this.address)) return
+    const owner = placement.hostOf(this.address)
+    if (change.isWrite && owner !== undefined) cx.send(owner.pid, EntityChanged, this.address)
+    if (!this.isBusy) this.drop('it belongs to another node')
+  }
+
+  #answer(request: Request, answer: Uint8Array): void {
+    if (this.#end(request)) this.#home.cx.answer(request.held, answer)
+  }
+
+  #refuse(request: Request, error: AskError): void {
+    if (this.#parked.includes(request))
+      this.#parked = this.#parked.filter((each) => each !== request)
+    if (error.code !== 'ENTITY_UNAVAILABLE') this.#answer(request, encodeData({ ok: false, error }))
+    else if (this.#end(request)) this.#home.cx.deny(request.held, error)
+  }
+
+  #end(request: Request): boolean {
+    const isOpen = this.#unanswered.delete(request)
+    if (isOpen) this.#home.bytes.requests -= sizeOf(request)
+    return isOpen
+  }
+
+  #unavailable(reason: string): AskError {
+    return failure('ENTITY_UNAVAILABLE', { entity: this.name, reason })
+  }
+}
+
+function sizeOf({ attempt }: Request): number {
+  return attempt.body.length + 1_000
+}
+
+function isSameRequest(a: Identity, b: Identity): boolean {
+  return a.caller === b.caller && a.number === b.number
+}

@@ -1,0 +1,280 @@
+/** Sends requests to entities, and repeats each until its entity has answered, wherever that runs by then. */
+import { AskEntity, type EntityAddress, TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
+import { advice, type Details } from '../../protocol/errors.ts'
+import type { Message } from '../../protocol/message.ts'
+import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
+import { decodeData, encodeData } from './data.ts'
+import type { EntityRequestOptions } from './definition.ts'
+import type { Host, Placement } from './placement.ts'
+import { idProblem, nameOf } from './record.ts'
+import { BODY_BYTES_MAX } from './turn.ts'
+
+const TIMEOUT_MS = 30_000
+/** A request that waits at its entity is repeated this often, in case that copy is outdated. */
+const ATTEMPT_MS = 10_000
+/** A host that takes longer is asked whether it is alive. */
+const PATIENCE_MS = 1_000
+const PAUSE_MS_MAX = 400
+const PENDING_MAX = 100_000
+/** Number of requests under way to one entity. It is more than can wait there, so those cannot block all others. */
+const WINDOW = 1_024
+
+interface Call {
+  readonly to: EntityAddress
+  readonly message: string
+  readonly body: Uint8Array
+  readonly key: string | undefined
+  readonly lane: Lane
+  readonly number: number
+  readonly untilMs: number
+  readonly end: (outcome: Outcome<unknown> | { readonly thrown: unknown }) => void
+  sentMs: number | undefined
+  /** Its last attempt, while that is under way. */
+  attempt: { readonly host: Host; readonly sinceMs: number } | undefined
+  /** The version of its stored state, if a node was too old for that. */
+  versionMin: number
+  pauseMs: number
+  why: string
+}
+
+/** The requests to one entity, in the order of their numbers. */
+interface Lane {
+  readonly open: Set<Call>
+  readonly queued: Set<Call>
+  next: number
+}
+
+export class Caller {
+  /** Set until it knows which nodes host entities. */
+  isListening = false
+  readonly #cx: Context
+  readonly #placement: Placement
+  readonly #id: string
+  readonly #lanes = new Map<string, Lane>()
+  #pending = 0
+  /** Counts requests and attempts. A new lane numbers on from here, so no number returns. */
+  #serial = 0
+  #isWatching = false
+  #closed: AskError | undefined
+
+  constructor(cx: Context, placement: Placement) {
+    this.#cx = cx
+    this.#placement = placement
+    this.#id = cx.newId().replaceAll('-', '').slice(-16)
+    // Unlike `terminate`, the signal of a job also tells of a kill.
+    cx.job((ended) => new Promise(() => ended.addEventListener('abort', () => this.close())))
+  }
+
+  /** May be called outside the actor's turns. A message without a declaration is checked only by the entity. */
+  ask(
+    to: EntityAddress,
+    message: Message | string,
+    body: unknown,
+    { key, timeoutMs = TIMEOUT_MS, signal }: EntityRequestOptions = {},
+  ): Promise<never> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      const encoded = encodeData(body)
+      const refusal = this.#closed ?? problemOf(to, message, body, encoded, key, timeoutMs)
+      if (refusal !== undefined) throw errorOf(refusal)
+      if (this.#pending >= PENDING_MAX)
+        throw errorOf({ code: 'MAILBOX_FULL', message: `${PENDING_MAX} requests are pending` })
+      const name = nameOf(to)
+      const lane = this.#lanes.get(name) ?? {
+        open: new Set(),
+        queued: new Set(),
+        next: this.#serial,
+      }
+      const { clock } = this.#cx.ports
+      const abort = () => call.end({ thrown: signal?.reason })
+      const timer = clock.setTimeout(
+        () => call.end({ ok: false, error: timeoutOf(call) }),
+        timeoutMs,
+      )
+      const call: Call = {
+        to: { entity: to.entity, id: to.id },
+        message: typeof message === 'string' ? message : message.name,
+        body: encoded,
+        key,
+        lane,
+        number: lane.next++,
+        untilMs: clock.monotonic() + timeoutMs,
+        sentMs: undefined,
+        attempt: undefined,
+        versionMin: 0,
+        pauseMs: 2,
+        why: '',
+        end: (outcome) => {
+          if (!lane.open.delete(call) && !lane.queued.delete(call)) return
+          this.#pending--
+          clock.clearTimeout(timer)
+          signal?.removeEventListener('abort', abort)
+          if ('thrown' in outcome) reject(outcome.thrown)
+          else if (outcome.ok) resolve(outcome.value as never)
+          else reject(errorOf(outcome.error))
+          this.#advance(name, lane)
+        },
+      }
+      this.#serial++
+      this.#pending++
+      this.#lanes.set(name, lane)
+      lane.queued.add(call)
+      signal?.addEventListener('abort', abort)
+      this.#advance(name, lane)
+    })
+  }
+
+  /** Sends the requests that have no host, or one that no longer answers. */
+  hostsChanged(): void {
+    for (const call of this.#calls()) if (call.attempt?.host.isSilent !== false) this.#send(call)
+  }
+
+  close(why: AskError = { code: 'CONNECTION_CLOSED', message: 'the connection is closed' }): void {
+    this.#closed ??= why
+    for (const { open, queued } of this.#lanes.values())
+      for (const call of [...queued, ...open]) call.end({ ok: false, error: why })
+  }
+
+  #calls(): Call[] {
+    return [...this.#lanes.values()].flatMap(({ open }) => [...open])
+  }
+
+  #advance(name: string, lane: Lane): void {
+    for (const call of lane.queued) {
+      if (lane.open.size >= WINDOW || this.#closed) break
+      lane.queued.delete(call)
+      lane.open.add(call)
+      this.#send(call)
+    }
+    if (lane.open.size + lane.queued.size === 0) this.#lanes.delete(name)
+  }
+
+  #hostOf(call: Call): Host | undefined {
+    const hosts = this.#placement.hostsOf(call.to.entity)
+    if (hosts.some(({ service }) => service !== hosts[0]?.service)) {
+      const services = [...new Set(hosts.map(({ service }) => service))].sort().join(', ')
+      const message = `several services have the entity ${call.to.entity}: ${services}. Name one as the service`
+      call.end({ ok: false, error: { code: 'AMBIGUOUS', message } })
+      return undefined
+    }
+    const able = hosts.filter(({ versions }) => versions.get(call.to.entity)! >= call.versionMin)
+    const alive = able.filter(({ isSilent }) => !isSilent)
+    return this.#placement.hostOf(call.to, alive.length > 0 ? alive : able)
+  }
+
+  #send(call: Call): void {
+    const cx = this.#cx
+    if (this.isListening || !call.lane.open.has(call)) return
+    const host = this.#hostOf(call)
+    if (host === undefined || host === call.attempt?.host) return
+    const { to, message, body, key, number, lane } = call
+    const attempt = { host, sinceMs: cx.monotonic() }
+    // Frozen, so that it is not copied.
+    const request = Object.freeze({
+      to,
+      message,
+      body,
+      ...(key !== undefined && { key }),
+      caller: this.#id,
+      number,
+      serial: ++this.#serial,
+      open: rangesOf(lane.open),
+      is_repeated: call.sentMs !== undefined,
+      sent_ms: call.sentMs ?? cx.now(),
+      timeout_ms: call.untilMs - attempt.sinceMs,
+    })
+    Object.assign(call, { attempt, sentMs: request.sent_ms })
+    cx.ask(host.pid, AskEntity, request, { timeoutMs: ATTEMPT_MS }, (outcome) => {
+      // The answer to an earlier attempt does not count, because the later one may still take effect.
+      if (call.attempt !== attempt) return
+      call.attempt = undefined
+      if (outcome.ok) this.#answered(call, decodeData(outcome.value) as Outcome<unknown>)
+      else this.#repeat(call, outcome.error)
+    })
+    this.#watch()
+  }
+
+  #answered(call: Call, outcome: Outcome<unknown>): void {
+    // During an update, a node may be too old for the stored state.
+    const isUnreadable = !outcome.ok && outcome.error.code === 'ENTITY_UNREADABLE'
+    const version = isUnreadable ? Number((outcome.error.details as Details)?.version) : 0
+    if (version > call.versionMin) {
+      call.versionMin = version
+      if (this.#hostOf(call) !== undefined) return void this.#send(call)
+    }
+    call.end(outcome)
+  }
+
+  #repeat(call: Call, { code, message, details }: AskError): void {
+    if (code !== 'TIMEOUT') call.why = String((details as Details | undefined)?.reason ?? message)
+    call.pauseMs = Math.min(2 * call.pauseMs, PAUSE_MS_MAX)
+    const pauseMs = code === 'TIMEOUT' ? 0 : call.pauseMs
+    this.#cx.after(`repeat ${++this.#serial}`, pauseMs, () => call.attempt ?? this.#send(call))
+  }
+
+  /** The group notices a frozen or unreachable node only after 10 s. */
+  #watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.#cx.after('watch', PATIENCE_MS / 2, () => {
+      this.#isWatching = false
+      const lateMs = this.#cx.monotonic() - PATIENCE_MS
+      for (const { attempt } of this.#calls())
+        if (attempt !== undefined && attempt.sinceMs <= lateMs)
+          this.#placement.check(attempt.host.pid)
+      if (this.#pending > 0) this.#watch()
+    })
+  }
+}
+
+function rangesOf(calls: Iterable<Call>): Array<[number, number]> {
+  const ranges: Array<[number, number]> = []
+  for (const { number } of calls) {
+    const last = ranges.at(-1)
+    if (last?.[1] === number - 1) last[1] = number
+    else ranges.push([number, number])
+  }
+  return ranges
+}
+
+function problemOf(
+  to: EntityAddress,
+  message: Message | string,
+  body: unknown,
+  { length }: Uint8Array,
+  key: unknown,
+  timeoutMs: number,
+): AskError | undefined {
+  if (!(timeoutMs >= 0 && timeoutMs <= TIMEOUT_MS_MAX))
+    throw new RangeError(`timeoutMs must be between 0 and ${TIMEOUT_MS_MAX}, not ${timeoutMs}`)
+  if (typeof message !== 'string' && typeof message?.check !== 'function')
+    throw new TypeError('a request needs a declaration from message()')
+  if (length > BODY_BYTES_MAX)
+    return {
+      code: 'TOO_LARGE',
+      message: `the body has ${length} bytes, of at most ${BODY_BYTES_MAX}`,
+    }
+  const isKey =
+    key === undefined || (typeof key === 'string' && /^\P{Surrogate}{1,256}$/u.test(key))
+  const problem =
+    idProblem(to.id) ??
+    (isKey ? undefined : 'a key must be a string of 1 to 256 characters') ??
+    (typeof message === 'string' ? undefined : message.check(body))
+  return problem === undefined ? undefined : { code: 'INVALID_MESSAGE', message: problem }
+}
+
+function timeoutOf({ to, message, sentMs, why, lane }: Call): AskError {
+  if (sentMs === undefined && lane.open.size < WINDOW)
+    return {
+      code: 'NO_ACTOR',
+      message: `no node hosts the entity ${to.entity}, or their state has no quorum`,
+    }
+  const last = why === '' ? '' : ` (${why})`
+  const text = `${nameOf(to)} has not answered ${message} in time${last}. It may or may not take effect`
+  return { code: 'TIMEOUT', message: text }
+}
+
+function errorOf({ code, message, details }: AskError): CallError {
+  const isOwn = code.startsWith('ENTITY_') || code === 'STATE_FULL'
+  return new CallError(code, message, isOwn ? advice(code, details as Details) : '', details)
+}

@@ -1,0 +1,33 @@
+/** The turns of one entity that share a commit: what they write, and what may happen once that is safe. */
+import { mebibyte } from '../../src/base/bytes.ts'
+
+/** One more turn and the record must still fit into a commit. */
+const NAMES_MAX = 1_000
+const BYTES_MAX = mebibyte
+
+export class Change {
+  readonly expected: Array<{ readonly name: string; readonly version: string }> = []
+  readonly stored = new Map<string, Uint8Array>()
+  readonly expunged = new Set<string>()
+  /** Answers and messages. */
+  readonly effects: Array<() => void> = []
+  /** Whether the record must be written. Otherwise the commit only proves that it is current. */
+  isWrite = false
+  bytes = 0
+
+  get hasRoom(): boolean {
+    return this.stored.size + this.expunged.size < NAMES_MAX && this.bytes < BYTES_MAX
+  }
+
+  store(name: string, value: Uint8Array): void {
+    this.expunged.delete(name)
+    this.stored.set(name, value)
+    this.bytes += name.length + value.length
+  }
+
+  expunge(name: string): void {
+    this.stored.delete(name)
+    this.expunged.add(name)
+    this.bytes += name.length
+  }
+}

@@ -1,0 +1,123 @@
+/** Entities for ordinary code: handles whose requests are promises. */
+import { HOSTS_GROUP, INSPECT, REMOVE } from '../../protocol/entities.ts'
+import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import {
+  type Actors,
+  CallError,
+  type Context,
+  child,
+  describe,
+  GroupChanged,
+  table,
+  watchGroup,
+} from '../../src/runtime/index.ts'
+import { Caller } from './caller.ts'
+import type { EntityRequestOptions, EntityType } from './definition.ts'
+import type { Inspection } from './instance.ts'
+import { Placement } from './placement.ts'
+
+/** The first host to answer need not be the only one, nor of the only service. */
+const LISTEN_MS = 100
+
+/** The entity with one id. Requests reject with a CallError. */
+export interface EntityHandle<Ms extends readonly Message[], State> {
+  /** Resolves with the answer, once the turn is stored. */
+  ask<M extends Ms[number]>(
+    message: M,
+    body: Payload<M>,
+    options?: EntityRequestOptions,
+  ): Promise<Reply<M>>
+  /** Its current state. Undefined if it does not exist. */
+  state(options?: EntityRequestOptions): Promise<State | undefined>
+  /** That state, with its timers and its node. */
+  inspect(options?: EntityRequestOptions): Promise<Inspection>
+  /** Deletes it. Resolves with whether it existed. */
+  remove(options?: EntityRequestOptions): Promise<boolean>
+}
+
+/** The entities of one type. */
+export interface Entities<Ms extends readonly Message[] = readonly Message[], State = unknown> {
+  get(id: string): EntityHandle<Ms, State>
+}
+
+export interface EntitiesOfOptions {
+  /** Needed only if several services have an entity with this label. Default: the caller's own, if it has one. */
+  readonly service?: string | undefined
+}
+
+/**
+ * The entities of one type. Their requests go through an actor of its own, so call this once, not for each request.
+ * @param via the `cx` of an actor, for code that runs beside it, or a connection from `connectActors`
+ */
+export function entitiesOf<Ms extends readonly Message[], State>(
+  via: Pick<Context, 'spawn' | 'newId'> | Actors,
+  { label }: EntityType<Ms, State>,
+  options: EntitiesOfOptions = {},
+): Entities<Ms, State> {
+  const { service = 'service' in via ? via.service : undefined } = options
+  if (typeof label !== 'string') throw new TypeError('a type of entity comes from entity()')
+  let caller: Caller | undefined
+  let args!: Args
+  const started = new Promise<Caller>((resolve) => {
+    const attach = (own: Caller) => {
+      caller = own
+      resolve(own)
+    }
+    args = { service, attach }
+  })
+  const get = (id: string): EntityHandle<Ms, State> => {
+    const ask = (message: Message | string, body: unknown, options?: EntityRequestOptions) =>
+      caller?.ask({ entity: label, id }, message, body, options) ??
+      started.then((own) => own.ask({ entity: label, id }, message, body, options))
+    const inspect = (options?: EntityRequestOptions): Promise<Inspection> =>
+      ask(INSPECT, null, options)
+    return {
+      ask,
+      inspect,
+      remove: (options) => ask(REMOVE, null, options),
+      async state(options) {
+        const { state, problem } = await inspect(options)
+        if (problem !== undefined) throw new CallError('ENTITY_UNREADABLE', problem, '')
+        return state as State | undefined
+      },
+    }
+  }
+  const spec = (unique: string) =>
+    child({ id: `entity-caller-${unique.slice(0, 13)}`, behaviour, args })
+  if ('adopt' in via) via.adopt((cx) => spec(cx.newId()))
+  else via.spawn(spec(via.newId()))
+  return { get }
+}
+
+interface Args {
+  readonly service: string | undefined
+  readonly attach: (caller: Caller) => void
+}
+
+const messages = [GroupChanged] as const
+
+const behaviour = table<{ placement: Placement; caller: Caller }, typeof messages, Args>({
+  label: 'entity caller',
+  messages,
+  init({ service, attach }, cx) {
+    let hasHeard = false
+    const placement = new Placement(cx, () => {
+      caller.hostsChanged()
+      if (!hasHeard) cx.after('listen', LISTEN_MS, listened)
+      hasHeard = true
+    })
+    const listened = () => {
+      caller.isListening = false
+      caller.hostsChanged()
+    }
+    const caller = new Caller(cx, placement)
+    Object.assign(placement, { service, preferred: cx.host.env().MESETA_SERVICE })
+    caller.isListening = true
+    watchGroup(cx, HOSTS_GROUP)
+    attach(caller)
+    return { placement, caller }
+  },
+  handlers: { GROUP_CHANGED: ({ placement }, change) => placement.follow(change) },
+  exited: ({ caller }, { reason }) =>
+    caller.close({ code: 'DENIED', message: reason.detail ?? describe(reason) }),
+})

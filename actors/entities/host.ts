@@ -1,0 +1,212 @@
+/** The actor that hosts the entities of a node. If it ends, nothing is lost: all that they have told is stored. */
+import {
+  AskEntity,
+  DescribeHost,
+  type EntityAddress,
+  EntityChanged,
+  HOSTS_GROUP,
+  MailStored,
+} from '../../protocol/entities.ts'
+import { failure } from '../../protocol/errors.ts'
+import { ListVariables, LocateState, RESTORING } from '../../protocol/state.ts'
+import { mebibyte } from '../../src/base/bytes.ts'
+import {
+  type Context,
+  GroupChanged,
+  joinGroup,
+  type Pid,
+  pid,
+  table,
+} from '../../src/runtime/index.ts'
+import { Activation, type Request } from './activation.ts'
+import { Caller } from './caller.ts'
+import { Placement } from './placement.ts'
+import { idProblem, nameOf } from './record.ts'
+import { Storage, stateOptions } from './storage.ts'
+import { mailSweep, type Sweep, type Swept, timerSweep } from './sweeps.ts'
+import type { Hosted } from './turn.ts'
+
+const TICK_MS = 2_000
+/** After a change of the group, the host waits before it takes over timers, mail and invocations. */
+const LISTEN_MS = 500
+/** Nodes that have only lost their broker are back in the group by then. */
+const UNREACHABLE_MS = 3_500
+const REQUESTS_BYTES_MAX = 48 * mebibyte
+
+export interface HostArgs {
+  readonly types: ReadonlyMap<string, Hosted>
+  readonly idleMs: number
+  readonly activeBytes: number
+}
+
+class EntityHost implements Swept {
+  readonly cx: Context
+  readonly args: HostArgs
+  readonly types: HostArgs['types']
+  readonly state: Pid
+  readonly storage: Storage
+  readonly placement: Placement
+  readonly caller: Caller
+  readonly bytes = { active: 0, requests: 0 }
+  /** By name, least recently used first. */
+  readonly activations = new Map<string, Activation>()
+  readonly timers: Sweep = timerSweep(this)
+  readonly mail: Sweep = mailSweep(this)
+  /** The hosts that must be told of mail at the end of this turn. */
+  readonly receivers = new Set<Pid>()
+  /** The child that keeps it in the group. */
+  membership: Pid | undefined
+  /** Monotonic. */
+  listensUntilMs = Number.POSITIVE_INFINITY
+  isStopping = false
+
+  constructor(args: HostArgs, cx: Context) {
+    this.cx = cx
+    this.args = args
+    this.types = args.types
+    this.state = pid('state', cx.node)
+    this.storage = new Storage(cx, this.state)
+    this.placement = new Placement(cx, () => {
+      this.caller.hostsChanged()
+      this.release()
+    })
+    this.caller = new Caller(cx, this.placement)
+  }
+
+  readonly ask: Swept['ask'] = (to, message, body, options) =>
+    this.caller.ask(to, message, body, options)
+
+  owns(address: EntityAddress): boolean {
+    return !this.isStopping && this.placement.hostOf(address)?.pid === this.cx.self
+  }
+
+  find(address: EntityAddress): Activation | undefined {
+    return this.activations.get(nameOf(address))
+  }
+
+  activate(address: EntityAddress): Activation {
+    const activation = this.find(address) ?? new Activation(address, this)
+    activation.usedMs = this.cx.monotonic()
+    this.activations.delete(activation.name)
+    this.activations.set(activation.name, activation)
+    return activation
+  }
+
+  dropped({ name }: Activation): void {
+    this.activations.delete(name)
+  }
+
+  mailStored(to: EntityAddress): void {
+    const receiver = this.placement.hostOf(to)
+    if (receiver !== undefined) this.receivers.add(receiver.pid)
+  }
+
+  mailTaken(): void {
+    if (this.mayTakeOver) this.mail.request()
+  }
+
+  get mayTakeOver(): boolean {
+    return !this.isStopping && this.cx.monotonic() >= this.listensUntilMs
+  }
+
+  /** Drops the entities of other nodes. Those with turns under way leave after their commit. */
+  release(): void {
+    for (const activation of this.activations.values())
+      if (!activation.isBusy && !this.owns(activation.address))
+        activation.drop('it moves to another node')
+  }
+
+  /** Drops the entities that were last used before a time, and more while they need too much memory. */
+  passivate(beforeMs: number, bytesMax: number): void {
+    for (const activation of this.activations.values()) {
+      if (activation.usedMs > beforeMs && this.bytes.active <= bytesMax) return
+      if (activation.isIdle) activation.drop('it was idle')
+    }
+  }
+}
+
+const messages = [AskEntity, DescribeHost, EntityChanged, MailStored, GroupChanged] as const
+
+export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
+  label: 'entities',
+  messages,
+  init(args, cx) {
+    const host = new EntityHost(args, cx)
+    const dropAll = () => {
+      for (const activation of host.activations.values()) activation.abortInvocations()
+    }
+    cx.job((ended) => new Promise(() => ended.addEventListener('abort', dropAll)))
+    join(host, cx)
+    return host
+  },
+  handlers: {
+    ASK_ENTITY(host, attempt, cx) {
+      const { to } = attempt
+      const reason = idProblem(to.id) ?? objectionOf(host, to)
+      if (reason !== undefined)
+        return cx.refuse(failure('ENTITY_UNAVAILABLE', { entity: nameOf(to), reason }))
+      const request: Request = {
+        attempt,
+        held: cx.hold(),
+        untilMs: cx.monotonic() + attempt.timeout_ms,
+      }
+      host.activate(to).ask(request)
+    },
+    DESCRIBE_ENTITY_HOST({ placement, types, activations }, _body, cx) {
+      const versions = [...types.values()].map(({ label, version }) => ({ label, version }))
+      cx.reply({ service: placement.service ?? '', types: versions, active: activations.size })
+    },
+    ENTITY_CHANGED: (host, address) => host.find(address)?.wake(),
+    ENTITY_MAIL_STORED: (host) => host.mailTaken(),
+    GROUP_CHANGED(host, change, cx) {
+      const untilMs = cx.monotonic() + (change.unreachable ? UNREACHABLE_MS : LISTEN_MS)
+      const isFirst = host.listensUntilMs === Number.POSITIVE_INFINITY
+      host.listensUntilMs = isFirst ? untilMs : Math.max(host.listensUntilMs, untilMs)
+      host.placement.follow(change)
+      cx.after('tick', host.listensUntilMs - cx.monotonic() + 1, () => tick(host, cx))
+    },
+  },
+  settled(host, cx) {
+    host.storage.flush()
+    for (const receiver of host.receivers) cx.send(receiver, MailStored, {})
+    host.receivers.clear()
+    // A tenth at a time, because each search passes the entities that cannot be dropped.
+    if (host.bytes.active > host.args.activeBytes)
+      host.passivate(Number.NEGATIVE_INFINITY, 0.9 * host.args.activeBytes)
+    if (host.isStopping && host.activations.size === 0) cx.stop()
+  },
+  stopping(host, cx) {
+    host.isStopping = true
+    if (host.membership !== undefined) cx.stop(host.membership)
+    host.release()
+  },
+})
+
+function objectionOf(host: EntityHost, { entity }: EntityAddress): string | undefined {
+  if (!host.types.has(entity)) return 'this node does not host its type'
+  if (host.isStopping) return 'its node stops'
+  return host.bytes.requests > REQUESTS_BYTES_MAX ? 'its node is too busy' : undefined
+}
+
+/** A node gets its share only once its state has answered. */
+function join(host: EntityHost, cx: Context): void {
+  const again = () => cx.after('join', LISTEN_MS, () => join(host, cx))
+  cx.ask(host.state, ListVariables, { prefix: RESTORING }, stateOptions, (listed) => {
+    if (!listed.ok) return again()
+    cx.ask(host.state, LocateState, {}, {}, (located) => {
+      if (!located.ok) return again()
+      host.placement.service = located.value.name
+      if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
+    })
+  })
+}
+
+function tick(host: EntityHost, cx: Context): void {
+  cx.after('tick', TICK_MS, () => tick(host, cx))
+  const nowMs = cx.monotonic()
+  for (const activation of host.activations.values()) activation.expire(nowMs)
+  host.passivate(nowMs - host.args.idleMs, host.args.activeBytes)
+  if (!host.mayTakeOver) return
+  host.timers.request()
+  host.mail.request()
+}

@@ -1,0 +1,54 @@
+/** Entities: actors by id, whose state survives any crash. Guide: docs/develop/entities.md. */
+import { mebibyte } from '../../src/base/bytes.ts'
+import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
+import { type ReplicatedStateOptions, replicatedState } from '../state/index.ts'
+import type { EntityType } from './definition.ts'
+import { hostBehaviour } from './host.ts'
+import type { Hosted } from './turn.ts'
+
+export type { EntityAddress } from '../../protocol/entities.ts'
+export { type Entities, type EntitiesOfOptions, type EntityHandle, entitiesOf } from './client.ts'
+export { connectEntities, type EntitiesClient } from './connect.ts'
+export type {
+  EntityContext,
+  EntityHandlers,
+  EntityInput,
+  EntityRequestOptions,
+  EntityType,
+  HeldRequest,
+  MachineEntityOptions,
+  MachineState,
+  TableEntityOptions,
+} from './definition.ts'
+export { entity } from './entity.ts'
+export type { Inspection } from './instance.ts'
+
+export interface EntitiesOptions extends ReplicatedStateOptions {
+  /** An entity leaves memory after this long without a message. Default 120,000. */
+  readonly idleMs?: number
+  /** Beyond this much memory, the entities that were used longest ago leave it earlier. Default 48 MiB. */
+  readonly activeBytes?: number
+}
+
+/** The child that hosts these types of entities on a node. It contains the node's `replicatedState()`. */
+export function entities(types: readonly EntityType[], options: EntitiesOptions = {}): ChildSpec {
+  const { idleMs = 120_000, activeBytes = 48 * mebibyte, ...state } = options
+  const hosted = types as unknown as readonly Hosted[]
+  if (!Array.isArray(types) || hosted.some((type) => type?.logic === undefined))
+    throw new TypeError('entities() takes a list of results of entity()')
+  const byLabel = new Map(hosted.map((type) => [type.label, type]))
+  const twice = hosted.find((type) => byLabel.get(type.label) !== type)
+  if (twice !== undefined)
+    throw new TypeError(`two types of entities have the label ${twice.label}`)
+  const args = { types: byLabel, idleMs, activeBytes }
+  const host = child({
+    id: 'entities',
+    behaviour: hostBehaviour,
+    args,
+    restart: 'permanent',
+    shutdownMs: 2_000,
+  })
+  // The state ends by itself only if its disk is damaged beyond repair. Its node must end too.
+  const ending = { restart: 'transient', significant: true } as const
+  return { ...supervisor('entities-supervisor', [replicatedState(state), host]), ...ending }
+}

@@ -1,0 +1,159 @@
+/**
+ * What an entity remembers of requests, so that each takes effect once. It is stored with their effects.
+ *
+ * A caller numbers its requests, and says in each which others it still waits for. The entity keeps only the
+ * answers to those. Keys that users give are kept for a time instead, and move to pages when there are many.
+ */
+import type { AskEntity, EntityAddress } from '../../protocol/entities.ts'
+import { TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
+import type { Payload } from '../../protocol/message.ts'
+import { mebibyte } from '../../src/base/bytes.ts'
+import type { Change } from './change.ts'
+import { type Caller, type EntityRecord, encodeStored, type Key, pageName } from './record.ts'
+
+export type Attempt = Payload<typeof AskEntity>
+/** What identifies a request. */
+export type Identity = Pick<Attempt, 'caller' | 'number' | 'key'>
+
+/** How long a caller is remembered. The rest is for clocks that differ. */
+const CALLER_MS = 2 * TIMEOUT_MS_MAX
+const CALLERS_MAX = 256
+const ANSWERS_BYTES_MAX = mebibyte
+const PAGE_BYTES = 4096
+export const KEYS_BYTES_MAX = 16 * mebibyte
+/** What a caller, an answer or a key needs besides its content. */
+const ITEM_BYTES = 48
+
+export class Receipts {
+  readonly #address: EntityAddress
+  readonly #record: EntityRecord
+  /** Oldest first. */
+  readonly #pages: Array<readonly Key[]> = []
+  #paged: Map<string, Key> | undefined
+  pagedBytes = 0
+
+  constructor(address: EntityAddress, record: EntityRecord, pages: ReadonlyArray<readonly Key[]>) {
+    this.#address = address
+    this.#record = record
+    for (const page of pages) this.#addPage(page)
+  }
+
+  /** `ended`: its caller no longer waits. `forgotten`: it may or may not have taken effect. */
+  find(attempt: Attempt, nowMs: number): Uint8Array | null | 'new' | 'ended' | 'forgotten' {
+    const caller = this.#callerOf(attempt)
+    if (caller !== undefined && attempt.serial > caller.serial) {
+      Object.assign(caller, { serial: attempt.serial, open: attempt.open })
+      caller.answers = caller.answers.filter(([number]) => isOpen(caller, number))
+    }
+    if (caller !== undefined && !isOpen(caller, attempt.number)) return 'ended'
+    const known = caller?.answers.find(([number]) => number === attempt.number)
+    if (known !== undefined) return known[1]
+    const forgottenMs = Math.max(this.#record.forgotten_ms, nowMs - CALLER_MS)
+    return attempt.sent_ms <= forgottenMs ? 'forgotten' : 'new'
+  }
+
+  findKey(key: string, nowMs: number): Key | undefined {
+    const known = this.#record.keys.findLast((each) => each.key === key) ?? this.#paged?.get(key)
+    return known !== undefined && known.until_ms > nowMs ? known : undefined
+  }
+
+  /** False while the caller has too many answers that it has not confirmed. */
+  hasRoomFor(attempt: Attempt): boolean {
+    const caller = this.#callerOf(attempt)
+    return caller === undefined || bytesOfCaller(caller) < ANSWERS_BYTES_MAX
+  }
+
+  /** Whether the record and the pages have room for another key. */
+  get hasRoomForKey(): boolean {
+    return this.pagedBytes < KEYS_BYTES_MAX && sum(this.#record.keys, bytesOfKey) < mebibyte / 2
+  }
+
+  add(attempt: Attempt, answer: Uint8Array | null): void {
+    const { caller: id, serial, open, sent_ms, number } = attempt
+    const { callers } = this.#record
+    const caller = this.#callerOf(attempt) ?? { id, serial, open, sent_ms, answers: [] }
+    if (!callers.includes(caller)) callers.push(caller)
+    caller.sent_ms = Math.max(caller.sent_ms, sent_ms)
+    caller.answers.push([number, answer])
+    const others = callers.filter((each) => each !== caller).sort((a, b) => a.sent_ms - b.sent_ms)
+    while (others.length >= CALLERS_MAX || sum(others, bytesOfCaller) > ANSWERS_BYTES_MAX / 2)
+      this.#forget(others.shift()!)
+  }
+
+  addKey(key: Key, change: Change): void {
+    const record = this.#record
+    record.keys.push(key)
+    // A page never changes, so the key of a held request stays in the record.
+    const page = record.keys.filter(({ answer }) => answer !== null)
+    if (sum(page, bytesOfKey) < PAGE_BYTES) return
+    record.keys = record.keys.filter(({ answer }) => answer === null)
+    change.store(pageName(this.#address, record.pages[1]++), encodeStored(page))
+    this.#addPage(page)
+  }
+
+  /** Notes the answer to a held request. Only the first one counts. */
+  settle(request: Identity, answer: Uint8Array): void {
+    const held = this.#callerOf(request)?.answers.find(([number]) => number === request.number)
+    if (held !== undefined) held[1] ??= answer
+    for (const key of this.#record.keys) if (key.key === request.key) key.answer ??= answer
+  }
+
+  expire(nowMs: number, change: Change): void {
+    const record = this.#record
+    for (const caller of record.callers.filter(({ sent_ms }) => sent_ms <= nowMs - CALLER_MS))
+      this.#forget(caller)
+    record.keys = record.keys.filter(({ until_ms }) => until_ms > nowMs)
+    while (this.#pages[0]?.every(({ until_ms }) => until_ms <= nowMs) && change.hasRoom) {
+      const page = this.#pages.shift()!
+      for (const each of page) if (this.#paged?.get(each.key) === each) this.#paged.delete(each.key)
+      this.pagedBytes -= sum(page, bytesOfKey)
+      change.expunge(pageName(this.#address, record.pages[0]++))
+      change.isWrite = true
+    }
+  }
+
+  /** When an idle entity must wake to remove variables, if ever. */
+  get dueMs(): number | undefined {
+    const { snapshot, callers, keys } = this.#record
+    const times = (this.#pages.at(-1) ?? []).map(({ until_ms }) => until_ms)
+    if (snapshot === undefined)
+      times.push(
+        ...callers.map((each) => each.sent_ms + CALLER_MS),
+        ...keys.map((each) => each.until_ms),
+      )
+    return times.length === 0 ? undefined : Math.max(...times)
+  }
+
+  #callerOf({ caller }: Identity): Caller | undefined {
+    return this.#record.callers.find(({ id }) => id === caller)
+  }
+
+  #forget(caller: Caller): void {
+    const record = this.#record
+    record.callers.splice(record.callers.indexOf(caller), 1)
+    record.forgotten_ms = Math.max(record.forgotten_ms, caller.sent_ms)
+  }
+
+  #addPage(page: readonly Key[]): void {
+    this.#pages.push(page)
+    this.#paged ??= new Map()
+    for (const each of page) this.#paged.set(each.key, each)
+    this.pagedBytes += sum(page, bytesOfKey)
+  }
+}
+
+function isOpen({ open }: Caller, number: number): boolean {
+  return open.some(([first, last]) => first <= number && number <= last)
+}
+
+function bytesOfCaller({ answers }: Caller): number {
+  return ITEM_BYTES + sum(answers, ([, answer]) => ITEM_BYTES + (answer?.length ?? 0))
+}
+
+function bytesOfKey({ key, answer }: Key): number {
+  return ITEM_BYTES + key.length + (answer?.length ?? 0)
+}
+
+export function sum<T>(items: readonly T[], sizeOf: (item: T) => number): number {
+  return items.reduce((total, item) => total + sizeOf(item), 0)
+}

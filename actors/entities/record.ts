@@ -1,0 +1,151 @@
+/**
+ * The variables of entities in their state. Each commit of an entity expects the version of its record, and
+ * so changes all of these together.
+ *
+ *     @entity/LABEL/ID              the record
+ *     @keys/LABEL/LENGTH:ID/NUMBER  a page of the keys that no longer fit into the record
+ *     @due/TIME/LABEL/ID            empty; a node must wake the entity at that time
+ *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until this one has taken it
+ */
+import Type, { type Static, type TSchema } from 'typebox'
+import { pack, unpack } from '../../protocol/codec.ts'
+import { type EntityAddress, OpenRequests } from '../../protocol/entities.ts'
+import { checker } from '../../protocol/message.ts'
+import { Bytes } from '../../protocol/schema.ts'
+
+export const ENTITY_PREFIX = '@entity/'
+export const DUE_PREFIX = '@due/'
+export const MAIL_PREFIX = '@mail/'
+const DIGITS = 16
+
+const Timer = Type.Object({
+  id: Type.String(),
+  /** Absent once an `after` has fired, for as long as its state is active. */
+  at_ms: Type.Optional(Type.Number()),
+  set_ms: Type.Number(),
+  event: Bytes,
+  /** The paths of the two actors of a machine. Without them, the event is a message. */
+  source: Type.Optional(Type.String()),
+  target: Type.Optional(Type.String()),
+  /** How often its turn has thrown, and what it threw last. */
+  failures: Type.Optional(Type.Integer()),
+  error: Type.Optional(Type.String()),
+})
+export type Timer = Static<typeof Timer>
+
+/** An encoded outcome, or null while the request is held. */
+const Answer = Type.Union([Bytes, Type.Null()])
+
+const Caller = Type.Object({
+  id: Type.String(),
+  serial: Type.Integer(),
+  open: OpenRequests,
+  /** The latest `sent_ms` of its requests. */
+  sent_ms: Type.Number(),
+  answers: Type.Array(Type.Tuple([Type.Integer(), Answer])),
+})
+export type Caller = Static<typeof Caller>
+
+const Key = Type.Object({
+  key: Type.String(),
+  /** Tells whether another request is the same. */
+  checksum: Type.Integer(),
+  until_ms: Type.Number(),
+  answer: Answer,
+})
+export type Key = Static<typeof Key>
+
+const EntityRecord = Type.Object({
+  /** Of the entity's type. */
+  version: Type.Integer(),
+  /** Absent if the entity does not exist, but requests to it are remembered. */
+  snapshot: Type.Optional(Bytes),
+  timers: Type.Array(Timer),
+  /** The ids of its invocations. */
+  running: Type.Array(Type.String()),
+  /** Messages without a caller that wait for a later state. */
+  deferred: Type.Array(Type.Object({ type: Type.String(), event: Bytes })),
+  /** The time in the name of its `@due` variable. */
+  due_ms: Type.Optional(Type.Number()),
+  /** Of the last message that it has sent. */
+  stamp: Type.Number(),
+  callers: Type.Array(Caller),
+  /** Nothing is known of requests that were sent until this time. */
+  forgotten_ms: Type.Number(),
+  keys: Type.Array(Key),
+  /** The number of the first page of keys, and that of the next one. */
+  pages: Type.Tuple([Type.Integer(), Type.Integer()]),
+})
+export type EntityRecord = Static<typeof EntityRecord>
+
+export function emptyRecord(version: number): EntityRecord {
+  const receipts = { callers: [], forgotten_ms: 0, keys: [] }
+  return { version, timers: [], running: [], deferred: [], stamp: 0, ...receipts, pages: [0, 0] }
+}
+
+export const encodeStored: (stored: EntityRecord | readonly Key[]) => Uint8Array = pack
+export const decodeRecord = decoderOf('record', EntityRecord)
+export const decodePage = decoderOf('keys', Type.Array(Key))
+
+/** The function throws if the bytes are anything else. */
+function decoderOf<Schema extends TSchema>(name: string, schema: Schema) {
+  const check = checker(name, schema)
+  return (bytes: Uint8Array): Static<Schema> => {
+    // A copy, because the bytes are a view into a much larger answer.
+    const value = unpack(new Uint8Array(bytes))
+    const problem = check(value)
+    if (problem !== undefined) throw new Error(problem)
+    return value as Static<Schema>
+  }
+}
+
+/** Why this cannot be the id of an entity. */
+export function idProblem(id: unknown): string | undefined {
+  if (typeof id !== 'string') return `the id of an entity must be a string, not ${typeof id}`
+  if (id.length === 0 || id.length > 128) return 'the id of an entity must have 1 to 128 characters'
+  const isText = !/[\p{Control}\p{Surrogate}]/u.test(id)
+  return isText ? undefined : 'the id of an entity must be valid Unicode without control characters'
+}
+
+export function nameOf({ entity, id }: EntityAddress): string {
+  return `${entity}/${id}`
+}
+
+export function addressOf(name: string): EntityAddress {
+  const slash = name.indexOf('/')
+  return { entity: name.slice(0, slash), id: name.slice(slash + 1) }
+}
+
+export function pageName(address: EntityAddress, page: number): string {
+  return `@keys/${folderOf(address)}${page}`
+}
+
+export function dueName(dueMs: number, name = ''): string {
+  return `${DUE_PREFIX}${sortable(dueMs)}/${name}`
+}
+
+export function receiverOfDue(name: string): EntityAddress {
+  return addressOf(name.slice(DUE_PREFIX.length + DIGITS + 1))
+}
+
+export function mailboxOf(address: EntityAddress): string {
+  return MAIL_PREFIX + folderOf(address)
+}
+
+export function mailName(to: EntityAddress, stamp: number, unique: string): string {
+  return `${mailboxOf(to)}${sortable(stamp)}-${unique}`
+}
+
+export function receiverOfMail(name: string): EntityAddress {
+  const { entity, id } = addressOf(name.slice(MAIL_PREFIX.length, name.lastIndexOf('/')))
+  return { entity, id: id.slice(id.indexOf(':') + 1) }
+}
+
+/** With the length, the folder of the id `a` does not contain that of `a/b`. */
+function folderOf({ entity, id }: EntityAddress): string {
+  return `${entity}/${id.length}:${id}/`
+}
+
+function sortable(number: number): string {
+  return String(Math.ceil(number)).padStart(DIGITS, '0')
+}

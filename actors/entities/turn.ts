@@ -1,0 +1,311 @@
+/**
+ * One turn of an entity. It begins with the stored bytes and only collects what should happen, so a turn that
+ * throws is simply dropped.
+ */
+import type { EntityAddress } from '../../protocol/entities.ts'
+import { type Check, checker, type Message } from '../../protocol/message.ts'
+import { mebibyte } from '../../src/base/bytes.ts'
+import type { Admission } from '../../src/runtime/actor/accepted.ts'
+import {
+  type AskError,
+  type Context,
+  type LogLevel,
+  type Outcome,
+  type Pid,
+  parsePid,
+  type Random,
+} from '../../src/runtime/index.ts'
+import { encodeData, IS_CONTEXT } from './data.ts'
+import type { EntityContext, HeldRequest } from './definition.ts'
+import { sum } from './receipts.ts'
+import { type EntityRecord, idProblem, nameOf, type Timer } from './record.ts'
+
+/** The state of an entity, with its timers and deferred messages. */
+export const STATE_BYTES_MAX = mebibyte
+/** The body of a message, and an answer. */
+export const BODY_BYTES_MAX = 256 * 1024
+/** The timers of an entity, its deferred messages, its waiting requests, and the messages of one turn. */
+export const ITEMS_MAX = 1_000
+
+export interface MessageEvent {
+  readonly type: string
+  readonly body: unknown
+  readonly from?: EntityAddress | undefined
+}
+
+/** What an invoked promise or callback has sent. */
+export interface InvocationEvent {
+  readonly run: string
+  readonly event: { readonly type: string }
+}
+
+/** A machine or a handler table. Each function reads the state from the turn, and leaves the new one there. */
+export interface Logic {
+  create(turn: Turn): void
+  take(turn: Turn, message: MessageEvent): Admission
+  defers?(turn: Turn, message: MessageEvent): boolean
+  /** Checks that a stored state fits this version, and sets the timers that it now needs. */
+  adopt(turn: Turn): void
+}
+
+/** A type of entity as its host sees it. */
+export interface Hosted {
+  readonly label: string
+  readonly version: number
+  readonly keysMs: number
+  readonly declared: ReadonlyMap<string, Message>
+  readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
+  readonly logic: Logic
+}
+
+/** What the host lends to its entities. */
+export interface Surroundings {
+  readonly cx: Context
+  readonly types: ReadonlyMap<string, Hosted>
+  readonly ask: EntityContext['ask']
+}
+
+export class LimitError extends Error {}
+
+export class Turn {
+  readonly self: EntityAddress
+  readonly cx: EntityContext
+  readonly nowMs: number
+  snapshot: Uint8Array | undefined
+  timers: readonly Timer[]
+  running: readonly string[]
+  deferred: EntityRecord['deferred']
+
+  from: EntityAddress | undefined
+  request: HeldRequest | undefined
+  /** The encoded outcome of that request. Null if it is held. */
+  answer: Uint8Array | null | undefined
+  /** To requests of earlier turns. */
+  readonly answers: Array<readonly [HeldRequest, Uint8Array]> = []
+  readonly mail: Array<readonly [to: EntityAddress, event: Uint8Array]> = []
+  readonly sent: Array<readonly [to: Pid, message: Message, body: Uint8Array]> = []
+  readonly toInvocations: InvocationEvent[] = []
+  readonly raised: Array<{ readonly type: string }> = []
+  isRemoved = false
+  isOver = false
+
+  constructor(self: EntityAddress, record: EntityRecord, around: Surroundings) {
+    this.self = self
+    this.cx = new TurnContext(this, around)
+    this.nowMs = around.cx.now()
+    this.snapshot = record.snapshot
+    this.timers = record.timers
+    this.running = record.running
+    this.deferred = record.deferred
+  }
+
+  /** @throws LimitError */
+  requireLimits(): void {
+    const { snapshot, timers, running, deferred, mail } = this
+    for (const [what, { length }] of Object.entries({
+      timers,
+      invocations: running,
+      'deferred messages': deferred,
+      'messages from one turn': mail,
+    }))
+      if (length > ITEMS_MAX) throw new LimitError(`${length} ${what}, of at most ${ITEMS_MAX}`)
+    const kept =
+      (snapshot?.length ?? 0) + sum([...timers, ...deferred], ({ event }) => event.length)
+    requireSize('its state', kept, STATE_BYTES_MAX)
+    requireSize(
+      'what one turn sends',
+      sum(mail, ([, event]) => event.length),
+      mebibyte,
+    )
+    requireSize(
+      'what one turn answers',
+      sum(this.answers, ([, { length }]) => length),
+      mebibyte / 2,
+    )
+  }
+}
+
+/** Takes what an entity's code has returned. */
+export function requireNoPromise<T>(result: T): T {
+  if (!(result instanceof Promise)) return result
+  result.catch(() => undefined)
+  throw new TypeError(
+    'a handler or action cannot be async: invoke a promise in a state of a machine',
+  )
+}
+
+export function requireDelay(delayMs: number): number {
+  // The bound keeps the names of timers in order.
+  if (typeof delayMs === 'number' && delayMs < 1e15) return Math.max(0, delayMs)
+  throw new RangeError(
+    `the delay of a timer must be a finite number of milliseconds, not ${delayMs}`,
+  )
+}
+
+function requireSize(what: string, bytes: number, limit: number): void {
+  if (bytes > limit) throw new LimitError(`${what} has ${bytes} bytes, of at most ${limit}`)
+}
+
+export function encodeOutcome(outcome: Outcome<unknown>): Uint8Array {
+  const bytes = encodeData(outcome)
+  requireSize('an answer', bytes.length, BODY_BYTES_MAX)
+  return bytes
+}
+
+const replyChecks = new WeakMap<Message, Check>()
+
+/** Has no public fields, because XState walks through the context that holds it. */
+class TurnContext implements EntityContext {
+  readonly #turn: Turn
+  readonly #around: Surroundings
+
+  constructor(turn: Turn, around: Surroundings) {
+    this.#turn = turn
+    this.#around = around
+  }
+
+  get [IS_CONTEXT](): true {
+    return true
+  }
+
+  get id(): string {
+    return this.#turn.self.id
+  }
+
+  get self(): EntityAddress {
+    return { ...this.#turn.self }
+  }
+
+  get from(): EntityAddress | undefined {
+    return this.#turn.from
+  }
+
+  get random(): Random {
+    return this.#around.cx.random
+  }
+
+  now(): number {
+    return this.#around.cx.now()
+  }
+
+  newId(): string {
+    return this.#around.cx.newId()
+  }
+
+  log(level: LogLevel, message: string, fields?: Record<string, unknown>): void {
+    this.#around.cx.log(level, message, { entity: nameOf(this.#turn.self), ...fields })
+  }
+
+  reply(answer: unknown): void {
+    this.answer(this.#open('reply').request, answer)
+  }
+
+  refuse(error: AskError): void {
+    this.deny(this.#open('refuse').request, error)
+  }
+
+  hold(): HeldRequest | undefined {
+    const turn = this.#open('hold')
+    if (turn.request !== undefined) turn.answer ??= null
+    return turn.request && { ...turn.request }
+  }
+
+  answer(held: HeldRequest | undefined, value: unknown): void {
+    const message =
+      held && this.#around.types.get(this.#turn.self.entity)?.declared.get(held.message)
+    if (message?.reply !== undefined) {
+      const check = replyChecks.get(message) ?? checker(`${message.name}.reply`, message.reply)
+      replyChecks.set(message, check)
+      requireValid(check(value))
+    }
+    this.#respond(held, { ok: true, value })
+  }
+
+  deny(held: HeldRequest | undefined, error: AskError): void {
+    if (typeof error?.code !== 'string' || typeof error.message !== 'string')
+      throw new TypeError('a refusal must be { code, message }, both strings')
+    const { code, message, details } = error
+    this.#respond(held, { ok: false, error: { code, message, details } })
+  }
+
+  send(to: EntityAddress | Pid, message: Message, body: unknown): void {
+    const turn = this.#open('send')
+    if (typeof to === 'string') {
+      parsePid(to)
+      requireValid(message.check(body))
+      turn.sent.push([to, message, encodeData(body)])
+    } else {
+      const event = this.#eventOf(to, message, body, turn.self)
+      turn.mail.push([{ entity: to.entity, id: to.id }, event])
+    }
+  }
+
+  get ask(): EntityContext['ask'] {
+    if (this.#turn.isOver) return this.#around.ask
+    throw new TypeError('a turn cannot wait: call cx.ask in an invoked promise, or use cx.send')
+  }
+
+  remind(id: string, delayMs: number, message: Message, body: unknown): void {
+    const turn = this.#open('remind')
+    if (typeof id !== 'string')
+      throw new TypeError('a reminder needs an id: cx.remind(id, ms, ...)')
+    const event = this.#eventOf(turn.self, message, body)
+    const [set_ms, at_ms] = [turn.nowMs, turn.nowMs + requireDelay(delayMs)]
+    this.cancel(id)
+    turn.timers = [...turn.timers, { id, at_ms, set_ms, event }]
+  }
+
+  cancel(id: string): void {
+    const turn = this.#open('cancel')
+    const isOther = (timer: Timer) => timer.id !== id || timer.source !== undefined
+    if (!turn.timers.every(isOther)) turn.timers = turn.timers.filter(isOther)
+  }
+
+  raise(event: { readonly type: string }): void {
+    this.#open('raise').raised.push(event)
+  }
+
+  remove(): void {
+    this.#open('remove').isRemoved = true
+  }
+
+  after(): never {
+    throw new TypeError('a function cannot be stored: use cx.remind, or `after` of a state')
+  }
+
+  job(): never {
+    throw new TypeError('a function cannot be stored: invoke a promise in a state of a machine')
+  }
+
+  #open(call: string): Turn {
+    if (!this.#turn.isOver) return this.#turn
+    throw new TypeError(
+      `cx.${call} works only during a turn: call it in an action, such as onDone's`,
+    )
+  }
+
+  #respond(held: HeldRequest | undefined, outcome: Outcome<unknown>): void {
+    const turn = this.#open('answer')
+    if (!held) return
+    const bytes = encodeOutcome(outcome)
+    const { request } = turn
+    if (held.caller === request?.caller && held.number === request.number) turn.answer ??= bytes
+    else turn.answers.push([held, bytes])
+  }
+
+  #eventOf(to: EntityAddress, message: Message, body: unknown, from?: EntityAddress): Uint8Array {
+    const type = this.#around.types.get(to?.entity)
+    if (type === undefined)
+      throw new TypeError(`this node has no entity ${to?.entity}: send to { entity: LABEL, id }`)
+    if (!type.declared.has(message?.name))
+      throw new TypeError(`${message?.name} is not in the messages of ${to.entity}`)
+    requireValid(idProblem(to.id) ?? message.check(body))
+    const event = encodeData({ type: message.name, body, from } satisfies MessageEvent)
+    requireSize('a message', event.length, BODY_BYTES_MAX)
+    return event
+  }
+}
+
+function requireValid(problem: string | undefined): void {
+  if (problem !== undefined) throw new TypeError(problem)
+}

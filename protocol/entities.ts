@@ -1,0 +1,73 @@
+/** Entities: the messages between their callers and the nodes that host them. Guide: docs/develop/entities.md. */
+import Type, { type Static } from 'typebox'
+import { message } from './message.ts'
+import { Bytes } from './schema.ts'
+
+/** The group of all actors that host entities. */
+export const HOSTS_GROUP = 'meseta/entities'
+
+/** What every entity takes besides its own messages. */
+export const INSPECT = '@inspect'
+export const REMOVE = '@remove'
+
+/** A request may be sent again for this long. */
+export const TIMEOUT_MS_MAX = 300_000
+
+export const EntityAddress = Type.Object({
+  /** The label of its type. */
+  entity: Type.String({ pattern: '^[A-Za-z0-9_-]{1,48}$' }),
+  id: Type.String({ minLength: 1, maxLength: 128 }),
+})
+export type EntityAddress = Static<typeof EntityAddress>
+
+const Count = Type.Integer({ minimum: 0 })
+
+/** The numbers of a caller's requests to one entity that have not ended: ranges, with both ends. */
+export const OpenRequests = Type.Array(Type.Tuple([Count, Count]), { maxItems: 1024 })
+
+export const AskEntity = message(
+  'ASK_ENTITY',
+  'Gives an entity a message. The answer is a value in the encoding of entities. After ENTITY_UNAVAILABLE, ask again.',
+  Type.Object({
+    to: EntityAddress,
+    message: Type.String({ maxLength: 256 }),
+    body: Bytes,
+    key: Type.Optional(Type.String({ minLength: 1, maxLength: 256 })),
+    /** These two are the same in each attempt. */
+    caller: Type.String({ maxLength: 64 }),
+    number: Count,
+    /** Counts all attempts of the caller, so that the entity knows which `open` is the latest. */
+    serial: Count,
+    open: OpenRequests,
+    is_repeated: Type.Boolean(),
+    /** When the first attempt was made, and how much longer the caller waits. */
+    sent_ms: Type.Number(),
+    timeout_ms: Type.Number(),
+  }),
+  Bytes,
+)
+
+export const DescribeHost = message(
+  'DESCRIBE_ENTITY_HOST',
+  'Which entities an actor hosts.',
+  Type.Object({}),
+  Type.Object({
+    /** The name of its state. */
+    service: Type.String(),
+    types: Type.Array(Type.Object({ label: Type.String(), version: Type.Integer() })),
+    /** The number of entities in its memory. */
+    active: Count,
+  }),
+)
+
+export const EntityChanged = message(
+  'ENTITY_CHANGED',
+  'Tells the host of an entity that another node has changed it.',
+  EntityAddress,
+)
+
+export const MailStored = message(
+  'ENTITY_MAIL_STORED',
+  'Tells a host that the state has messages for its entities.',
+  Type.Object({}),
+)

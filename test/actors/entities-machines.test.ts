@@ -1,0 +1,325 @@
+/** Entities that are XState machines: timers, invocations, children and deferring. */
+import Type from 'typebox'
+import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate'
+import { entity } from '../../actors/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('entities that are machines')
+
+const Empty = Type.Object({})
+const [Open, Pay, Ship] = ['OPEN', 'PAY', 'SHIP'].map((name) => message(name, 'A step.', Empty))
+const messages = [Open, Pay, Ship]
+const order = (machine, more = {}) =>
+  entity({ label: 'order', messages, machine, answer: ({ value }) => value, ...more })
+const stateOf = async (e, id = 'x') => e.outcome(e.get(id).state())
+
+const expiring = (delayMs: number) =>
+  createMachine({
+    initial: 'new',
+    states: {
+      new: { on: { OPEN: 'open' } },
+      open: { on: { PAY: 'paid' }, after: { [delayMs]: 'expired' } },
+      paid: { type: 'final' },
+      expired: {},
+    },
+  })
+
+test('a plain machine accepts what it has a transition for, and keeps its final state', async () => {
+  const e = await entityWorld([order(expiring(60_000))])
+  assert.equal([await e.ask('x', Pay), await stateOf(e)], ['NOT_ACCEPTED', undefined])
+  assert.equal([await e.ask('x', Open), await e.ask('x', Pay)], ['open', 'paid'])
+  await e.restart()
+  assert.is(await e.ask('x', Open), 'NOT_ACCEPTED')
+  assert.equal((await e.outcome(e.get('x').inspect())).timers, [])
+  await e.w.stop()
+})
+
+test('a timer keeps its deadline through a crash, and an overdue one fires before any request', async () => {
+  const e = await entityWorld([order(expiring(60_000))])
+  await e.ask('x', Open)
+  await e.w.advance(30_000)
+  await e.ask('y', Open)
+  await e.restart()
+  await e.w.advance(29_000)
+  assert.is((await stateOf(e)).value, 'open')
+  await e.w.advance(2_000)
+  assert.is((await stateOf(e)).value, 'expired')
+  await e.w.crash(e.nodes.get('a'))
+  await e.w.advance(600_000)
+  await e.start('a')
+  assert.is(await e.ask('y', Pay), 'NOT_ACCEPTED')
+  await e.w.stop()
+})
+
+test('a changed delay counts from when its state was entered', async () => {
+  const e = await entityWorld([order(expiring(60_000))])
+  await e.ask('x', Open)
+  await e.restart('a', [order(expiring(100_000))])
+  await e.w.advance(99_000)
+  assert.is((await stateOf(e)).value, 'open')
+  await e.w.advance(2_000)
+  assert.is((await stateOf(e)).value, 'expired')
+  await e.w.stop()
+})
+
+test('a timer without a target fires once, however often its entity is loaded', async () => {
+  const count = assign({ fired: ({ context }) => context.fired + 1 })
+  const machine = createMachine({
+    context: { fired: 0 },
+    on: { OPEN: { actions: () => {} } },
+    after: { 1000: { actions: count } },
+  })
+  const e = await entityWorld([order(machine)])
+  await e.ask('x', Open)
+  for (let round = 0; round < 3; round++) {
+    await e.w.advance(5000)
+    assert.is((await stateOf(e)).context.fired, 1)
+    await e.restart()
+  }
+  await e.w.stop()
+})
+
+test('a state that a new version lacks stops its entity, unless it is migrated', async () => {
+  const e = await entityWorld([order(expiring(600_000))])
+  await e.ask('x', Open)
+  const renamed = createMachine({
+    initial: 'unpaid',
+    states: { unpaid: { on: { PAY: 'paid' } }, paid: {} },
+  })
+  await e.restart('a', [order(renamed)])
+  assert.is(await e.ask('x', Pay), 'ENTITY_UNREADABLE')
+  const migrate = (old) => ({ ...old, value: 'unpaid' })
+  await e.restart('a', [order(renamed, { version: 2, migrate })])
+  assert.is(await e.ask('x', Pay), 'paid')
+  await e.w.stop()
+})
+
+/** An order that charges a card. The test settles each call. */
+function charging(onError?: string) {
+  const calls = []
+  const charge = fromPromise(
+    ({ input, signal }) =>
+      new Promise((resolve, reject) => calls.push({ input, signal, resolve, reject })),
+  )
+  const machine = setup({ actors: { charge } }).createMachine({
+    context: ({ input }) => ({ cx: input.cx }),
+    initial: 'open',
+    states: {
+      open: {
+        on: {
+          PAY: {
+            target: 'charging',
+            actions: assign({ asked: ({ context }) => context.cx.hold() }),
+          },
+        },
+      },
+      charging: {
+        meta: { defers: ['SHIP'] },
+        on: { OPEN: 'open' },
+        invoke: {
+          src: 'charge',
+          input: ({ context }) => ({ key: context.cx.newId() }),
+          onDone: {
+            target: 'paid',
+            actions: ({ context, event }) => context.cx.answer(context.asked, event.output),
+          },
+          ...(onError && {
+            onError: { target: onError, actions: assign({ error: ({ event }) => event.error }) },
+          }),
+        },
+      },
+      paid: { on: { SHIP: 'shipped' } },
+      shipped: {},
+    },
+  })
+  return { calls, type: order(machine) }
+}
+
+test('an invoked promise runs again after a crash, with the same input, and answers the request', async () => {
+  const { calls, type } = charging()
+  const e = await entityWorld([type])
+  const paying = e.get('x').ask(Pay, {})
+  await e.w.advance(8000)
+  assert.is(calls.length, 1)
+  await e.restart()
+  await e.w.advance(8000)
+  assert.equal(
+    calls.map(({ input }) => input),
+    [calls[0].input, calls[0].input],
+  )
+  calls[0].resolve('too late')
+  calls[1].resolve('receipt')
+  assert.is(await e.outcome(paying), 'receipt')
+  await e.w.stop()
+})
+
+test('a promise resumes without any request, and is aborted when its state is left', async () => {
+  const { calls, type } = charging()
+  const e = await entityWorld([type])
+  await e.ask('x', Pay, {}, { timeoutMs: 1000 })
+  await e.restart()
+  await e.w.advance(8000)
+  assert.equal([calls.length, calls[1].signal.aborted], [2, false])
+  await e.ask('x', Open)
+  assert.ok(calls[1].signal.aborted)
+  await e.w.stop()
+})
+
+test('a rejection reaches onError, and without that the promise runs again', async () => {
+  for (const onError of ['open', undefined]) {
+    const { calls, type } = charging(onError)
+    const e = await entityWorld([type])
+    await e.ask('x', Pay, {}, { timeoutMs: 1000 })
+    calls[0].reject(new Error('declined'))
+    await e.w.advance(3000)
+    const { value, context } = await stateOf(e)
+    const expected = onError ? ['open', 'declined', 1] : ['charging', undefined, 2]
+    assert.equal([value, context.error?.message, calls.length], expected)
+    await e.w.stop()
+  }
+})
+
+test('a deferred request or message waits for a state that takes it', async () => {
+  const { calls, type } = charging()
+  const send = (_state, _body, cx) => cx.send({ entity: 'order', id: 'y' }, Ship, {})
+  const Clerk = entity({
+    label: 'clerk',
+    messages: [Ship],
+    init: () => ({}),
+    handlers: { SHIP: send },
+  })
+  const e = await entityWorld([type, Clerk])
+  for (const id of 'xy') await e.ask(id, Pay, {}, { timeoutMs: 1000 })
+  const shipping = e.get('x').ask(Ship, {})
+  await e.outcome(e.handles[1].get('ann').ask(Ship, {}))
+  await e.w.advance(12_000)
+  assert.equal((await e.outcome(e.get('y').inspect())).deferred, ['SHIP'])
+  await e.restart()
+  await e.w.advance(8000)
+  for (const { resolve } of calls.slice(2)) resolve('receipt')
+  assert.equal([await e.outcome(shipping), (await stateOf(e, 'y')).value], ['shipped', 'shipped'])
+  await e.w.stop()
+})
+
+test('a deferred request whose caller has given up has no effect', async () => {
+  const { calls, type } = charging()
+  const e = await entityWorld([type])
+  await e.ask('x', Pay, {}, { timeoutMs: 1000 })
+  assert.is(await e.ask('x', Ship, {}, { timeoutMs: 1000 }), 'TIMEOUT')
+  await e.w.advance(100)
+  calls[0].resolve('receipt')
+  await e.w.advance(1000)
+  assert.is((await stateOf(e)).value, 'paid')
+  await e.w.stop()
+})
+
+test('child machines keep their states and timers, and callbacks exchange events', async () => {
+  const parcel = createMachine({
+    initial: 'packed',
+    states: { packed: { after: { 20000: 'sent' } }, sent: { type: 'final' } },
+  })
+  const echo = fromCallback(({ receive, sendBack }) => receive(() => sendBack({ type: 'echo' })))
+  const count = (name: string) => assign({ [name]: ({ context }) => context[name] + 1 })
+  const machine = setup({ actors: { parcel, echo } }).createMachine({
+    context: { echoes: 0, snapshots: 0 },
+    invoke: { id: 'echo', src: 'echo' },
+    on: { PAY: { actions: sendTo('echo', { type: 'call' }) }, echo: { actions: count('echoes') } },
+    initial: 'shipping',
+    states: {
+      shipping: {
+        invoke: { src: 'parcel', onDone: 'shipped', onSnapshot: { actions: count('snapshots') } },
+      },
+      shipped: {},
+    },
+  })
+  const e = await entityWorld([order(machine)])
+  await e.ask('x', Pay)
+  await e.w.advance(1000)
+  await e.restart()
+  await e.ask('x', Pay)
+  await e.w.advance(20_000)
+  const { value, context } = await stateOf(e)
+  assert.equal([value, context], ['shipped', { echoes: 2, snapshots: 1 }])
+  await e.w.stop()
+})
+
+test('an invoked promise can ask another entity', async () => {
+  const Stock = entity({
+    label: 'stock',
+    messages: [Ship],
+    init: () => ({ left: 5 }),
+    handlers: { SHIP: (state, _body, cx) => cx.reply(--state.left) },
+  })
+  const reserve = fromPromise(({ input: { cx } }) =>
+    cx.ask({ entity: 'stock', id: 's' }, Ship, {}, { key: cx.id }),
+  )
+  const machine = createMachine({
+    context: ({ input }) => ({ cx: input.cx }),
+    initial: 'new',
+    states: {
+      new: { on: { OPEN: 'reserving' } },
+      reserving: {
+        invoke: {
+          src: reserve,
+          input: ({ context }) => context,
+          onDone: { target: 'reserved', actions: assign({ left: ({ event }) => event.output }) },
+        },
+      },
+      reserved: {},
+    },
+  })
+  const e = await entityWorld([order(machine), Stock], { names: ['a', 'b', 'c'] })
+  await e.ask('x', Open)
+  await e.w.advance(1000)
+  assert.equal((await stateOf(e)).context, { left: 4 })
+  await e.w.stop()
+})
+
+test('entities do not share a context that is written as an object', async () => {
+  const machine = createMachine({ context: { items: [] } })
+  const e = await entityWorld([
+    order(machine, { handlers: { PAY: ({ items }, _body, cx) => cx.reply(items.push(1)) } }),
+  ])
+  assert.equal([await e.ask('x', Pay), await e.ask('x', Pay), await e.ask('y', Pay)], [1, 2, 1])
+  await e.w.stop()
+})
+
+test('a loop, an async action or a missing answer fails only its turn', async () => {
+  const Count = message('COUNT', 'Counts.', Empty, Type.Integer())
+  const machine = createMachine({
+    initial: 'calm',
+    states: {
+      calm: {
+        on: {
+          OPEN: 'there',
+          PAY: { actions: async () => Promise.reject(new Error('late')) },
+          COUNT: 'counted',
+        },
+      },
+      there: { always: 'back' },
+      back: { always: 'there' },
+      counted: {},
+    },
+  })
+  const e = await entityWorld([entity({ label: 'order', messages: [Open, Pay, Count], machine })])
+  for (const [request, expected] of [
+    [Open, /100000 steps/],
+    [Pay, /cannot be async/],
+    [Count, /did not reply/],
+  ])
+    assert.match(
+      await e.w.run(
+        e
+          .get('x')
+          .ask(request, {})
+          .catch(({ message }) => message),
+      ),
+      expected,
+    )
+  assert.is(await stateOf(e), undefined)
+  await e.w.stop()
+})
+
+test.run()

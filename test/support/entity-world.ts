@@ -1,0 +1,38 @@
+/** Nodes that host entities, and a client of theirs, on the virtual clock. */
+import { entities, entitiesOf } from '../../actors/entities/index.ts'
+import { world } from '../../src/testing/index.ts'
+
+export async function entityWorld(types, { names = ['a'], ...options } = {}) {
+  const w = world()
+  const nodes = new Map()
+  const start = async (name: string, hosted = types) => {
+    const children = [entities(hosted, { replicas: names.slice(0, 3), ...options })]
+    nodes.set(name, await w.start(name, { children }))
+  }
+  for (const name of names) await start(name)
+  const probe = await w.probe(await w.start('client'))
+  const handles = await probe.turn((cx) => types.map((type) => entitiesOf(cx, type)))
+  await w.advance(names.length === 1 ? 2_000 : 10_000)
+  /** Resolves with the answer, or with the code of the refusal. */
+  const outcome = (request: Promise<unknown>) =>
+    w.run(
+      request.catch(({ code }) => code ?? 'THROWN'),
+      400_000,
+    )
+  return {
+    w,
+    nodes,
+    probe,
+    handles,
+    start,
+    outcome,
+    get: (id: string) => handles[0].get(id),
+    ask: (id: string, message, body = {}, more = {}) =>
+      outcome(handles[0].get(id).ask(message, body, more)),
+    /** Kills a node, and starts it again, perhaps with other types. */
+    async restart(name = 'a', hosted = types) {
+      await w.crash(nodes.get(name))
+      await start(name, hosted)
+    },
+  }
+}
