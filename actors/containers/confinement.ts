@@ -51,7 +51,7 @@ export function confinementProblem(
   if (excess !== undefined) return `the container ${withAdvice(excess, team)}`
   const [profile, own] = [container?.linux_info?.seccomp?.profile_name, profileOfTeams(rights)]
   if (hasImage && team?.seccomp !== false && (profile ?? own) !== own) {
-    const problem = `the tasks of a team must use the agent's seccomp profile ${own}`
+    const problem = `the tasks of a team must use the agent's seccomp profile ${own}, not ${profile}`
     return withAdvice({ problem, option: '--no-seccomp' }, team)
   }
   const isOutside = container?.volumes?.some((each) => each.container_path.startsWith('/'))

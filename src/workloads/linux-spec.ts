@@ -119,10 +119,11 @@ const seccomp: Field<string> = {
   read(value) {
     const given = typeof value === 'string' ? value.trim() : ''
     if (/^(?:default|unconfined)$/i.test(given)) return ok(given.toLowerCase())
-    if (/^\w[\w.-]*$/.test(given)) return ok(given)
+    // Only an agent knows its profiles, so the ending tells a name from a mistyped word.
+    if (/^\w[\w.-]*\.json$/.test(given)) return ok(given)
     if (!isProfile(given))
       return mustBe(
-        "default, unconfined, the name of an agent's profile, or the JSON text of a profile (a path is not read)",
+        "default, unconfined, the name of an agent's profile as in strict.json, or the JSON text of a profile (a path is not read)",
         value,
       )
     const filter = seccompFilter(given, [])
