@@ -25,7 +25,7 @@ export const auditCommand = viewCommand({
   ],
   own: {
     since: text(
-      'from this time on: 2h, 7d, today, yesterday, 2026-03-31 or "2026-03-31 14:00" (default: 24 hours in all)',
+      'from this time on: 2h, 7d, 22:48, 22:48:05, today, "yesterday 9am", 2026-03-31 or "2026-03-31 14:00" (default: 24 hours in all)',
       'TIME',
     ),
     until: text('up to this time, in the same forms (default: now)', 'TIME'),
@@ -59,7 +59,7 @@ function momentOf(given: string, flag: string) {
   if (moment !== undefined) return moment
   throw usage(
     `${flag}: "${given}" is not a time`,
-    'Write a duration such as 2h or 7d, or today, yesterday, 2026-03-31, or "2026-03-31 14:00".',
+    'Write a duration such as 2h or 7d, a time such as 22:48, a day such as yesterday or 2026-03-31, or a day and a time.',
   )
 }
 
