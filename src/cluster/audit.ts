@@ -51,7 +51,9 @@ export function reportedRecords(entries: readonly AuditEntry[]): AuditRecord[] {
   return entries.map((entry, index) => ({
     time_ms,
     id: `${id}/${String(index).padStart(6, '0')}`,
-    ...bounded(entry.by === undefined ? { ...entry, unix_user: unixUser() } : entry),
+    ...bounded(
+      (entry.by ?? entry.client) === undefined ? { ...entry, unix_user: unixUser() } : entry,
+    ),
   }))
 }
 

@@ -141,15 +141,29 @@ test('the framework of "meseta run" names its person and its command', async () 
     agent_id: { value: 'a' },
     command: { value: 'touch /a' },
   }
-  const operations = [{ type: 'LAUNCH', launch: { task_infos: [task] } }]
-  await send({ type: 'ACCEPT', accept: { offer_ids: [{ value: 'o' }], operations } })
+  const image = { type: 'DOCKER', docker: { name: '/images/bb.tar' } }
+  const inImage = (words: string[]) => ({
+    ...task,
+    container: { type: 'MESOS', mesos: { image } },
+    command: { shell: false, value: '', arguments: words },
+  })
+  for (const each of [task, inImage(['echo', 'viaargs']), inImage([])]) {
+    const operations = [{ type: 'LAUNCH', launch: { task_infos: [each] } }]
+    await send({ type: 'ACCEPT', accept: { offer_ids: [{ value: 'o' }], operations } })
+  }
   await send({ type: 'TEARDOWN' })
   assert.equal(
-    (await read(w, { by: 'carl' })).records.map(({ call, command }) => [call, command]),
+    (await read(w, { by: 'carl' })).records.map(({ call, command, details }) => [
+      call,
+      command,
+      details,
+    ]),
     [
-      ['SUBSCRIBE', undefined],
-      ['ACCEPT', 'touch /a'],
-      ['TEARDOWN', undefined],
+      ['SUBSCRIBE', undefined, undefined],
+      ['ACCEPT', 'touch /a', undefined],
+      ['ACCEPT', 'echo viaargs', 'image=/images/bb.tar'],
+      ['ACCEPT', undefined, 'image=/images/bb.tar'],
+      ['TEARDOWN', undefined, undefined],
     ],
   )
   await w.stop()
@@ -160,8 +174,13 @@ test('a record says what a team was granted, and a dry run has one only if it is
   const add_team = { name: 'shop', settings: { users: ['postgres'] } }
   await w.request(master, { type: 'ADD_TEAM', add_team })
   await w.request(master, { type: 'ADD_MEMBER', add_member: { team: 'shop', name: 'ann' } })
-  const [granted] = (await read(w, { of: 'shop' })).records
-  assert.is(granted?.details, 'settings={"users":["postgres"]}')
+  await w.request(master, {
+    type: 'ADD_TEAM',
+    add_team: { name: 'shop', settings: { processes: 0 } },
+  })
+  const [added, , changed] = (await read(w, { of: 'shop' })).records
+  assert.equal([added?.call, added?.details], ['ADD_TEAM', 'settings={"users":["postgres"]}'])
+  assert.equal([changed?.call, changed?.details], ['SET_TEAM', 'settings={"processes":"none"}'])
   await w.world.advance(2000)
   for (const name of ['shop/a', 'lab/a']) {
     const work = { service: { [name]: { command: 'true' } } }

@@ -291,12 +291,19 @@ asRoot('the audit log says who has done all that, and shows no secret', slow, as
   const token = await server.run('security token screen --read-only')
   const joinToken = (await server.run('join-token create agent')).match(/meseta2\.\S+/)![0]
   await server.run(`backup save ${join(directory, 'backup')} --unencrypted`)
+  await server.run(`join-token revoke ${joinToken}`)
+  const late = new Server('late', await freePorts())
+  const place = `--name late --address 127.0.0.1 --port ${late.port} --foreground`
+  const refused = await late.try(`join ${joinToken} 127.0.0.1:${server.port} ${place}`)
+  assert.match(refused.stderr, 'was revoked')
   await server.answers('wrong', 401)
   const kim = await addMember('shop', 'kim')
   assert.match((await kim.try('audit')).stderr, 'only operators and admins read it')
   const line = `meseta join ${await server.run('security issue operator ops --join')}`
   const ops = await personWith(line)
   await ops.try('service rm \u001b[2Jgone --yes')
+  const hasJoin = async () => (await json('audit --of late')).length > 0
+  await until(hasJoin, { what: 'the record of the join', ...patiently })
   const { stdout } = await ops.try('audit --since 1h -o json')
   for (const secret of [token, kim.token, joinToken.split('.').at(-1)!])
     assert.not.match(stdout, secret)
@@ -305,12 +312,14 @@ asRoot('the audit log says who has done all that, and shows no secret', slow, as
   const admin = `${process.env.SUDO_USER || 'root'}@\\S+`
   for (const row of [
     `${admin} +ADD_TEAM +ok +shop`,
+    `${admin} +SET_TEAM +ok +shop`,
     `${admin} +ISSUE_LOGIN +ok +ann: member`,
     `${admin} +ISSUE_TOKEN +ok +screen: read-only`,
     `${admin} +REVOKE_LOGIN +ok +joe`,
     `${admin} +REVOKE_TOKEN +ok +joe`,
     `${admin} +CREATE_JOIN_TOKEN +ok +\\w+: agent`,
     `${admin} +SAVE_BACKUP +ok +\\S+backup`,
+    '- +JOIN_HOST +DENIED +late: the token \\w+ was revoked, from \\S+',
     '- +SIGN_IN +DENIED +from \\S+',
     'joe +OPEN_SESSION +ok +\\S+: \\S+',
   ])

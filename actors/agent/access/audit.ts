@@ -9,6 +9,7 @@ import { actions } from '../../../src/security/acl/index.ts'
 import {
   auditThrough,
   commandLine,
+  imageDetails,
   isUnwanted,
   objectsText,
 } from '../../../src/security/audit/index.ts'
@@ -49,7 +50,7 @@ function newAudit(state: AgentState, cx: Context): AuditCall {
       visits.set(visit, cx.monotonic())
       if (call.type !== 'OPEN_SESSION' && cx.monotonic() - lastMs < VISIT_PAUSE_MS) return
     }
-    const { container_id, command } = fieldsOf(call)
+    const { container_id, command, container } = fieldsOf(call)
     const users = requiredPermissions(state, call, person.by).flatMap(([action, user]) =>
       actions.get(action) === 'users' ? [user] : [],
     )
@@ -58,6 +59,7 @@ function newAudit(state: AgentState, cx: Context): AuditCall {
       task: container_id && taskIn(state, container_id),
       users: objectsText(users),
       command: command && commandLine(command),
+      details: imageDetails(container),
       refused: refusal?.code,
     })
   }

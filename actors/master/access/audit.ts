@@ -19,6 +19,7 @@ import {
   bounded,
   commandLine,
   detailsOf,
+  imageDetails,
   logEntry,
   objectsText,
   recordOf,
@@ -41,10 +42,13 @@ export function audited(
   cx: Context,
 ): Answer {
   if (!isAudited(call.type)) return answer
+  // One call both adds and changes a team.
+  const isSet = call.type === 'ADD_TEAM' && state.access.acls.teamRoles.get(call.add_team.name)
+  const action = isSet ? 'SET_TEAM' : call.type
   return (outcome) => {
     const refused = outcome.ok ? undefined : outcome.error.code
     const of = objectsOf(call, permissions)
-    audit(state, { call: call.type, ...person, of, details: detailsOf(call), refused }, cx)
+    audit(state, { call: action, ...person, of, details: detailsOf(call), refused }, cx)
     return answer(outcome)
   }
 }
@@ -112,6 +116,7 @@ export function auditedForFramework(
       of: objectsText([id, info?.name, objectsOf(call, []) || undefined]),
       task: task?.task_id.value,
       command: task?.command && commandLine(task.command),
+      details: imageDetails(task?.container),
       users: task?.command?.user || info?.user,
       refused: outcome.ok ? undefined : outcome.error.code,
     }

@@ -11,6 +11,7 @@ import { pauseUnless } from './service.ts'
 
 const forwardMs = 3000
 const waitingMax = 10_000
+const strangersPerMinute = 10
 
 const directoryOf = (host: Host) => host.path('server', 'unsent-audit')
 
@@ -18,6 +19,16 @@ export async function auditOnServer(host: Host, entries: readonly AuditEntry[]):
   if (entries.length === 0) return
   const records = reportedRecords(entries)
   await reportAudit(host.connection, records).catch(() => auditLater(host, records))
+}
+
+/** Anyone may cause these records, so they have a limit, and never wait on the disk among those of admins. */
+export function auditOfStrangers(host: Host): (entry: AuditEntry & { client: string }) => void {
+  let [sinceMs, count] = [performance.now(), 0]
+  return (entry) => {
+    if (performance.now() - sinceMs > 60_000) [sinceMs, count] = [performance.now(), 0]
+    if (++count <= strangersPerMinute)
+      reportAudit(host.connection, reportedRecords([entry])).catch(() => undefined)
+  }
 }
 
 export function auditLater(host: Host, records: readonly AuditRecord[]): void {

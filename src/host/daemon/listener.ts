@@ -12,7 +12,7 @@ import {
   serverPaths,
 } from '../../../protocol/servers.ts'
 import { VALUE_BYTES_MAX } from '../../../protocol/state.ts'
-import { CommandError } from '../../base/command-error.ts'
+import { CommandError, codeOf } from '../../base/command-error.ts'
 import { generationOf } from '../../security/servers/generations.ts'
 import type { Address } from '../../security/servers/server.ts'
 import {
@@ -21,6 +21,7 @@ import {
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
 import { admit, checkToken } from './admission.ts'
+import { auditOfStrangers } from './audit.ts'
 import { answerNotices } from './generations.ts'
 import type { Host } from './host.ts'
 import { HttpsPort, noSuchPath } from './https-port.ts'
@@ -46,6 +47,7 @@ export class Listener extends HttpsPort {
   readonly #host: Host
   readonly #copy: Copy
   readonly #log: (line: string) => void
+  readonly #audit: ReturnType<typeof auditOfStrangers>
   /** Admissions take turns, because simultaneous ones would only defeat each other's changes. */
   #admissions: Promise<unknown> = Promise.resolve()
 
@@ -54,6 +56,7 @@ export class Listener extends HttpsPort {
     this.#host = host
     this.#copy = copy
     this.#log = log
+    this.#audit = auditOfStrangers(host)
   }
 
   /** After a renewal. */
@@ -84,11 +87,17 @@ export class Listener extends HttpsPort {
       }
       case `POST ${serverPaths.generation}`:
         return answerNotices(request, (notices) => copy.meet(notices))
-      case `POST ${serverPaths.join}`:
-        return this.#join(await readBody(request, joinBytesMax)).catch((error: Error) => {
-          this.#log(`did not admit the host at ${socket.remoteAddress}: ${error.message}`)
+      case `POST ${serverPaths.join}`: {
+        const client = socket.remoteAddress ?? 'an unknown address'
+        const body = await readBody(request, joinBytesMax)
+        return this.#join(body).catch((error: Error) => {
+          const details = error.message
+          this.#log(`did not admit the host at ${client}: ${details}`)
+          const of = checkJoin(body) === undefined ? (body as JoinRequest).name : ''
+          this.#audit({ call: 'JOIN_HOST', of, client, details, refused: codeOf(error) })
           throw error
         })
+      }
       case `POST ${serverPaths.host}`:
         return takeNotice(this.#host, await readBody(request, joinBytesMax), this.#log)
       default:

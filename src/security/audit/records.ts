@@ -1,6 +1,8 @@
 /** The bounds of audit records, their order, and whose share each of them uses. */
 import type { AuditRecord } from '../../../protocol/audit.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
+import type { ContainerInfo } from '../../../protocol/v1/container.ts'
+import { withoutUrlLogin } from '../../input/looks-secret.ts'
 import { shellWord } from '../../input/shell.ts'
 
 /** What the writer of a record knows. */
@@ -39,10 +41,21 @@ export function objectsText(names: Iterable<string | undefined>): string {
   return [...new Set(names)].filter((name) => name !== undefined).join(', ')
 }
 
-/** Without its variables, which may be secret. The caller chooses the first argument, so it shows the program. */
-export function commandLine({ shell = true, value, arguments: words = [] }: CommandInfo): string {
-  if (shell) return value ?? ''
-  return (value === undefined ? words : [value, ...words.slice(1)]).map(shellWord).join(' ')
+/**
+ * Without its variables, which may be secret. The caller chooses the first argument, so it shows the program.
+ * Undefined if an image says all of it.
+ */
+export function commandLine(command: CommandInfo): string | undefined {
+  const { shell = true, value, arguments: words = [] } = command
+  const line = shell ? value : (value ? [value, ...words.slice(1)] : words).map(shellWord).join(' ')
+  return line || undefined
+}
+
+/** The field `details` for a container with an image. */
+export function imageDetails(container: ContainerInfo | undefined): string | undefined {
+  const { docker, appc } = container?.mesos?.image ?? {}
+  const name = docker?.name ?? appc?.name ?? container?.docker?.image
+  return name && `image=${shellWord(withoutUrlLogin(name))}`
 }
 
 /** By type of call: the fields that say what changes. Others stay out, because they may hold secrets. */
@@ -63,7 +76,11 @@ export function detailsOf(call: { readonly type: string }): string | undefined {
   const body = Object(call)[call.type.toLowerCase()] ?? {}
   const given = (detailed[call.type] ?? []).filter((name) => body[name] !== undefined)
   const textOf = (value: unknown) =>
-    JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? String(each) : each))
+    JSON.stringify(value, (name, each) => {
+      // A team's settings store "no limit" as 0.
+      if (name === 'processes' && each === 0) return 'none'
+      return typeof each === 'bigint' ? String(each) : each
+    })
   return given.map((name) => `${name}=${textOf(body[name])}`).join(' ') || undefined
 }
 
