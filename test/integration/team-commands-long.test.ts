@@ -289,7 +289,7 @@ asRoot('revoking an operator ends his shell, his login and his token', slow, asy
 
 asRoot('the audit log says who has done all that, and shows no secret', slow, async () => {
   const token = await server.run('security token screen --read-only')
-  const joinToken = (await server.run('join-token create agent')).match(/meseta2\.\S+/)![0]
+  const joinToken = (await server.run('join-token create server')).match(/meseta2\.\S+/)![0]
   await server.run(`backup save ${join(directory, 'backup')} --unencrypted`)
   await server.run(`join-token revoke ${joinToken}`)
   const late = new Server('late', await freePorts())
@@ -312,12 +312,12 @@ asRoot('the audit log says who has done all that, and shows no secret', slow, as
   const admin = `${process.env.SUDO_USER || 'root'}@\\S+`
   for (const row of [
     `${admin} +ADD_TEAM +ok +shop`,
-    `${admin} +SET_TEAM +ok +shop`,
+    `${admin} +SET_TEAM +ok +lab: .*"processes":"none"`,
     `${admin} +ISSUE_LOGIN +ok +ann: member`,
     `${admin} +ISSUE_TOKEN +ok +screen: read-only`,
     `${admin} +REVOKE_LOGIN +ok +joe`,
     `${admin} +REVOKE_TOKEN +ok +joe`,
-    `${admin} +CREATE_JOIN_TOKEN +ok +\\w+: agent`,
+    `${admin} +CREATE_JOIN_TOKEN +ok +\\w+: server`,
     `${admin} +SAVE_BACKUP +ok +\\S+backup`,
     '- +JOIN_HOST +DENIED +late: the token \\w+ was revoked, from \\S+',
     '- +SIGN_IN +DENIED +from \\S+',

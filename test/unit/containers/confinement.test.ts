@@ -134,7 +134,7 @@ const refusals: ReadonlyArray<readonly [string, Given, RegExp]> = [
   [
     'another profile of the agent',
     { container: { mesos, linux_info: { seccomp: { profile_name: 'lax.json' } } } },
-    /profile seccomp.json; .* --no-seccomp/,
+    /profile seccomp.json, not lax.json; .* --no-seccomp/,
   ],
   [
     'a profile of its own',
