@@ -23,18 +23,26 @@ export class CommandError extends Error {
   readonly code: string
   /** What to do next; may be empty. */
   readonly advice: string
+  /** For decisions, which must not depend on the wording of the message. */
+  readonly details: Details
 
-  constructor(code: string, message: string, next = '', options?: ErrorOptions) {
+  constructor(
+    code: string,
+    message: string,
+    next = '',
+    options?: ErrorOptions & { readonly details?: Details | undefined },
+  ) {
     super(message, options)
     this.name = 'CommandError'
     this.code = code
     this.advice = next
+    this.details = options?.details ?? {}
   }
 }
 
 /** An error from the catalogue. */
 export function commandError(code: ErrorCode, details: Details = {}): CommandError {
-  return new CommandError(code, failure(code, details).message, advice(code, details))
+  return new CommandError(code, failure(code, details).message, advice(code, details), { details })
 }
 
 /** @example throw usage('--cpus: must be > 0') */

@@ -1,6 +1,6 @@
 /** Operator API calls over any transport: returns whole lists, and refusals as errors. */
 import { decode, encode } from '../../protocol/codec.ts'
-import { advice, type ErrorReply } from '../../protocol/errors.ts'
+import { advice, type Details, type ErrorReply } from '../../protocol/errors.ts'
 import { readList } from '../paging/reading.ts'
 
 /** What a client provides. */
@@ -8,7 +8,7 @@ export interface Carrier {
   /** Rejects if there is no answer. */
   readonly request: (subject: string, data: Uint8Array) => Promise<Uint8Array>
   /** An error of the client's own type. */
-  readonly refused: (code: string, message: string, advice: string) => Error
+  readonly refused: (code: string, message: string, advice: string, details?: Details) => Error
 }
 
 /**
@@ -38,7 +38,7 @@ export async function askOnce(
   const refusal = (value as Partial<ErrorReply> | null)?.error
   if (refusal === undefined) return value
   const { code, message, details } = refusal
-  throw refused(code, message, advice(code, details))
+  throw refused(code, message, advice(code, details), details)
 }
 
 /** The complete answer to a call that lists, from its first page to its last. */

@@ -199,7 +199,8 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
           reject(transportError(code, message, subject, timeoutMs))
         })
       }),
-    refused: (code, message, advice) => new CommandError(code, message, advice),
+    refused: (code, message, advice, details) =>
+      new CommandError(code, message, advice, { details }),
   })
   const ask = async <M extends Message>(subject: string, call: M, fields: object) => {
     const send = isList(call) ? askList : askOnce

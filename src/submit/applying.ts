@@ -1,13 +1,15 @@
 /** Sends documents to the scheduler, and shows what they change. */
 import { hostname, userInfo } from 'node:os'
 import { ApplyWork, type WorkChange } from '../../protocol/work/index.ts'
+import { warningsInText } from '../../protocol/work/older-wording.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { type Listing, type OutputFormat, renderListing } from '../terminal/listing.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { timestampWithZone } from '../terminal/times.ts'
+import type { AnsweredChange } from '../workloads/changes.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
-import { packFiles, sendFiles } from './local-files.ts'
+import { type PackedWork, packFiles, sendFiles } from './local-files.ts'
 import {
   explainChanges,
   type PlannedChange,
@@ -20,54 +22,67 @@ export type ShownChange = Omit<PlannedChange, 'change'> & {
   readonly change: WorkChange['change'] | 'remove'
 }
 
-/** Returns the changes, with warnings of updates that cannot proceed, and of exceeded quotas. */
+/**
+ * Returns the changes, with warnings of updates that cannot proceed, and of exceeded quotas.
+ * @param planned a dry run that has these documents, if there was one
+ */
 export async function applyWork(
   client: ClusterClient,
   given: Partial<WorkloadDocuments>,
-): Promise<readonly WorkChange[]> {
+  planned?: readonly AnsweredChange[],
+): Promise<readonly AnsweredChange[]> {
   const packed = packFiles(given)
   const { documents } = packed
+  const hasServices = Object.keys(documents.service ?? {}).length > 0
+  const plan = planned ?? (hasServices ? await dryRun(client, packed) : [])
+  const rolling = plan.filter(({ kind, change }) => kind === 'service' && change === 'replace')
   // Afterwards, the first new instance may already have taken the room that it needed.
-  const planned = await planRollingUpdates(client, documents)
+  const explained = rolling.length === 0 ? [] : await explainChanges(client, documents, rolling)
   await sendFiles(client, packed)
   const changes = await send(client, documents, { plan: false })
   const warned = changes.map((change) => {
-    const { warnings } =
-      planned.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
-    return warnings === undefined ? change : { ...change, warnings }
+    const { warnings, findings } =
+      explained.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
+    return { ...change, ...(warnings && { warnings }), ...(findings && { findings }) }
   })
   return withQuotaWarnings(client, documents, warned)
-}
-
-async function planRollingUpdates(
-  client: ClusterClient,
-  documents: Partial<WorkloadDocuments>,
-): Promise<readonly WorkChange[]> {
-  if (Object.keys(documents.service ?? {}).length === 0) return []
-  const changes = await send(client, documents, { plan: true })
-  const rolling = changes.filter(({ kind, change }) => kind === 'service' && change === 'replace')
-  return rolling.length === 0 ? [] : explainChanges(client, documents, rolling)
 }
 
 /** What `applyWork` would change. */
 export async function planWork(
   client: ClusterClient,
   given: WorkloadDocuments,
+  planned?: readonly AnsweredChange[],
 ): Promise<readonly PlannedChange[]> {
-  const { documents, files } = packFiles(given)
-  const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
-  const changes = await send(client, documents, { plan: true, unsent })
+  const packed = packFiles(given)
+  const { documents, files } = packed
+  const changes = planned ?? (await dryRun(client, packed))
   const warned = await withQuotaWarnings(client, documents, changes)
   return explainChanges(client, documents, warned, files)
+}
+
+/** @throws CommandError whose details have all refusals */
+export function dryRun(
+  client: ClusterClient,
+  { documents, files }: PackedWork,
+): Promise<AnsweredChange[]> {
+  const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
+  return send(client, documents, { plan: true, unsent })
 }
 
 async function send(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
   how: { plan: boolean; unsent?: string[] },
-) {
+): Promise<AnsweredChange[]> {
   const apply_work = { work: documents as Record<string, unknown>, ...how, author: localAuthor() }
-  return (await callScheduler(client, ApplyWork, { apply_work })).apply_work.changes
+  const { changes, warnings } = (await callScheduler(client, ApplyWork, { apply_work })).apply_work
+  return changes.map((change) => {
+    const findings =
+      warnings?.filter(({ kind, name }) => kind === change.kind && name === change.name) ??
+      warningsInText(change)
+    return findings.length === 0 ? change : { ...change, findings }
+  })
 }
 
 /** Stands in the history of a service if the connection has no login with a name. */

@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/paging.ts'
-import { GetService } from '../../protocol/work/index.ts'
+import { GetInstances, GetService } from '../../protocol/work/index.ts'
 import {
   inRole,
   type Namespaces,
@@ -10,7 +10,7 @@ import {
   qualifyName,
   roleOfName,
 } from '../../protocol/work/names.ts'
-import { CommandError, usage } from '../base/command-error.ts'
+import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { readList } from '../paging/reading.ts'
 import { ROLE, ROLE_TAKES } from '../workloads/task-spec.ts'
@@ -31,6 +31,11 @@ export function roleOf({
   if (role === '') return undefined
   if (!ROLE.test(role)) throw usage(`--role: '${role}' must be ${ROLE_TAKES}`)
   return role
+}
+
+/** A client whose lists are not limited by `--role`. */
+export function inAllRoles(client: ClusterClient): ClusterClient {
+  return { ...client, role: '' }
 }
 
 /** A name that the user gave, for a command that she may type without `--role`. */
@@ -87,4 +92,18 @@ function onlyOfRole(answer: Namespaces, role: string): object {
 
 export async function describeService(client: ClusterClient, name: string) {
   return (await callScheduler(client, GetService, { get_service: { name } })).get_service
+}
+
+export async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (codeOf(error) === 'NOT_FOUND') return undefined
+    throw error
+  }
+}
+
+export async function instancesOf(client: ClusterClient, name: string) {
+  const call = callScheduler(client, GetInstances, { get_instances: { name } })
+  return (await unlessMissing(call))?.get_instances.instances ?? []
 }

@@ -1,6 +1,6 @@
 /** Reads the files and folders that documents name in `files` and `module`, and sends them to the scheduler. */
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { join, posix, resolve } from 'node:path'
+import { join, posix } from 'node:path'
 import { roleOfName } from '../../protocol/work/names.ts'
 import {
   FILES_BYTES_MAX,
@@ -12,6 +12,7 @@ import {
 import { usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { localModuleOf } from '../workloads/module.ts'
+import { mapDocuments } from '../workloads/sources.ts'
 import type {
   JobDocument,
   ServiceDocument,
@@ -34,35 +35,6 @@ export interface PackedWork<Documents = Partial<WorkloadDocuments>> {
   readonly documents: Documents
   /** With the name of the service or job. */
   readonly files: ReadonlyArray<readonly [name: string, file: FileToSend]>
-}
-
-function mapDocuments<Documents extends Partial<WorkloadDocuments>>(
-  documents: Documents,
-  change: (document: Document, kind: string, name: string) => Document,
-): Documents {
-  const changed = (['service', 'job'] as const).flatMap((kind) => {
-    const all = documents[kind]
-    if (all === undefined) return []
-    const each = Object.entries<Document>(all).map(([name, own]) => [name, change(own, kind, name)])
-    return [[kind, Object.fromEntries(each)]]
-  })
-  return { ...documents, ...Object.fromEntries(changed) }
-}
-
-/** Sources are relative to the directory of their document. */
-export function withSourcesFrom<Documents extends Partial<WorkloadDocuments>>(
-  documents: Documents,
-  directory: string,
-): Documents {
-  return mapDocuments(documents, (document) => {
-    const module = localModuleOf(document)
-    const own =
-      module === undefined ? document : { ...document, module: resolve(directory, module) }
-    return mapFiles(own, ({ source, ...rest }) => ({
-      ...rest,
-      source: source !== undefined && isLocal(source) ? resolve(directory, source) : source,
-    }))
-  })
 }
 
 /** @throws CommandError USAGE with a line for each source that cannot be used */

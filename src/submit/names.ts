@@ -13,7 +13,7 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { type Caution, confirmMatch, notFound, resolveId } from '../cluster/ids.ts'
 import { visibleTeams } from '../cluster/teams.ts'
 import { isWithin } from '../security/acl/index.ts'
-import { callScheduler, roleOf } from './client.ts'
+import { callScheduler, inAllRoles, roleOf } from './client.ts'
 import { exactName } from './planning.ts'
 
 /**
@@ -30,7 +30,7 @@ export async function resolveWorkload(
   given: string,
   caution?: Caution<{ readonly id: string }>,
 ): Promise<string> {
-  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  const { names, namespaces } = await listNames(inAllRoles(client), kind)
   const [named, own] = [roleOfName(given), namespaceOf(roleOf(client), namespaces)]
   const hasNames = (role: string | undefined) => names.some((name) => roleOfName(name) === role)
   const whole = named === undefined ? own : namespaceOf(named, namespaces)
@@ -85,7 +85,7 @@ export async function namesInRole(
   kind: 'service' | 'job',
   role: string,
 ): Promise<string[]> {
-  const { names, namespaces } = await listNames({ ...client, role: '' } as ClusterClient, kind)
+  const { names, namespaces } = await listNames(inAllRoles(client), kind)
   return names.filter((name) => roleOfName(name) === namespaceOf(role, namespaces)).map(shortName)
 }
 

@@ -6,6 +6,7 @@ import { GetInstances, GetJob, GetService, type WorkChange } from '../../protoco
 import { qualifyName, roleOfName, shortName } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import type { AnsweredChange } from '../workloads/changes.ts'
 import { differencesOf } from '../workloads/differences.ts'
 import { hasNoBreakSpace } from '../workloads/no-break-space.ts'
 import {
@@ -28,7 +29,7 @@ import {
 import type { PackedWork } from './local-files.ts'
 import { namesWarning } from './service-names.ts'
 
-export interface PlannedChange extends WorkChange {
+export interface PlannedChange extends AnsweredChange {
   readonly differences?: readonly FieldChange[]
 }
 
@@ -46,7 +47,7 @@ export function exactName(client: ClusterClient, fullName: string): string {
 export async function explainChanges(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
-  changes: readonly WorkChange[],
+  changes: readonly AnsweredChange[],
   /** With these, the differences describe each file. */
   local?: PackedWork['files'],
 ): Promise<PlannedChange[]> {
@@ -93,12 +94,12 @@ export async function explainChanges(
 export async function withQuotaWarnings(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
-  changes: readonly WorkChange[],
-): Promise<readonly WorkChange[]> {
+  changes: readonly AnsweredChange[],
+): Promise<readonly AnsweredChange[]> {
   const quotas = await visibleQuotas(client, changes)
   if (quotas.length === 0) return changes
   const services: RoleDemand[] = []
-  const warned: WorkChange[] = []
+  const warned: AnsweredChange[] = []
   for (const change of changes) {
     const { kind, name, warnings = [] } = change
     const document = documentFor(documents, change)
@@ -123,7 +124,7 @@ export async function visibleAgents(client: ClusterClient): Promise<readonly Age
   }
 }
 
-/** As for the agents. Only named roles have one. */
+/** None if the master does not tell. Only named roles have a quota. */
 async function visibleQuotas(
   client: ClusterClient,
   changes: ReadonlyArray<Pick<WorkChange, 'name'>>,

@@ -7,8 +7,8 @@ import { type Field, readAs } from '../workloads/fields.ts'
 import { type DocumentFile, faultLines, readFile } from '../workloads/files.ts'
 import { FILE_BYTES_MAX } from '../workloads/limits.ts'
 import { noBreakProblem } from '../workloads/no-break-space.ts'
+import { withSourcesFrom } from '../workloads/sources.ts'
 import { type WorkloadDocuments, work } from '../workloads/spec.ts'
-import { withSourcesFrom } from './local-files.ts'
 
 export interface OpenedFile {
   /** `-` is standard input. */

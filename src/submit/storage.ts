@@ -32,7 +32,7 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { agentIdOf, partOf, reservationsOf, volumesOf } from '../cluster/reserved.ts'
 import { volumePath } from '../resources/service-storage.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { callScheduler, roleOf } from './client.ts'
+import { callScheduler, roleOf, unlessMissing } from './client.ts'
 
 const LOOK_MS = 200
 /** Longer than most tasks take to end after their service was removed. */
@@ -73,7 +73,7 @@ export async function findNamedStorage(client: ClusterClient, given: string): Pr
   throw new CommandError('NOT_FOUND', problem, '"meseta storage ls" lists all.')
 }
 
-/** Of all instances of a service, or of one, without its named storage. They must have ended. */
+/** Deletes the data of all instances of a service, or of one, but no named storage. They must have ended. */
 export async function deleteData(
   client: ClusterClient,
   forget_storage: { readonly name: string; readonly index?: number },
@@ -206,4 +206,10 @@ export async function pathsOf(
       return Object.keys(volumes).map((id) => [id, posix.join(workDir, volumePath(role, id))])
     }),
   )
+}
+
+/** The data that the instances of a service have for themselves, even if it was removed. */
+export async function homesOf(client: ClusterClient, name: string) {
+  const call = callScheduler(client, GetStorage, { get_storage: { name } })
+  return (await unlessMissing(call))?.get_storage.homes ?? []
 }

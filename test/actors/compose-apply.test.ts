@@ -3,8 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
-import { namesOfProject, servicesToWipe } from '../../src/cli/commands/remove.ts'
-import { applyApplication, planApplication } from '../../src/submit/application/deploying.ts'
+import { dryRun } from '../../src/submit/applying.ts'
+import { applyApplication, planApplication } from '../../src/submit/compose/deploying.ts'
+import { contentsOf } from '../../src/submit/compose/survey.ts'
+import { servicesToWipe } from '../../src/submit/removing.ts'
+import { removalOfProject } from '../../src/workloads/import/compose/application/removal.ts'
 import { work } from '../../src/workloads/spec.ts'
 import { convert, load } from '../support/compose.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -37,7 +40,8 @@ async function apply(w: WorkWorld, service: object, onPause = async () => {}) {
     await onPause()
     await w.world.advance(2000)
   }
-  const error = await applyApplication(client, { documents, needs, ...rest }, terminal, {
+  const changes = await dryRun(client, { documents, files: [] })
+  const error = await applyApplication(client, { documents, changes, needs, ...rest }, terminal, {
     now,
     pause,
   }).then(
@@ -152,7 +156,10 @@ async function withSecret(w: WorkWorld, user: 'web' | 'migrate' | 'other') {
     }
     const said: string[] = []
     const note = (line: string) => void said.push(line)
-    await run(client, application, { note, out() {}, err() {} }).catch((e) => note(e.message))
+    const changes = await dryRun(client, { ...application, files: [] })
+    await run(client, { ...application, changes }, { note, out() {}, err() {} }).catch((e) =>
+      note(e.message),
+    )
     await w.world.advance(30_000)
     return said.join('\n')
   }
@@ -212,12 +219,10 @@ volumes: { live: }`
   const client = { subjects: {}, scheduler: { send } }
   const notes: string[] = []
   const terminal = { note: (line: string) => void notes.push(line) }
+  const removalOf = async (project) =>
+    removalOfProject(project, await contentsOf(client, project), true, terminal)
   const wiped = async (file: string) =>
-    servicesToWipe(
-      client,
-      await namesOfProject(client, load({ 'compose.yaml': file }), true, terminal),
-      terminal,
-    )
+    servicesToWipe(client, await removalOf(load({ 'compose.yaml': file })), terminal)
   const check = async () => {
     assert.equal(await wiped(yaml), ['myshop/db'])
     assert.equal(await wiped(yaml.replace('live: }', 'live: { external: true } }')), [])

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
+import { readFiles } from '../../src/cli/commands/apply.ts'
 import { allCapabilities } from '../../src/containers/images/index.ts'
-import { readApplication } from '../../src/submit/application/application.ts'
-import { applyApplication, planApplication } from '../../src/submit/application/deploying.ts'
+import { applyApplication, planApplication } from '../../src/submit/compose/deploying.ts'
 import { resolveWorkload } from '../../src/submit/names.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -12,8 +12,11 @@ import { WorkWorld } from '../support/work-world.ts'
 
 const test = suite('a Compose project of a team')
 
-/** The login is ann's, of the team shop. Its project is called store. */
-async function member(settings: object = {}) {
+/**
+ * The login is ann's, of the team shop. Its project is called store.
+ * @param isOlder refusals have only their text, as those of release 0.4.0
+ */
+async function member(settings: object = {}, { isOlder = false } = {}) {
   const secured = { authenticate: true }
   const w = await WorkWorld.start({ agents: 1, master: secured, agent: secured })
   const admin = async (type: string, fields: object = {}) => {
@@ -27,11 +30,19 @@ async function member(settings: object = {}) {
   await admin('ADD_MEMBER', { team: 'shop', name: 'ann' })
   // The world runs one request at a time.
   let last: Promise<unknown> = Promise.resolve()
+  let dryRuns = 0
   const send = async (to: string, call: object) => {
+    if (call.apply_work?.plan) dryRuns++
     const sent = last.then(() => w.request(`meseta.${to}.call`, call, 'ann'))
     last = sent
     const answer = await sent
-    if (answer.error) throw new CommandError(answer.error.code, answer.error.message)
+    if (answer.error)
+      throw new CommandError(
+        answer.error.code,
+        answer.error.message,
+        '',
+        isOlder ? {} : answer.error,
+      )
     return answer
   }
   const directory = temporaryDirectory('compose')
@@ -44,11 +55,12 @@ async function member(settings: object = {}) {
   const run = (command) => async (services: string) => {
     const path = join(directory, 'compose.yaml')
     writeFileSync(path, `name: store\nservices:\n${services}\nvolumes: { rows: }`)
+    dryRuns = 0
     const notes: string[] = []
     const terminal = { env: {}, note: (line: string) => void notes.push(line), out() {} }
-    const application = await (await readApplication([path], {}, terminal))(client)
+    const application = await (await readFiles([path], {}, terminal))(client)
     const changes = await command(client, application, terminal)
-    return { changes: changes.map(({ change }) => change), notes: notes.join('\n') }
+    return { changes: changes.map(({ change }) => change), notes: notes.join('\n'), dryRuns }
   }
   return {
     ...{ w, client, admin, setTeam, directory },
@@ -83,6 +95,17 @@ test('services keep their users when the team gains root, until the file names a
   await w.stop()
 })
 
+test('one dry run is enough to plan, to create and to update a project', async () => {
+  const { w, plan, apply } = await member({ users: ['root'] })
+  const changed = service('db', `${rows}, command: other`)
+  const steps = [await plan(db), await apply(db), await apply(changed), await apply(changed)]
+  assert.equal(
+    steps.map(({ changes, dryRuns }) => `${changes} ${dryRuns}`),
+    ['create 1', 'create 1', 'replace 1', 'none 1'],
+  )
+  await w.stop()
+})
+
 test('it warns if the user of an image gets storage that nothing mounts, as after a removal', async () => {
   const { w, client, plan } = await member({ users: ['root'] })
   assert.not.match((await plan(db)).notes, 'existing')
@@ -105,25 +128,26 @@ test('when the team loses root, a service with storage must name its new user', 
   await w.stop()
 })
 
-test('a refusal has a line of the file for each lack, and one command that allows all', async () => {
-  const { w, setTeam, plan } = await member()
-  const project = [
-    service('a', 'privileged: true, shm_size: 1g'),
-    service('b', 'user: root'),
-    service('c', 'network_mode: "service:b", cap_add: [NET_ADMIN]'),
-  ].join('')
-  const { message } = await plan(project).catch((error) => error)
-  assert.equal(message.replaceAll(/^\S*compose.yaml:| (which|that) .*/gm, '').split('\n'), [
-    '3: services.a.privileged: asks for privileged,',
-    '4: services.b.user: ann may not run tasks as root. Without a user, it runs as team-shop.',
-    '3: services.a.shm_size: asks for a shm_size',
-    '5: services.c.cap_add: asks for the capability NET_ADMIN,',
-    'An administrator can allow this with "meseta team set shop --users root --capabilities ALL --no-memory-limit".',
-  ])
-  await setTeam({ users: ['root'], capabilities: allCapabilities, memory_limit: false })
-  assert.equal((await plan(project)).changes, ['create', 'create'])
-  await w.stop()
-})
+for (const isOlder of [false, true])
+  test(`a refusal has a line of the file for each lack, and one command that allows all${isOlder ? ', also from an older scheduler' : ''}`, async () => {
+    const { w, setTeam, plan } = await member({}, { isOlder })
+    const project = [
+      service('a', 'privileged: true, shm_size: 1g'),
+      service('b', 'user: root'),
+      service('c', 'network_mode: "service:b", cap_add: [NET_ADMIN]'),
+    ].join('')
+    const { message } = await plan(project).catch((error) => error)
+    assert.equal(message.replaceAll(/^\S*compose.yaml:| (which|that) .*/gm, '').split('\n'), [
+      '3: services.a.privileged: asks for privileged,',
+      '4: services.b.user: ann may not run tasks as root. Without a user, it runs as team-shop.',
+      '3: services.a.shm_size: asks for a shm_size',
+      '5: services.c.cap_add: asks for the capability NET_ADMIN,',
+      'An administrator can allow this with "meseta team set shop --users root --capabilities ALL --no-memory-limit".',
+    ])
+    await setTeam({ users: ['root'], capabilities: allCapabilities, memory_limit: false })
+    assert.equal((await plan(project)).changes, ['create', 'create'])
+    await w.stop()
+  })
 
 test('the command also allows what a long refusal leaves out', async () => {
   const { w, plan } = await member()
@@ -133,20 +157,22 @@ test('the command also allows what a long refusal leaves out', async () => {
   await w.stop()
 })
 
-test('a member learns why her folder is not live', async () => {
-  const { w, client, plan, directory } = await member()
-  const { master } = client
-  client.master = async (call) => {
-    const answer = await master(call)
-    // Without an address, an agent may be on this machine.
-    for (const { agent_info } of answer.get_agents?.agents ?? []) agent_info.ip = undefined
-    return answer
-  }
-  writeFileSync(join(directory, 'app.conf'), '')
-  const { notes } = await plan(service('web', 'volumes: ["./app.conf:/app.conf"]'))
-  assert.match(notes, /no live folders, because your login .*app.conf\. .* mount_host_paths/)
-  await w.stop()
-})
+for (const isOlder of [false, true])
+  test(`a member learns why her folder is not live${isOlder ? ', also from an older scheduler' : ''}`, async () => {
+    const { w, client, plan, directory } = await member({}, { isOlder })
+    const { master } = client
+    client.master = async (call) => {
+      const answer = await master(call)
+      // Without an address, an agent may be on this machine.
+      for (const { agent_info } of answer.get_agents?.agents ?? []) agent_info.ip = undefined
+      return answer
+    }
+    writeFileSync(join(directory, 'app.conf'), '')
+    const { notes, dryRuns } = await plan(service('web', 'volumes: ["./app.conf:/app.conf"]'))
+    assert.match(notes, /no live folders, because your login .*app.conf\. .* mount_host_paths/)
+    assert.is(dryRuns, 2)
+    await w.stop()
+  })
 
 test('a member names a service by its project, with or without her team', async () => {
   const { w, client, apply } = await member()

@@ -1,28 +1,56 @@
 /** `meseta apply` and `meseta plan`: services and jobs from files. */
-import Type from 'typebox'
 import type { WorkChange } from '../../../protocol/work/index.ts'
-import { withCluster } from '../../cluster/connection.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
-import { readApplication } from '../../submit/application/application.ts'
-import { applyApplication, planApplication } from '../../submit/application/deploying.ts'
-import { composeSettings, orphanSetting } from '../../submit/application/project.ts'
-import { renderChanges, renderPlan } from '../../submit/applying.ts'
+import { applyWork, planWork, renderChanges, renderPlan } from '../../submit/applying.ts'
 import { roleSetting } from '../../submit/client.ts'
+import { applyApplication, planApplication } from '../../submit/compose/deploying.ts'
+import { targetOf } from '../../submit/compose/survey.ts'
+import { openFiles, workIn } from '../../submit/reading.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import {
+  type Application,
+  applicationOf,
+} from '../../workloads/import/compose/application/index.ts'
+import { checkProject } from '../../workloads/import/compose/checking.ts'
+import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import { command } from '../options/command.ts'
-import { fileSetting, filesOf } from '../options/files.ts'
+import {
+  type ComposeOptions,
+  composeSettings,
+  fileSetting,
+  filesOf,
+  orphanSetting,
+  projectIn,
+  sharingSetting,
+  siteOf,
+} from '../options/files.ts'
 
-const own = {
-  ...fileSetting,
-  ...composeSettings,
-  ...orphanSetting,
-  share_data: Type.Boolean({
-    description: 'Compose: let services write to data that a service outside the files writes to',
-    default: false,
-  }),
-}
+const own = { ...fileSetting, ...composeSettings, ...orphanSetting, ...sharingSetting }
 const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
+
+/**
+ * Finds the errors of the files first. What a Compose project becomes also depends on the cluster.
+ * @throws CommandError USAGE
+ */
+export async function readFiles(
+  paths: readonly string[],
+  options: ComposeOptions,
+  terminal: Terminal,
+): Promise<(client: ClusterClient) => Promise<Application | { documents: WorkloadDocuments }>> {
+  const files = openFiles(paths)
+  const project = projectIn(files, options, terminal)
+  if (project === undefined) {
+    const documents = workIn(files)
+    return async () => ({ documents })
+  }
+  const site = siteOf(options)
+  await checkProject(project, site, terminal)
+  const { remove_orphans: removesOrphans = false, share_data: sharesData = false } = options
+  const request = { project, site, removesOrphans, sharesData }
+  return async (client) => applicationOf(request, await targetOf(client, project), terminal)
+}
 
 /** A warning that came before a setup step is not repeated with the list of changes. */
 function warningOnce(terminal: Terminal): Terminal {
@@ -51,14 +79,17 @@ export const applyCommand = command({
   shared,
   own,
   async run({ options, operands, terminal }) {
-    const applicationIn = await readApplication(filesOf(options.file, operands), options, terminal)
+    const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
     return withCluster(options, async (client) => {
-      const application = await applicationIn(client)
+      const work = await workFor(client)
       const once = warningOnce(terminal)
-      const changes = await applyApplication(client, application, once)
+      const changes =
+        'needs' in work
+          ? await applyApplication(client, work, once)
+          : await applyWork(client, work.documents)
       terminal.out(renderChanges(changes, options.output, once))
       const applied = changes.filter((each): each is WorkChange => each.change !== 'remove')
-      await warnOfUnservedPorts(client, applied, application.documents, terminal)
+      await warnOfUnservedPorts(client, applied, work.documents, terminal)
     })
   },
 })
@@ -74,9 +105,13 @@ export const planCommand = command({
   shared,
   own,
   async run({ options, operands, terminal }) {
-    const applicationIn = await readApplication(filesOf(options.file, operands), options, terminal)
+    const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
     return withCluster(options, async (client) => {
-      const changes = await planApplication(client, await applicationIn(client), terminal)
+      const work = await workFor(client)
+      const changes =
+        'needs' in work
+          ? await planApplication(client, work, terminal)
+          : await planWork(client, work.documents)
       terminal.out(renderPlan(changes, options.output, terminal))
     })
   },

@@ -1,6 +1,16 @@
 /** The options of commands that read services and jobs from files. */
-import Type from 'typebox'
+import Type, { type Static, type TObject } from 'typebox'
 import { usage } from '../../base/command-error.ts'
+import { imageConfigReader } from '../../containers/images/config.ts'
+import type { OpenedFile } from '../../submit/reading.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { withUsageErrors } from '../../workloads/import/compose/checking.ts'
+import {
+  isCompose,
+  loadProject,
+  type Project,
+  type Site,
+} from '../../workloads/import/compose/index.ts'
 
 export const fileSetting = {
   file: Type.Array(Type.String(), {
@@ -15,4 +25,93 @@ export function filesOf(file: readonly string[], operands: readonly string[]): r
   const files = [...file, ...operands]
   if (files.length === 0) throw usage('no document given')
   return files
+}
+
+/** They decide which project the files are. */
+export const projectSettings = {
+  project_name: Type.String({
+    description: "Compose: name of the project (default: its name in the file, else its folder's)",
+    default: '',
+    short: 'p',
+    placeholder: 'NAME',
+  }),
+  env_file: Type.Array(Type.String(), {
+    description: 'Compose: file with variables, in place of the .env beside the first file',
+    default: [],
+    placeholder: 'FILE',
+  }),
+}
+
+export const composeSettings = {
+  ...projectSettings,
+  profile: Type.Array(Type.String(), {
+    description: 'Compose: also take the services of this profile',
+    default: [],
+    placeholder: 'NAME',
+  }),
+  images: Type.String({
+    description:
+      'Compose: where agents find the images of services with "build": a registry, or a directory of archives',
+    default: '',
+    placeholder: 'REGISTRY|DIR',
+  }),
+}
+
+export const orphanSetting = {
+  remove_orphans: Type.Boolean({
+    description:
+      "Compose: remove the project's services that have left the files, but keep their data",
+    default: false,
+  }),
+}
+
+export const sharingSetting = {
+  share_data: Type.Boolean({
+    description: 'Compose: let services write to data that a service outside the files writes to',
+    default: false,
+  }),
+}
+
+export type ComposeOptions = Partial<
+  Static<TObject<typeof composeSettings & typeof orphanSetting & typeof sharingSetting>>
+>
+
+/**
+ * The project of the files; undefined if they are not Compose files.
+ * @throws CommandError USAGE
+ */
+export function projectIn(
+  files: readonly OpenedFile[],
+  options: ComposeOptions,
+  { env }: Pick<Terminal, 'env'>,
+): Project | undefined {
+  const { project_name, env_file = [], profile = [], images } = options
+  if (!files.some(({ file }) => isCompose(file.content))) {
+    if (project_name || images || env_file.length + profile.length > 0)
+      throw usage('--project-name, --env-file, --profile and --images are for Compose files')
+    if (options.remove_orphans) throw usage('--remove-orphans is for Compose files')
+    if (options.share_data) throw usage('--share-data is for Compose files')
+    return undefined
+  }
+  const native = files.find(({ file }) =>
+    ['service', 'job'].some((key) => key in Object(file.content)),
+  )
+  if (native !== undefined)
+    throw usage(
+      `${native.path} is not a Compose file`,
+      'Give Compose files a command of their own.',
+    )
+  return withUsageErrors(() =>
+    loadProject(files, {
+      environment: env,
+      name: project_name,
+      envFiles: env_file,
+      profiles: profile,
+    }),
+  )
+}
+
+/** Where the conversion finds images. */
+export function siteOf({ images }: ComposeOptions): Site {
+  return { images: images || undefined, readImage: imageConfigReader() }
 }

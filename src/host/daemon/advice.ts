@@ -19,7 +19,7 @@ export function withAdviceOnServers(
   argv: readonly string[],
   env: Environment,
 ): CommandError {
-  const { code, message, cause } = error
+  const { code, message, cause, details } = error
   const isUsual = code === 'NO_SCHEDULER' || error.advice === advice(code)
   if (env.MESETA_NATS_URL || argv.some((each) => /^--(?:nats|config)(?:=|$)/.test(each)))
     return error
@@ -38,9 +38,9 @@ export function withAdviceOnServers(
   if (retirement) return retiredError(retirement)
   if (!isUsual || code === 'DENIED') return error
   if (code === 'NO_SCHEDULER')
-    return new CommandError(code, message, `${ofRestore} ${ofLeaders}`, { cause })
+    return new CommandError(code, message, `${ofRestore} ${ofLeaders}`, { cause, details })
   const next = code === 'CONNECTION_FAILED' ? ofBrokers : ofLeaders
-  return new CommandError(code, message, next, { cause })
+  return new CommandError(code, message, next, { cause, details })
 }
 
 /** Undefined unless the error is about the login of an agent, on a retired server that has none. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { orphansOf } from '../../../src/submit/application/orphans.ts'
+import { orphansOf } from '../../../src/workloads/import/compose/application/orphans.ts'
 import { deletablePaths, namesIn } from '../../../src/workloads/import/compose/index.ts'
 import { clusterWith, convert, load } from '../../support/compose.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,5 +1,5 @@
 /** A Compose project of a team whose tasks are held to their memory. */
-import { withinMemory } from '../../../src/submit/application/team-memory.ts'
+import { withinMemory } from '../../../src/workloads/import/compose/application/team-memory.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('compose in a team')

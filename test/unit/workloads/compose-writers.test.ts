@@ -1,7 +1,8 @@
 /** What becomes of the data when a service or a project of Compose gets another name. */
 import { mkdirSync, renameSync, statSync, symlinkSync } from 'node:fs'
-import { orphansOf } from '../../../src/submit/application/orphans.ts'
-import { refuseSecondWriters } from '../../../src/submit/application/writers.ts'
+import { liveWrites } from '../../../src/submit/compose/survey.ts'
+import { orphansOf } from '../../../src/workloads/import/compose/application/orphans.ts'
+import { refuseSecondWriters } from '../../../src/workloads/import/compose/application/writers.ts'
 import { leftStorage } from '../../../src/workloads/import/compose/index.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { clusterWith, convert } from '../../support/compose.ts'
@@ -36,7 +37,8 @@ function refusal(former, next, { orphans = [], state = {}, instance = {} } = {})
   }
   const cluster = clusterWith(former.role === next.role ? former.work : [], local)
   const client = { subjects: {}, scheduler: { send } }
-  return refuseSecondWriters(client, { ...next, orphans, cluster }).then(
+  const findWrites = (isWanted) => liveWrites(client, next.role, isWanted)
+  return refuseSecondWriters({ ...next, orphans, cluster }, findWrites).then(
     () => '',
     ({ message, advice }) => `${message} ${advice}`,
   )

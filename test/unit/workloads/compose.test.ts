@@ -1,9 +1,9 @@
 /** biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose writes its variables like that */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { roleOfProject } from '../../../src/submit/application/project.ts'
-import { withUsers } from '../../../src/submit/application/users.ts'
 import { readWork } from '../../../src/submit/reading.ts'
+import { withUsers } from '../../../src/workloads/import/compose/application/users.ts'
+import { roleOfProject } from '../../../src/workloads/import/compose/checking.ts'
 import { namesIn, warningLines } from '../../../src/workloads/import/compose/index.ts'
 import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
 import { clusterWith, convert, load, web } from '../../support/compose.ts'

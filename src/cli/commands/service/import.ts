@@ -2,18 +2,11 @@
 import { relative } from 'node:path'
 import { usage } from '../../../base/command-error.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
-import {
-  type ComposeOptions,
-  composeSettings,
-  convert,
-  projectIn,
-  roleOfProject,
-  siteOf,
-} from '../../../submit/application/project.ts'
 import { roleSetting } from '../../../submit/client.ts'
 import { openForeignFiles } from '../../../submit/reading.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { convertChecked, roleOfProject } from '../../../workloads/import/compose/checking.ts'
 import {
   findingText,
   type Location,
@@ -22,6 +15,7 @@ import {
 import { type Imported, importDocuments } from '../../../workloads/import/index.ts'
 import { tomlTable, tomlValue } from '../../../workloads/toml-text.ts'
 import { command } from '../../options/command.ts'
+import { type ComposeOptions, composeSettings, projectIn, siteOf } from '../../options/files.ts'
 
 export const serviceImport = command({
   name: 'import',
@@ -73,7 +67,7 @@ async function importProject(
   terminal: Terminal,
 ): Promise<void> {
   const role = roleOfProject(project, options.role || undefined)
-  const { work, secrets } = await convert(project, siteOf(options), terminal)
+  const { work, secrets } = await convertChecked(project, siteOf(options), terminal)
   const note = (at: Location, problem: string) =>
     terminal.note(`warning: ${findingText({ ...at, problem, isError: false })}`)
   for (const { at, name } of secrets)

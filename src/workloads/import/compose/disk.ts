@@ -47,10 +47,6 @@ export function fileTextOf(path: string, at: Location): string {
   return text.value
 }
 
-export function unsetProblem(name: string): string {
-  return `uses the variable ${name}, which is not set; it counts as empty`
-}
-
 export function readEnvFile(
   path: string,
   at: Location,
@@ -61,7 +57,7 @@ export function readEnvFile(
   const lineAt = (line: number) => ({ file: shownPath(path), line, path: [] })
   const values = parseEnvFile(text, {
     ...options,
-    onUnset: (name, line) => findings.warn(lineAt(line), `this line ${unsetProblem(name)}`),
+    onUnset: (name, line) => findings.warnOfUnset(lineAt(line), name),
   })
   if (values.ok) return values.value
   throw new ComposeError(lineAt(values.error.line), values.error.problem)

@@ -3,6 +3,7 @@
  * by its name. So labels record which volume the data is.
  */
 
+import { createHash } from 'node:crypto'
 import { relative } from 'node:path'
 import { namedStorage } from '../../storage.ts'
 import { type Group, storageOf } from './documents.ts'
@@ -111,4 +112,10 @@ export function deletablePaths(
     const volume = recorded.get(path)
     return volume ? mayDelete(volume) : mounts.filter(({ target }) => target === path).every(isOwn)
   })
+}
+
+/** The id of a volume ends with its directory, or with a digest if that is an absolute path. */
+export function isVolumeAt(id: string, path: string): boolean {
+  const digest = createHash('sha256').update(path).digest('hex').slice(0, 8)
+  return id.endsWith(`-${path.startsWith('/') ? digest : path}`)
 }

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { type DocumentFile, readFile } from '../../files.ts'
 import { isTable, Literal } from '../../literal.ts'
-import { bytesOf, pathOf, readEnvFile, shownPath, unreadable, unsetProblem } from './disk.ts'
+import { bytesOf, pathOf, readEnvFile, shownPath, unreadable } from './disk.ts'
 import { longForm, merge, withoutTags } from './merge.ts'
 import { type Content, Findings, type Location, Value } from './value.ts'
 import { interpolate } from './variables.ts'
@@ -35,6 +35,8 @@ export interface Project {
   readonly services: ReadonlyMap<string, Value>
   readonly inactive: ReadonlyMap<string, Value>
   readonly findings: Findings
+  /** Reads the same files again, because each conversion leaves its findings in the project. */
+  readonly reload: () => Project
 }
 
 /** What the values of one file are read with. */
@@ -77,7 +79,8 @@ export function loadProject(files: readonly ComposeFile[], options: ProjectOptio
     const isActive = own.length === 0 || ['*', ...own].some((each) => profiles.includes(each))
     ;(isActive ? services : inactive).set(key, service)
   }
-  return { name, directory, environment, top, services, inactive, findings }
+  const reload = () => loadProject(files, options)
+  return { name, directory, environment, top, services, inactive, findings, reload }
 }
 
 /** The scope with the variables of these files, or else of `.env`. Those that it has win. */
@@ -204,7 +207,7 @@ function contentsOf({ path, file }: ComposeFile, scope: Scope, keys?: readonly s
     if (typeof given !== 'string') return null
     const text = interpolate(given, {
       get: (variable) => environment.get(variable),
-      onUnset: (variable) => findings.warn(at, unsetProblem(variable)),
+      onUnset: (variable) => findings.warnOfUnset(at, variable),
     })
     if (!text.ok) findings.refuse(at, text.error)
     return text.ok ? text.value : given

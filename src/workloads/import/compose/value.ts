@@ -17,6 +17,13 @@ export interface Finding extends Location {
   /** The end of a sentence that begins with the path. */
   readonly problem: string
   readonly isError: boolean
+  /** The variable that is not set, if that is the problem. */
+  readonly unset?: string
+}
+
+/** Takes lines for the user. */
+export interface Notes {
+  note(line: string): void
 }
 
 /** `compose.yaml:4: services.web.privileged is not converted` */
@@ -57,6 +64,13 @@ export class Findings {
 
   warn({ file, line, path }: Location, problem: string): void {
     this.#add({ file, line, path, problem, isError: false })
+  }
+
+  /** @param at has no path in a file of variables */
+  warnOfUnset({ file, line, path }: Location, unset: string): void {
+    const subject = path.length === 0 ? 'this line ' : ''
+    const problem = `${subject}uses the variable ${unset}, which is not set; it counts as empty`
+    this.#add({ file, line, path, problem, isError: false, unset })
   }
 
   refuse(at: Location, problem: string): void {

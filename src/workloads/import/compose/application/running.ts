@@ -1,25 +1,26 @@
 /** Services of Compose that run without some of what their file or their image says. */
 import { isDeepStrictEqual } from 'node:util'
-import type { WorkChange } from '../../../protocol/work/index.ts'
-import { qualifyName } from '../../../protocol/work/names.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
-import type { Converted } from '../../workloads/import/compose/index.ts'
+import type { WorkChange } from '../../../../../protocol/work/index.ts'
+import { qualifyName } from '../../../../../protocol/work/names.ts'
+import type { Converted } from '../index.ts'
+import type { Notes } from '../value.ts'
+
+export function asBefore(each: Converted): Converted {
+  return { ...each, document: each.asBefore ?? each.document }
+}
 
 /**
  * An unchanged file must restart nothing, least of all a database. So such a service stays as it is
  * until its instances are replaced for another reason.
+ * @param changes of a dry run with all of the work as before
  */
-export async function withRunningKept(
+export function withRunningKept(
   work: readonly Converted[],
   role: string,
-  plan: (work: readonly Converted[]) => Promise<readonly WorkChange[]>,
-  terminal: Pick<Terminal, 'note'>,
-): Promise<readonly Converted[]> {
-  const asBefore = (each: Converted) => ({ ...each, document: each.asBefore ?? each.document })
+  changes: readonly WorkChange[],
+  notes: Notes,
+): readonly Converted[] {
   const candidates = work.filter((each) => each.asBefore !== undefined)
-  if (candidates.length === 0) return work
-  // The others may give up a route that one of these takes.
-  const changes = await plan(work.map(asBefore))
   const kept = candidates.filter(({ kind, name }) => {
     const full = qualifyName(name, role)
     const { change } = changes.find((each) => each.kind === kind && each.name === full) ?? {}
@@ -33,11 +34,11 @@ export async function withRunningKept(
     return words.length > 0 ? [`${name} (${words.join(', ')})`] : []
   })
   if (lacks.length > 0)
-    terminal.note(
+    notes.note(
       `warning: these keep running without some settings of the file or the image, until they next change or you remove and apply them: ${lacks.join(', ')}`,
     )
   return work.map((each) => (kept.includes(each) ? asBefore(each) : each))
 }
 
-/** No key of the file stands for them. */
+/** No key of the file stands for these fields. */
 const UNSEEN = ['labels', 'all_ports', 'retries', 'update']

@@ -2,18 +2,14 @@
  * The users of a Compose project's tasks. Files keep their owner, so a change of what a team may do
  * must not change who runs a service with data.
  */
-import type { Team } from '../../../protocol/teams.ts'
-import { qualifyName } from '../../../protocol/work/names.ts'
-import { CommandError } from '../../base/command-error.ts'
-import type { Terminal } from '../../terminal/terminal.ts'
-import {
-  type ClusterFacts,
-  type Converted,
-  findingText,
-} from '../../workloads/import/compose/index.ts'
-import { partsOf, tasksOf } from '../../workloads/parts.ts'
-import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../../workloads/spec.ts'
-import { namedStorage, ownStorage, usesStorage } from '../../workloads/storage.ts'
+import type { Team } from '../../../../../protocol/teams.ts'
+import { qualifyName } from '../../../../../protocol/work/names.ts'
+import { CommandError } from '../../../../base/command-error.ts'
+import { partsOf, tasksOf } from '../../../parts.ts'
+import type { JobDocument, ServiceDocument, WorkloadDocuments } from '../../../spec.ts'
+import { namedStorage, ownStorage, usesStorage } from '../../../storage.ts'
+import { type ClusterFacts, type Converted, findingText } from '../index.ts'
+import type { Notes } from '../value.ts'
 
 export interface UserRules {
   readonly role: string
@@ -36,19 +32,17 @@ interface Entry {
   readonly part: string
   readonly task: Identity
   readonly document: Document
-  /** What the cluster has of those two. */
+  /** The task and the document as the cluster has them. */
   readonly before: Identity | undefined
   readonly stored: Document | undefined
 }
-
-type Notes = Pick<Terminal, 'note'>
 
 /** @throws CommandError DENIED with a line for each service that must name a user */
 export function withUsers(
   documents: WorkloadDocuments,
   converted: readonly Converted[],
   rules: UserRules,
-  terminal: Notes,
+  notes: Notes,
 ): WorkloadDocuments {
   const result = structuredClone(documents)
   const entries = converted.flatMap((of) => {
@@ -60,8 +54,8 @@ export function withUsers(
     )
   })
   const unnamed = entries.filter(({ task }) => task.user === undefined)
-  if (!rules.mayUseRoot) checkWithoutRoot(entries, unnamed, rules, terminal)
-  else if (rules.team !== undefined) keepTeamUser(unnamed, rules.team, rules, terminal)
+  if (!rules.mayUseRoot) checkWithoutRoot(entries, unnamed, rules, notes)
+  else if (rules.team !== undefined) keepTeamUser(unnamed, rules.team, rules, notes)
   for (const { task, before } of entries) {
     // The image may have other ids for the name than it had so far.
     const wasPlain = before?.user === task.user && before?.image_user === undefined
@@ -81,7 +75,7 @@ function keepTeamUser(
   unnamed: readonly Entry[],
   { user: { name: user }, own_user }: Team,
   { cluster }: UserRules,
-  terminal: Notes,
+  notes: Notes,
 ): void {
   const all = [...cluster.service.values(), ...cluster.job.values()] as unknown as Document[]
   const storageOf = (...some: Document[]) => some.flatMap((each) => [...namedStorage(each).keys()])
@@ -93,7 +87,7 @@ function keepTeamUser(
   )
   for (const { task } of kept) task.user = user
   if (kept.length > 0)
-    terminal.note(
+    notes.note(
       `These run as ${user}, as the project did so far: ${namesOf(kept)}. To switch one, give it a user, as in "user: root"; its files keep their owner.`,
     )
   // Nothing records who wrote the data of a project that was removed.
@@ -103,7 +97,7 @@ function keepTeamUser(
     Object.keys(ownStorage(document) ?? {}).some((path) => cluster.hasOwnData(of.name, path))
   const unsure = unnamed.filter((each) => !each.stored && !kept.includes(each) && hasOldData(each))
   if (own_user && unsure.length > 0)
-    terminal.note(
+    notes.note(
       `warning: these get existing storage, and run as the user of their image: ${namesOf(unsure)}. If ${user} wrote the data, set "user: ${user}".`,
     )
 }
@@ -113,7 +107,7 @@ function checkWithoutRoot(
   entries: readonly Entry[],
   unnamed: readonly Entry[],
   { team }: UserRules,
-  terminal: Notes,
+  notes: Notes,
 ): void {
   const hasData = ({ before, stored }: Entry) => before?.image_user && usesStorage(stored ?? {})
   const missing = team?.own_user ? unnamed.filter(hasData) : unnamed
@@ -132,11 +126,9 @@ function checkWithoutRoot(
   }
   const losesImageIds = entries.some(({ task, before }) => task.user && before?.image_user)
   if (!team?.own_user || losesImageIds)
-    terminal.note(
-      'Your login may not use root, so a user that a host knows gets its ids from there.',
-    )
+    notes.note('Your login may not use root, so a user that a host knows gets its ids from there.')
   if (unnamed.length > 0)
-    terminal.note(
+    notes.note(
       "Services that name no user run as your team's user, not as the user of their image.",
     )
 }

@@ -1,13 +1,10 @@
 /** Compose projects of a team whose tasks are held to their memory. */
-import type { Terminal } from '../../terminal/terminal.ts'
-import { tasksOf } from '../../workloads/parts.ts'
-import type { WorkloadDocuments } from '../../workloads/spec.ts'
+import { tasksOf } from '../../../parts.ts'
+import type { WorkloadDocuments } from '../../../spec.ts'
+import type { Notes } from '../value.ts'
 
 /** A team's tasks get only the memory that they request, so a limit in the file becomes the request. */
-export function withinMemory(
-  documents: WorkloadDocuments,
-  terminal: Pick<Terminal, 'note'>,
-): WorkloadDocuments {
+export function withinMemory(documents: WorkloadDocuments, notes: Notes): WorkloadDocuments {
   const result = structuredClone(documents)
   const unlimited: string[] = []
   for (const [name, document] of [
@@ -25,7 +22,7 @@ export function withinMemory(
     }
   }
   if (unlimited.length > 0)
-    terminal.note(
+    notes.note(
       `warning: the team limits the memory of ${unlimited.join(', ')}. For more, set mem_limit.`,
     )
   return result

@@ -2,17 +2,17 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import {
   GetInstances,
-  GetService,
   RetryService,
   type ServiceFailure,
   type ServiceState,
 } from '../../../protocol/work/index.ts'
+import { findReason } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { advisedName, callScheduler } from '../client.ts'
-import type { Application } from './application.ts'
+import type { Application } from '../../workloads/import/compose/application/index.ts'
+import { advisedName, callScheduler, describeService } from '../client.ts'
 
 const LOOK_MS = 250
 /** A program may fail for a while, until what it needs has come up. Both must be reached. */
@@ -64,11 +64,7 @@ export async function awaitService(
   }
   /** Resolves with the service, unless it is ready for the one that needs it. */
   const look = async (by: string, name: string): Promise<ServiceState | undefined> => {
-    const {
-      service,
-      failures = [],
-      completed = [],
-    } = (await callScheduler(client, GetService, { get_service: { name } })).get_service
+    const { service, failures = [], completed = [] } = await describeService(client, name)
     const { outcome, version } = service
     // The former version may be ready, but the job expects the new one.
     if (by === job && isUpdated && outcome !== undefined && outcome.version > version)
@@ -89,7 +85,7 @@ export async function awaitService(
     watch.unhealthySinceMs = isSick ? (watch.unhealthySinceMs ?? clock.now()) : undefined
     const problem = problemOf(service, watch, clock.now())
     if (problem !== undefined) giveUp(name, problem)
-    if (service.reason?.includes('waits for'))
+    if (findReason(service, 'AWAITS_SERVICES') !== undefined)
       for (const other of needs.get(name) ?? [])
         if (other in documents.service) await look(name, other)
     return service

@@ -1,0 +1,171 @@
+import { realpathSync, statSync } from 'node:fs'
+import { networkInterfaces } from 'node:os'
+import { CompareDirectory, GetTeams } from '../../../protocol/operator/index.ts'
+import { err, ok } from '../../../protocol/result.ts'
+import type { Team } from '../../../protocol/teams.ts'
+import type { AgentState } from '../../../protocol/v1/state.ts'
+import { GetJob, GetServices } from '../../../protocol/work/index.ts'
+import {
+  type Namespaces,
+  namespaceOf,
+  qualifyName,
+  roleOfName,
+  shortName,
+} from '../../../protocol/work/names.ts'
+import { systemHost } from '../../adapters/system/system-host.ts'
+import { CommandError } from '../../base/command-error.ts'
+import { directoryProof } from '../../base/directory-proof.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
+import { agentIdOf } from '../../cluster/reserved.ts'
+import { isTemporaryAgent } from '../../cluster/temporary.ts'
+import { teamOfRole } from '../../security/acl/index.ts'
+import type { Target } from '../../workloads/import/compose/application/index.ts'
+import type { LiveWrite } from '../../workloads/import/compose/application/writers.ts'
+import { roleOfProject } from '../../workloads/import/compose/checking.ts'
+import { namesIn, type Project } from '../../workloads/import/compose/index.ts'
+import { isVolumeAt } from '../../workloads/import/compose/own-data.ts'
+import type { ServiceDocument } from '../../workloads/spec.ts'
+import { isBelow } from '../../workloads/task-files.ts'
+import { writesOf } from '../../workloads/writes.ts'
+import { dryRun } from '../applying.ts'
+import {
+  callScheduler,
+  describeService,
+  inAllRoles,
+  instancesOf,
+  roleOf,
+  unlessMissing,
+} from '../client.ts'
+import { packFiles } from '../local-files.ts'
+import { namesInRole } from '../names.ts'
+import { visibleAgents } from '../planning.ts'
+import { homesOf, readNamedStorage } from '../storage.ts'
+
+/** What the cluster has in the project's role. */
+export async function contentsOf(client: ClusterClient, project: Project) {
+  const ofLogin = async () =>
+    ((await callScheduler(client, GetServices, {})) as Namespaces).login_role
+  const role = roleOfProject(project, roleOf(client) ?? (await ofLogin()))
+  const [service, job, { all, fullName }] = await Promise.all([
+    storedDocuments(client, 'service', role),
+    storedDocuments(client, 'job', role),
+    readNamedStorage(inAllRoles(client)),
+  ])
+  const storage = all.filter(({ name }) => name === fullName(qualifyName(shortName(name), role)))
+  return { role, service, job, storage, visibleStorage: all.map(({ name }) => name) }
+}
+
+export async function targetOf(client: ClusterClient, project: Project): Promise<Target> {
+  const contents = await contentsOf(client, project)
+  const { role, service, storage: named } = contents
+  const own = namesIn(project)
+  const full = (name: string) => qualifyName(name, role)
+  const [homes, agents, team] = await Promise.all([
+    Promise.all(own.work.map(async (name) => [name, await homesOf(client, full(name))] as const)),
+    visibleAgents(client),
+    teamOf(client, role),
+  ])
+  const workDirs = await Promise.all(agents.map((each) => workDirOf(client, each, project)))
+  const local = agents.filter((_, index) => workDirs[index] !== undefined)
+  const running = own.work.filter((name) => service.has(name))
+  const instances = await Promise.all(running.map((name) => instancesOf(client, full(name))))
+  const places = [
+    ...instances.flat(),
+    ...homes.flatMap(([, all]) => all),
+    ...named.flatMap(
+      ({ name, location }) => (own.mountsStorage(shortName(name)) && location) || [],
+    ),
+  ]
+  return {
+    ...contents,
+    team,
+    isMemoryLimited: team?.memory_limit ?? false,
+    removed: new Map(homes.map(([name, [home]]) => [name, { labels: home?.labels }])),
+    hasOwnData(name, path) {
+      const { storage = {}, files = {} } = (service.get(name) ?? {}) as Partial<ServiceDocument>
+      if (typeof storage[path] === 'number') return true
+      if (Object.keys(files).some((each) => each === path || isBelow(each, path))) return false
+      const all = new Map(homes).get(name) ?? []
+      return all.some(({ volumes }) => Object.keys(volumes).some((id) => isVolumeAt(id, path)))
+    },
+    storage: new Set(named.map(({ name }) => shortName(name))),
+    hosts: [...new Set(places.map(({ hostname }) => hostname))],
+    localHosts: [...new Set(local.map(({ agent_info }) => agent_info.hostname))].sort(),
+    hasOtherHosts: local.length < agents.length,
+    isTemporary: workDirs.some((path) => path !== undefined && isTemporaryAgent(path)),
+    dryRun: (documents) =>
+      dryRun(client, packFiles(documents)).then(ok, (error) => {
+        if (error instanceof CommandError) return err(error)
+        throw error
+      }),
+    findWrites: (isWanted) => liveWrites(client, role, isWanted),
+  }
+}
+
+/** The writes of the services that run or may start again. Names in `role` always have that prefix. */
+export async function liveWrites(
+  client: ClusterClient,
+  role: string,
+  isWanted: (name: string) => boolean,
+): Promise<LiveWrite[]> {
+  const answer = await callScheduler(inAllRoles(client), GetServices, {})
+  const all = answer.get_services.services.map(async ({ name: listed, count, completed = 0 }) => {
+    const isInRole = roleOfName(listed) === namespaceOf(role, answer as Namespaces)
+    const [name, exact] = [isInRole ? qualifyName(listed, role) : listed, qualifyName(listed, '*')]
+    if (!isWanted(name) || count <= completed) return []
+    const found = await unlessMissing(describeService(client, exact))
+    if (found === undefined) return []
+    const writes = writesOf(name, { ...found.document, count } as unknown as ServiceDocument)
+    const hasPaths = writes.some(({ kind }) => kind === 'path')
+    const instances = hasPaths ? await instancesOf(client, exact) : []
+    return writes.map((write) => ({ ...write, instances: write.kind === 'path' ? instances : [] }))
+  })
+  return (await Promise.all(all)).flat()
+}
+
+/** The documents of a role, by short name. */
+async function storedDocuments(client: ClusterClient, kind: 'service' | 'job', role: string) {
+  const documentOf = async (name: string) =>
+    kind === 'job'
+      ? (await callScheduler(client, GetJob, { get_job: { name } })).get_job.document
+      : (await describeService(client, name)).document
+  const entries = (await namesInRole(client, kind, role)).map(async (name) => {
+    const document = await unlessMissing(documentOf(qualifyName(name, role)))
+    return document === undefined ? [] : [[name, document] as const]
+  })
+  return new Map((await Promise.all(entries)).flat())
+}
+
+/** Undefined unless the agent sees the project's directory as this command does. */
+async function workDirOf(client: ClusterClient, agent: AgentState, project: Project) {
+  // An agent on another machine need not be asked, and may be slow to answer.
+  if (!agent.active || !mayBeHere(agent)) return undefined
+  const directory = realpathSync(project.directory)
+  const bootId = await systemHost.bootId()
+  const proofNow = () => directoryProof(bootId, statSync(directory).mtimeMs)
+  try {
+    for (let attempt = 0; attempt < 5; attempt++) {
+      const compare_directory = { directory, proof: proofNow() }
+      const answer = await client.agent(agentIdOf(agent), CompareDirectory, { compare_directory })
+      // A program may have changed the directory meanwhile.
+      if (answer.same || proofNow() === compare_directory.proof) return answer.work_dir
+    }
+  } catch (error) {
+    // An agent before 0.4.0 does not know the call.
+    if (!(error instanceof CommandError)) throw error
+  }
+  return undefined
+}
+
+function mayBeHere({ agent_info: { hostname, ip } }: AgentState): boolean {
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
+  const [ours, theirs] = [systemHost.hostname, hostname].map((name) => name.split('.')[0])
+  return ip === undefined || ours === theirs || addresses.some(({ address }) => address === ip)
+}
+
+/** A master before 0.4.0 does not know the call. */
+async function teamOf(client: ClusterClient, role: string): Promise<Team | undefined> {
+  const answer = await client.master(GetTeams).catch(() => undefined)
+  const teamRoles = new Map(answer?.get_teams.teams.map(({ name, settings }) => [name, settings]))
+  return teamOfRole({ teamRoles }, role)
+}

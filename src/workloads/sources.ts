@@ -1,0 +1,36 @@
+/** The local files and modules that documents name. */
+import { resolve } from 'node:path'
+import { localModuleOf } from './module.ts'
+import type { JobDocument, ServiceDocument, WorkloadDocuments } from './spec.ts'
+import { isLocal, mapFiles } from './task-files.ts'
+
+type Document = ServiceDocument | JobDocument
+
+export function mapDocuments<Documents extends Partial<WorkloadDocuments>>(
+  documents: Documents,
+  change: (document: Document, kind: string, name: string) => Document,
+): Documents {
+  const changed = (['service', 'job'] as const).flatMap((kind) => {
+    const all = documents[kind]
+    if (all === undefined) return []
+    const each = Object.entries<Document>(all).map(([name, own]) => [name, change(own, kind, name)])
+    return [[kind, Object.fromEntries(each)]]
+  })
+  return { ...documents, ...Object.fromEntries(changed) }
+}
+
+/** Sources are relative to the directory of their document. */
+export function withSourcesFrom<Documents extends Partial<WorkloadDocuments>>(
+  documents: Documents,
+  directory: string,
+): Documents {
+  return mapDocuments(documents, (document) => {
+    const module = localModuleOf(document)
+    const own =
+      module === undefined ? document : { ...document, module: resolve(directory, module) }
+    return mapFiles(own, ({ source, ...rest }) => ({
+      ...rest,
+      source: source !== undefined && isLocal(source) ? resolve(directory, source) : source,
+    }))
+  })
+}
