@@ -79,7 +79,8 @@ export function validator<const Members extends readonly Message[]>(
     if (!declared) {
       if (refused.has(type as string)) return fail('UNSUPPORTED_CALL', { type, supported })
       const fault = type === undefined || type === null ? 'is missing; it ' : ''
-      return invalid(`type: ${fault}must be one of ${supported.join(', ')}`)
+      const problem = `type: ${fault}must be one of ${supported.join(', ')}`
+      return fail('INVALID_MESSAGE', { problem, field: 'type' })
     }
     const body = fromJson(declared.body, value)
     const problem = declared.check(body) || (refusesDryRuns && dryRunProblem(value))

@@ -45,3 +45,11 @@ export const ChangeMembers = message(
     waiting: Type.Optional(Type.String()),
   }),
 )
+
+/** In the details of a refusal of CHANGE_MEMBERS. */
+export interface QuorumFault {
+  /** `at_risk`: the log has a quorum, but would have none after the change. */
+  readonly quorum: 'absent' | 'at_risk'
+  /** Says which members cannot vote. */
+  readonly reason: string
+}

@@ -67,11 +67,6 @@ export function splitTaskId(id: string): { readonly task_id: string; readonly pa
   return isPartTaskId(id) ? { task_id: id.slice(0, dot), part: id.slice(dot + 1) } : { task_id: id }
 }
 
-/** The init task or sidecar that the reason for the failure of an instance names. */
-export function failedPartOf(reason = ''): string | undefined {
-  return /^the (?:init task|sidecar) \S+\.([\w-]+) ended: /.exec(reason)?.[1]
-}
-
 /** The call with another name for its service or job, if it names one. */
 export function withName<Call extends { readonly type: string }>(
   call: Call,

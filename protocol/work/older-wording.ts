@@ -3,13 +3,13 @@
  * change. Nothing else may decide by the wording of a message.
  */
 import type { ErrorBody } from '../errors.ts'
+import type { QuorumFault } from '../log/members.ts'
 import type { WorkChange } from './apply.ts'
-import { failedPartOf } from './names.ts'
 import type { FailureCause, Finding, Reason, RefusalDetails } from './reasons.ts'
 
 /** From the message of a status, or the reason of a failure. */
 export function causeInText(text = ''): FailureCause {
-  const failed_part = failedPartOf(text)
+  const [, failed_part] = /^the (?:init task|sidecar) \S+\.([\w-]+) ended: /.exec(text) ?? []
   const [, missing_volume] = /^the directory of the volume (\S+)/.exec(text) ?? []
   return {
     ...(/^its health check failed|was unhealthy$/.test(text) && { unhealthy: true }),
@@ -29,8 +29,10 @@ export function blamesTask(reason: string | undefined, index: number): boolean {
 }
 
 /** Whether the node is too old to know the call. */
-export function isUnknownCall({ code, message }: Pick<ErrorBody, 'code' | 'message'>): boolean {
-  return code === 'INVALID_MESSAGE' && message.includes('must be one of')
+export function isUnknownCall({ code, message, details }: ErrorBody): boolean {
+  return (
+    code === 'INVALID_MESSAGE' && (details?.field === 'type' || message.includes('must be one of'))
+  )
 }
 
 /** What the scheduler has refused in the documents of a call. */
@@ -47,7 +49,7 @@ export function refusalsOf({ code, message, details }: ErrorBody): readonly Find
   }))
 }
 
-/** Those warnings of a change that programs decide by. */
+/** The warnings of a change that programs decide by. */
 export function warningsInText({ kind, name, warnings = [] }: WorkChange): Finding[] {
   return warnings.flatMap((message) => {
     const [, secret] = /^needs the secret (\S+), which is not set/.exec(message) ?? []
@@ -69,4 +71,46 @@ export function findReason(
   return reasons === undefined
     ? reasonPatterns[code].exec(reason)?.[0]
     : reasons.find((each) => each.code === code)?.message
+}
+
+/** The cause of the failure of an instance, or of a task of a job. */
+export function causeOf(
+  failure: FailureCause & { readonly reason?: string | undefined },
+): FailureCause {
+  return { ...causeInText(failure.reason), ...failure }
+}
+
+/** Whether the scheduler has refused a document because it cannot give logins to tasks. */
+export function refusesLogins({ code, message, details }: ErrorBody): boolean {
+  const { refusals } = (details ?? {}) as RefusalDetails
+  return refusals === undefined
+    ? code === 'INVALID_MESSAGE' && /\blogin\b/.test(message)
+    : refusals.some((each) => each.code === 'LOGIN_UNAVAILABLE')
+}
+
+/** Whether the scheduler is too old to know the field `headroom`. */
+export function refusesHeadroom({ code, message }: ErrorBody): boolean {
+  return code === 'INVALID_MESSAGE' && /headroom:? is unknown/.test(message)
+}
+
+/** Whether the servers have refused the notice of a host because they have no record of its login. */
+export function isUnknownLogin({ message, details }: ErrorBody): boolean {
+  return details?.login === 'unknown' || message.includes('the cluster does not know this login')
+}
+
+/** Why a log has refused to change its members, if it lacks a quorum or would lose it. */
+export function quorumFaultOf({ message, details = {} }: ErrorBody): QuorumFault | undefined {
+  if (details.quorum !== undefined) return details as unknown as QuorumFault
+  const [, verb, reason = ''] = /the log (has no|would lose its) quorum: (.*)/.exec(message) ?? []
+  return verb === undefined
+    ? undefined
+    : { quorum: verb === 'has no' ? 'absent' : 'at_risk', reason }
+}
+
+/** Whether an agent lacks a feature only because its operator has not switched it on. */
+export function isSwitchedOff(feature: {
+  readonly missing?: string
+  readonly switched_off?: boolean
+}): boolean {
+  return feature.switched_off ?? feature.missing?.startsWith('start it with --') ?? false
 }

@@ -58,7 +58,7 @@ async function advised(
 ): Promise<unknown> {
   const codes = ['NO_LEADER', 'NO_SCHEDULER', 'CONNECTION_FAILED', 'DENIED']
   if (!(error instanceof CommandError)) return error
-  const lacksLogin = error.code === 'USAGE' && error.message.includes('credentials file')
+  const lacksLogin = error.details.missing_credentials !== undefined
   if (!lacksLogin && !codes.includes(error.code)) return error
   return import('../host/daemon/advice.ts')
     .then(({ withAdviceOnServers }) => withAdviceOnServers(error, argv, env))

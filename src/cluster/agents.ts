@@ -87,3 +87,13 @@ export async function agentNamed(
   })
   return { id: { value: id }, name: names[0] ?? id }
 }
+
+/** None if the master does not tell: a warning is no reason to hold up a change. */
+export async function visibleAgents(client: ClusterClient): Promise<readonly AgentState[]> {
+  try {
+    return await agentsOf(client)
+  } catch (error) {
+    if (error instanceof CommandError) return []
+    throw error
+  }
+}

@@ -14,7 +14,7 @@ import { isUnreachable, natsTransport } from '../adapters/nats/nats.ts'
 import { tlsOption } from '../adapters/nats/tls-files.ts'
 import { systemClock } from '../adapters/system/system-clock.ts'
 import { systemRandom } from '../adapters/system/system-random.ts'
-import { CommandError, commandError, usage } from '../base/command-error.ts'
+import { CommandError, codeOf, commandError, usage } from '../base/command-error.ts'
 import { askList, askOnce, type Carrier } from '../client/operator-calls.ts'
 import { SchedulerCalls } from '../client/scheduler-calls.ts'
 import { type Connection, type Transport, TransportError } from '../runtime/ports.ts'
@@ -127,9 +127,10 @@ function withReasons(transport: Transport, file: string): Transport {
       try {
         return await transport.connect(options)
       } catch (error) {
-        if (isUnreachable((error as Error).cause)) throw error
+        const { message, cause } = error as Error
+        if (isUnreachable(cause)) throw error
         const { explainRefusal } = await import('./refused-login.ts')
-        const problem = explainRefusal(file, (error as Error).message, Date.now())
+        const problem = explainRefusal(file, message, Date.now(), cause)
         if (problem === undefined) throw error
         throw new TransportError('CONNECT_FAILED', problem, { cause: error })
       }
@@ -147,7 +148,9 @@ function checkReadable(path: string): void {
   try {
     accessSync(path, constants.R_OK)
   } catch (error) {
-    throw usage(`could not read the credentials file: ${(error as Error).message}`)
+    const problem = `could not read the credentials file: ${(error as Error).message}`
+    const details = codeOf(error) === 'ENOENT' ? { missing_credentials: path } : {}
+    throw new CommandError('USAGE', problem, advice('USAGE'), { details })
   }
 }
 
@@ -287,7 +290,10 @@ export async function withCluster<T>(
     const { code, message } = error as CommandError
     if (code !== 'DENIED' || options.nats_credentials === '') throw error
     const { explainToMember } = await import('./refused-login.ts')
-    throw explainToMember(credentialsFileOf(options.nats_credentials), message) ?? error
+    throw (
+      explainToMember(credentialsFileOf(options.nats_credentials), message, options.cluster) ??
+      error
+    )
   } finally {
     await cluster.close()
   }

@@ -1,5 +1,6 @@
 /** The members of the cluster's logs, and how an operator changes them. */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Details } from '../../protocol/errors.ts'
 import { ChangeMembers } from '../../protocol/log.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
@@ -221,7 +222,7 @@ async function changeOne(
       }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
-      if (error.code === 'CONFLICT') throw refusal(error.message)
+      if (error.code === 'CONFLICT') throw refusal(error.message, error.details)
       waiting = `${guide} does not answer`
     }
     if (waiting !== told) progress?.(`${log}: ${waiting}`)
@@ -258,6 +259,8 @@ async function guideOf(
   return fallback
 }
 
-function refusal(message: string): CommandError {
-  return new CommandError('CONFLICT', message, 'To see the members: meseta log members')
+function refusal(message: string, details?: Details): CommandError {
+  return new CommandError('CONFLICT', message, 'To see the members: meseta log members', {
+    details,
+  })
 }

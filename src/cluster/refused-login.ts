@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { taskOfPrincipal } from '../../protocol/task-logins.ts'
 import { loginTags } from '../../protocol/teams.ts'
+import { isUntrusted } from '../adapters/nats/failures.ts'
 import { CommandError } from '../base/command-error.ts'
 import { claimsOf, isIssued, tagsOf } from '../security/broker/tokens.ts'
 import { timestamp } from '../terminal/times.ts'
@@ -9,7 +10,12 @@ import { timestamp } from '../terminal/times.ts'
  * The likely causes of a failed login; undefined if the refusal says all that is known.
  * @param file with the credentials
  */
-export function explainRefusal(file: string, refusal: string, nowMs: number): string | undefined {
+export function explainRefusal(
+  file: string,
+  refusal: string,
+  nowMs: number,
+  cause?: unknown,
+): string | undefined {
   const credentials = readFileSync(file, 'utf8')
   const { exp, name } = claimsOf(credentials)
   const renewal = tagsOf(credentials).includes(loginTags.team)
@@ -22,7 +28,7 @@ export function explainRefusal(file: string, refusal: string, nowMs: number): st
     return `${refusal}. The login of a task ends with that task, and a server that has just started does not know it yet`
   if (/authorization violation/i.test(refusal))
     return `${refusal}. The login ${name} may be revoked. After a restore, it waits until an administrator runs "meseta security confirm"`
-  if (refusal.includes('--nats-ca'))
+  if (isUntrusted(cause))
     return `${refusal}. If the keys of the cluster were replaced, ask an administrator for a new login`
   return undefined
 }
@@ -47,9 +53,16 @@ const notForMembers = [
   ],
 ] as const
 
-/** @param file with the credentials */
-export function explainToMember(file: string, refusal: string): CommandError | undefined {
-  const subject = /the broker does not let this user \w+ \w+ (\S+)/.exec(refusal)?.[1] ?? ''
+/**
+ * @param file with the credentials
+ * @param refusal one of the broker names a subject of the cluster
+ */
+export function explainToMember(
+  file: string,
+  refusal: string,
+  cluster: string,
+): CommandError | undefined {
+  const subject = refusal.split(' ').find((word) => word.startsWith(`${cluster}.`)) ?? ''
   const [, what, instead] = notForMembers.find(([pattern]) => pattern.test(subject)) ?? []
   if (what === undefined || !tagsOf(readFileSync(file, 'utf8')).includes(loginTags.member))
     return undefined

@@ -13,6 +13,7 @@ import {
   type RunTask,
 } from '../../protocol/work/index.ts'
 import { shortName } from '../../protocol/work/names.ts'
+import { findReason } from '../../protocol/work/older-wording.ts'
 import { codeOf, exitCodes, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { oneLine, ownCodes } from '../terminal/plain-text.ts'
@@ -210,7 +211,8 @@ function statusLine(name: string, run: RunState, others: number): string {
 function report(name: string, run: RunState, tasks: readonly RunTask[], terminal: Terminal) {
   const isArray = (run.progress?.count ?? 1) > 1
   const failed = tasks.filter(({ state }) => state === 'failed')
-  const isExplained = run.state === 'finished' || (isArray && /^\d+ of \d+ /.test(run.reason ?? ''))
+  const isExplained =
+    run.state === 'finished' || (isArray && findReason(run, 'TASKS_FAILED') !== undefined)
   const ending = run.state === 'finished' || run.state === 'failed' ? run.state : `was ${run.state}`
   const details = [isArray && progressText(run), !isExplained && run.reason].filter(Boolean)
   terminal.note([`run ${run.number} of ${name} ${ending}`, ...details].join(': '))

@@ -1,10 +1,11 @@
 /** What a change of services and jobs will do, before it is made. */
 
-import { GetAgents, GetQuota } from '../../protocol/operator/index.ts'
+import { GetQuota } from '../../protocol/operator/index.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import { GetInstances, GetJob, GetService, type WorkChange } from '../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
+import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import { differencesOf } from '../workloads/differences.ts'
@@ -112,16 +113,6 @@ export async function withQuotaWarnings(
     warned.push(warning === undefined ? change : { ...change, warnings: [warning, ...warnings] })
   }
   return warned
-}
-
-/** None if the master does not tell: a warning is no reason to hold up a change. */
-export async function visibleAgents(client: ClusterClient): Promise<readonly AgentState[]> {
-  try {
-    return (await client.master(GetAgents)).get_agents.agents
-  } catch (error) {
-    if (error instanceof CommandError) return []
-    throw error
-  }
 }
 
 /** None if the master does not tell. Only named roles have a quota. */

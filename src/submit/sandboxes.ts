@@ -2,7 +2,7 @@
 import { GetAgents, GetFrameworks, ListFiles } from '../../protocol/operator/index.ts'
 import { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { GetRunTasks, type RunState } from '../../protocol/work/index.ts'
-import { failedPartOf } from '../../protocol/work/names.ts'
+import { causeOf } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import {
   idOf,
@@ -110,7 +110,7 @@ export async function lastOutput(
   try {
     const { agentId, path } = await findSandbox(client, {
       ...task,
-      part: failedPartOf(task.reason),
+      part: causeOf(task).failed_part,
     })
     const read = (name: string) =>
       lastLines(followCall({ client, agentId }), `${path}/${name}`, count)

@@ -29,8 +29,15 @@ import { callScheduler } from './client.ts'
 
 /** Before compression. */
 const PLAIN_BYTES_MAX = 1024 * mebibyte
-const tooLargeAdvice =
-  'Let each agent get large files once: from a URL (--fetch URL#sha256=HASH), in an image (--image), or from a shared folder (--workdir, --volume).'
+
+function tooLarge(problem: string): CommandError {
+  return new CommandError(
+    'USAGE',
+    problem,
+    'Let each agent get large files once: from a URL (--fetch URL#sha256=HASH), in an image (--image), or from a shared folder (--workdir, --volume).',
+    { details: { limit_bytes: SENT_FILE_BYTES_MAX } },
+  )
+}
 
 export interface FileToSend {
   readonly address: string
@@ -44,7 +51,7 @@ export function fileToSend(data: Uint8Array, fileName: string, option: string): 
     const [size, limit] = [data.length, SENT_FILE_BYTES_MAX].map((each) =>
       Math.ceil(each / mebibyte),
     )
-    throw usage(`${option}: ${size} MiB to send; the limit is ${limit} MiB`, tooLargeAdvice)
+    throw tooLarge(`${option}: ${size} MiB to send; the limit is ${limit} MiB`)
   }
   const sha256 = createHash('sha256').update(data).digest('hex')
   return { address: sentFileAddress(sha256, fileName), sha256, data }
@@ -115,9 +122,8 @@ function entriesOf(paths: readonly string[], excluded: readonly string[]): Map<s
       throw usage(`--send: ${other} and ${source} would both be ${name} in the sandbox`)
     if (other === undefined) bytes += stats.size
     if (bytes > PLAIN_BYTES_MAX)
-      throw usage(
+      throw tooLarge(
         `--send: with what their links lead to, the files have more than ${PLAIN_BYTES_MAX / mebibyte} MiB; the limit is ${SENT_FILE_BYTES_MAX / mebibyte} MiB after compression`,
-        tooLargeAdvice,
       )
     if (name !== '') entries.set(name, { source, stats })
     if (!stats.isDirectory()) return

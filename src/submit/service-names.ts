@@ -1,8 +1,8 @@
 /** Tells users under which names a service is reached, and on which agents that does not work. */
 import { domainNameOf, hostNameOf } from '../../protocol/domains.ts'
-import { GetAgents } from '../../protocol/operator/index.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
-import { CommandError } from '../base/command-error.ts'
+import { isSwitchedOff } from '../../protocol/work/older-wording.ts'
+import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { protocolOf, servicePortOf } from '../workloads/network.ts'
 import type { ServiceDocument } from '../workloads/spec.ts'
@@ -21,9 +21,13 @@ function namedPorts({ ports = {} }: Named): string[] {
   })
 }
 
+function namesOf({ agent_info: { features } }: Agents[number]) {
+  return features?.find(({ name }) => name === 'names')
+}
+
 /** Why an agent has no names; undefined if it has them. */
-function lackOf({ agent_info: { features } }: Agents[number]): string | undefined {
-  const feature = features?.find(({ name }) => name === 'names')
+function lackOf(agent: Agents[number]): string | undefined {
+  const feature = namesOf(agent)
   return feature === undefined ? 'it runs an older release' : feature.missing
 }
 
@@ -47,7 +51,7 @@ function lackingAgents(agents: Agents, reasonOf: typeof lackOf): string | undefi
 export function namesWarning(document: Named, agents: Agents): string | undefined {
   if (namedPorts(document).length === 0 && !document.all_ports) return undefined
   const lacking = lackingAgents(agents, (agent) =>
-    lackOf(agent)?.startsWith('start it with --') ? undefined : lackOf(agent),
+    isSwitchedOff(namesOf(agent) ?? {}) ? undefined : lackOf(agent),
   )
   return lacking && `cannot be reached by name from tasks on ${lacking}`
 }
@@ -65,14 +69,7 @@ export async function nameFacts(
     ...(document.all_ports ? [`all ports of ${hostNameOf(service)} on its host`] : []),
   ].join(', ')
   const others = [...(document.aliases ?? []), domainNameOf(service)].join(', ')
-  const agents = await client.master(GetAgents).then(
-    (answer) => answer.get_agents.agents,
-    (error) => {
-      if (error instanceof CommandError) return []
-      throw error
-    },
-  )
-  const lacking = lackingAgents(agents, lackOf)
+  const lacking = lackingAgents(await visibleAgents(client), lackOf)
   return [
     ['by name', `${addresses}; also as ${others}`],
     ...(lacking === undefined ? [] : [['no names on', lacking] as const]),

@@ -26,6 +26,7 @@ import {
   roleOfName,
   shortName,
 } from '../../protocol/work/names.ts'
+import { isUnknownCall } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { agentsOf } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -52,8 +53,8 @@ export async function listNamedStorage(client: ClusterClient): Promise<WorkStora
 
 /** All that the login may see, and a function that gives the full name for a name as it was typed. */
 export async function readNamedStorage(client: ClusterClient) {
-  const answer = await callScheduler(client, GetNamedStorage, {}).catch((error: Error) => {
-    if (codeOf(error) !== 'INVALID_MESSAGE' || !/must be one of/.test(error.message)) throw error
+  const answer = await callScheduler(client, GetNamedStorage, {}).catch((error: CommandError) => {
+    if (!isUnknownCall(error)) throw error
     return undefined
   })
   const fullName = (given: string) =>

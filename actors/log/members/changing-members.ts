@@ -3,6 +3,7 @@
  * one step, so a change can be continued at any member, whoever began it.
  */
 import { failure } from '../../../protocol/errors.ts'
+import type { QuorumFault } from '../../../protocol/log/members.ts'
 import { type ChangeMembers, type Ensemble, Invite, Positions } from '../../../protocol/log.ts'
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
@@ -22,7 +23,7 @@ interface Step extends Payload<typeof ChangeMembers> {
   readonly ensemble: Ensemble
   readonly health: Health
   readonly answer: (waiting?: string) => void
-  readonly refuse: (reason: string) => void
+  readonly refuse: (reason: string, fault?: QuorumFault) => void
 }
 
 export const changeHandlers: Handlers<ReplicaState, readonly [typeof ChangeMembers]> = {
@@ -31,10 +32,10 @@ export const changeHandlers: Handlers<ReplicaState, readonly [typeof ChangeMembe
     const ensemble = membersOf(state)
     const answer = (waiting?: string) =>
       cx.answer(held, { ensemble: membersOf(state), ...(waiting && { waiting }) })
-    const refuse = (reason: string) => {
+    const refuse = (reason: string, fault?: QuorumFault) => {
       const what = change === 'add' ? 'added to' : 'removed from'
       const problem = `${node} cannot be ${what} the log ${state.args.id}: ${reason}`
-      cx.deny(held, failure('CONFLICT', { problem }))
+      cx.deny(held, failure('CONFLICT', { problem, ...fault }))
     }
     if (!ensemble.replicas.includes(state.args.node)) {
       answer(`${state.args.node} is not a member`)
@@ -76,7 +77,7 @@ function proceed(step: Step, cx: Context): void {
   } else if (change === 'remove') {
     if (replicas.length === 1) refuse('it is the last member')
     else choose(step, { change, node }, cx)
-  } else if (hasQuorum(step, ensemble, 'the log has no quorum')) {
+  } else if (hasQuorum(step, ensemble, 'the log has no quorum', 'absent')) {
     invite(step, cx, (generation) => choose(step, { change, node, generation }, cx))
   }
 }
@@ -116,8 +117,8 @@ function choose(step: Step, change: Change, cx: Context): void {
     answer('the members have just changed')
     return
   }
-  if (!hasQuorum(step, ensemble, 'the log has no quorum')) return
-  if (!hasQuorum(step, wanted, 'the log would lose its quorum')) return
+  if (!hasQuorum(step, ensemble, 'the log has no quorum', 'absent')) return
+  if (!hasQuorum(step, wanted, 'the log would lose its quorum', 'at_risk')) return
   const propose = (unfinished: Ensemble | undefined) => {
     if (unfinished === undefined) return wanted
     const problem = `an interrupted change to ${unfinished.replicas.join(', ')} must be repeated first`
@@ -129,7 +130,12 @@ function choose(step: Step, change: Change, cx: Context): void {
 }
 
 /** Whether a quorum of these members could vote now. If not, answers the request. */
-function hasQuorum(step: Step, members: Ensemble, problem: string): boolean {
+function hasQuorum(
+  step: Step,
+  members: Ensemble,
+  problem: string,
+  fault?: QuorumFault['quorum'],
+): boolean {
   const { ensemble, health, node } = step
   const { replicas, quorum } = members
   const voters = votersAmong(step, members)
@@ -140,8 +146,9 @@ function hasQuorum(step: Step, members: Ensemble, problem: string): boolean {
   const reasons = lacking.map((name) => describe(step, name)).join(', ')
   // Members that answer will vote soon, unless they cannot write.
   const able = tallyOf(members, health, ({ disk_error }) => disk_error === undefined)
+  const reason = `it takes ${quorum} of ${replicas.join(', ')}, and ${reasons}`
   if (able.verdict === 'ACCEPTED') step.answer(reasons)
-  else step.refuse(`${problem}: it takes ${quorum} of ${replicas.join(', ')}, and ${reasons}`)
+  else step.refuse(`${problem}: ${reason}`, fault && { quorum: fault, reason })
   return false
 }
 

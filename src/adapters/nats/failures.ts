@@ -31,6 +31,11 @@ export function isUnreachable(error: unknown): boolean {
   return unreachableCodes.has(codeOf(error))
 }
 
+/** Whether no authority that the client knows has signed the server's certificate. */
+export function isUntrusted(error: unknown): boolean {
+  return /^UNABLE_TO_|SELF_SIGNED/.test(codeOf(error))
+}
+
 /** Whether a later attempt may succeed without anybody's help. */
 export function isTemporary(error: unknown): boolean {
   // A host may not have set its clock yet.
@@ -91,7 +96,7 @@ function adviceFor(cause: unknown): string {
   if (codeOf(cause) === 'CERT_NOT_YET_VALID') return 'check the clock of this host'
   if (codeOf(cause) === 'CERT_HAS_EXPIRED')
     return "renew the server's certificate, or check the clock of this host"
-  if (/^UNABLE_TO_|SELF_SIGNED/.test(codeOf(cause)))
+  if (isUntrusted(cause))
     return "give the authority that signed the server's certificate, with --nats-ca"
   if (/maximum.*connections/i.test(why)) return 'raise the limit in its configuration'
   return 'check the credentials and the TLS settings'

@@ -8,6 +8,7 @@ import {
   type WorkTransfer,
 } from '../../../protocol/work/index.ts'
 import { inRole } from '../../../protocol/work/names.ts'
+import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { itemsOf, nextPiece } from '../../containers/volumes/items.ts'
@@ -170,7 +171,7 @@ async function begin(
       return (await callScheduler(client, StartTransfer, { start_transfer })).start_transfer
         .transfer
     } catch (error) {
-      if (codeOf(error) === 'INVALID_MESSAGE' && /must be one of/.test((error as Error).message))
+      if (isUnknownCall(error as CommandError))
         throw new CommandError(
           'UNSUPPORTED_CALL',
           'the scheduler runs an older release',

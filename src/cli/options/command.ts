@@ -5,13 +5,14 @@
 
 import { type Command, Option } from 'commander'
 import Type, { type TProperties } from 'typebox'
-import { exitCodes, usage } from '../../base/command-error.ts'
+import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
 import { builtInModules } from '../../host/node/modules.ts'
 import { checkKeys, readConfigFile, type SectionKeys } from '../../settings/config-file.ts'
 import type { Section, Setting } from '../../settings/setting-types.ts'
 import type { Values } from '../../settings/settings.ts'
 import { resolveSettings, type Sources, section } from '../../settings/settings.ts'
 import { configSetting } from '../../settings/shared-settings.ts'
+import { renderJson } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { recorded } from './recorded.ts'
 import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
@@ -127,7 +128,12 @@ export function command<
       built.action(async () => {
         try {
           const given = invocation(flagsFor(built))
-          const code = await recorded(fullName(built), given, () => spec.run(given))
+          const code = await recorded(fullName(built), given, () => spec.run(given)).catch(
+            (error) => {
+              printRefusals(error, given)
+              throw error
+            },
+          )
           host.exit(code ?? exitCodes.ok)
         } catch (error) {
           throw withExample(built, spec.examples, error)
@@ -135,6 +141,14 @@ export function command<
       })
     },
   }
+}
+
+/** A script that asks for JSON gets the refusals of documents as the scheduler's reply has them. */
+function printRefusals(error: unknown, { options, terminal }: Invocation<object>): void {
+  if (!(error instanceof CommandError) || error.details.refusals === undefined) return
+  const { code, message, details } = error
+  if ('output' in options && options.output === 'json')
+    terminal.out(renderJson({ error: { code, message, details } }))
 }
 
 /** No program has a name that begins with a dash. */

@@ -1,6 +1,6 @@
 /** The options that `meseta service logs` and `meseta job logs` share, and the tasks that they select. */
 import Type from 'typebox'
-import { failedPartOf } from '../../../protocol/work/names.ts'
+import { causeOf } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ListedTask } from '../../submit/task-output.ts'
 import { partsOf } from '../../workloads/parts.ts'
@@ -50,7 +50,7 @@ export function requirePart(
 export function withPart(given: string) {
   return <T extends ListedTask & Pick<IndexedTask, 'reason'>>(task: T): T => ({
     ...task,
-    part: given === MAIN_PART ? undefined : given || failedPartOf(task.reason),
+    part: given === MAIN_PART ? undefined : given || causeOf(task).failed_part,
   })
 }
 

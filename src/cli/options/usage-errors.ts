@@ -46,7 +46,9 @@ export function withExample(
 ): unknown {
   const bare =
     error instanceof CommandError && error.code === 'USAGE' && error.advice === advice('USAGE')
-  return bare ? usage(error.message, guidance(command, examples, error.message)) : error
+  if (!bare) return error
+  const { message, details } = error
+  return new CommandError('USAGE', message, guidance(command, examples, message), { details })
 }
 
 /** An example with the option in question, or else its description; then where to read more. */

@@ -17,6 +17,7 @@ import {
   StartJob,
 } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
+import { refusesHeadroom, refusesLogins } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import { onStopSignals } from '../../base/signals.ts'
 import { agentsOf } from '../../cluster/agents.ts'
@@ -83,10 +84,9 @@ export async function runClusterDriver(
     forgetSignals = onStopSignals(resolve)
     terminal.onClosed(() => resolve('SIGPIPE'))
   }).finally(() => forgetSignals())
-  await applyDriver(client, name, job, terminal).catch((error: Error) => {
+  await applyDriver(client, name, job, terminal).catch((error: CommandError) => {
     // The cluster was set up by hand, or its scheduler is older.
-    const issuesNone = codeOf(error) === 'INVALID_MESSAGE' && /\blogin\b/.test(error.message)
-    throw hasTaskLogin && issuesNone ? withoutLogin(missing, options) : error
+    throw hasTaskLogin && refusesLogins(error) ? withoutLogin(missing, options) : error
   })
   const remove = () => callScheduler(client, RemoveJob, { remove_job: { name } })
   const { run } = await callScheduler(client, StartJob, { start_job: { name } }).then(
@@ -124,11 +124,7 @@ async function applyDriver(
   try {
     await applyWork(client, { job: { [name]: job } })
   } catch (error) {
-    if (
-      codeOf(error) !== 'INVALID_MESSAGE' ||
-      !/headroom:? is unknown/.test((error as Error).message)
-    )
-      throw error
+    if (!refusesHeadroom(error as CommandError)) throw error
     const { headroom: _, inputs: __, ...rest } = job
     await applyWork(client, { job: { [name]: rest as typeof job } })
     terminal.note('meseta: warning: the scheduler is too old to keep room for executors')
@@ -159,7 +155,7 @@ function packed(files: readonly string[], confFiles: DriverJob['confFiles']): Fi
     if (!(error instanceof CommandError)) throw error
     throw usage(
       error.message.replace('--send', 'cannot send the files of the application'),
-      /\d MiB\b/.test(error.message)
+      error.details.limit_bytes !== undefined
         ? largeFilesAdvice
         : 'A file that is on the agents begins with local:, as in local:/srv/app.jar. URLs work, too.',
     )

@@ -44,8 +44,11 @@ export function withAdviceOnServers(
 }
 
 /** Undefined unless the error is about the login of an agent, on a retired server that has none. */
-export function retiredWithoutLogin(host: Host, { message }: Error): CommandError | undefined {
-  const isOfLogin = message.includes('ENOENT') && message.includes(host.agentCredentials)
+export function retiredWithoutLogin(
+  host: Host,
+  { details }: CommandError,
+): CommandError | undefined {
+  const isOfLogin = details.missing_credentials === host.agentCredentials
   const retirement = isOfLogin ? retirementOf(host) : undefined
   return retirement && retiredError(retirement)
 }

@@ -54,7 +54,7 @@ export abstract class HttpsPort {
     this.#server.setSecureContext(trust)
   }
 
-  /** The caller gets the code, the message and the advice of an error. */
+  /** The caller gets the code, the message, the advice and the details of an error. */
   protected abstract answer(request: IncomingMessage): Promise<unknown>
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -63,9 +63,9 @@ export abstract class HttpsPort {
       response.end(JSON.stringify(await this.answer(request)))
     } catch (error) {
       const code = error instanceof SyntaxError ? 'INVALID_MESSAGE' : codeOf(error)
-      const { message, advice = '' } = error as CommandError
+      const { message, advice = '', details } = error as CommandError
       response.statusCode = statuses[code] ?? 503
-      response.end(JSON.stringify({ code, message, advice }))
+      response.end(JSON.stringify({ code, message, advice, details }))
     }
   }
 }

@@ -1,5 +1,6 @@
 /** `meseta host leave`. Each step can be repeated, and the files go last. */
 import { existsSync } from 'node:fs'
+import { isUnknownLogin } from '../../../protocol/work/older-wording.ts'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { serverListOf } from '../../security/servers/shared-authority.ts'
@@ -8,7 +9,7 @@ import type { Host } from './host.ts'
 import { askForMoves, standingOf } from './identity.ts'
 import { stopDaemon } from './launch.ts'
 import { dismiss } from './membership.ts'
-import { sendNotice, unknownLogin } from './notices.ts'
+import { sendNotice } from './notices.ts'
 import { revokeProxyLogin } from './proxy.ts'
 import { endTasks, wipe } from './wipe.ts'
 
@@ -54,7 +55,7 @@ export async function leave(
     const news = { event: 'left', moves, ...(agent_id !== undefined && { agent_id }) } as const
     await sendNotice(host, host.agentCredentials, news).catch((error: CommandError) => {
       // Its key was replaced, or servers of an earlier release have restored a backup that lacks it.
-      if (!error.message.includes(unknownLogin)) explain(error)
+      if (!isUnknownLogin(error)) explain(error)
       if (server === undefined) outcome = 'nothing'
       progress("The servers have no record of the agent's login, so it is not revoked.")
       if (agent_id !== undefined) progress(`On a server, run: meseta agent gone ${agent_id} --yes`)

@@ -2,6 +2,7 @@
 
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { authorityLog } from '../../../protocol/servers.ts'
+import { quorumFaultOf } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { restoreServers } from '../../cluster/health/logs.ts'
@@ -67,7 +68,7 @@ export async function dismiss(
       `${server.name} is the only server`,
       'Add another one first: meseta join-token create server',
     )
-  await changeLogs(host, server, removeMember, progress).catch((error: Error) => {
+  await changeLogs(host, server, removeMember, progress).catch((error: CommandError) => {
     throw inTermsOfServers(error, server)
   })
   const { shared } = await storeChange(
@@ -84,11 +85,10 @@ export async function dismiss(
 }
 
 /** The log's refusals advise commands for nodes that were started by hand. */
-function inTermsOfServers(error: Error, { name }: Server): Error {
-  const [, problem, reason] =
-    /the log (has no|would lose its) quorum: (.*)/.exec(error.message) ?? []
-  if (problem === undefined) return error
-  if (problem === 'has no')
+function inTermsOfServers(error: CommandError, { name }: Server): Error {
+  const { quorum, reason } = quorumFaultOf(error) ?? {}
+  if (quorum === undefined) return error
+  if (quorum === 'absent')
     return new CommandError(
       'CONFLICT',
       `${name} cannot be removed, because the servers have no quorum: ${reason}`,

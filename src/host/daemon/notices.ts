@@ -23,9 +23,6 @@ import { callServer } from './requests.ts'
 /** A server may wait for an election. */
 const noticeTimeoutMs = 90_000
 
-/** Hosts recognize this refusal by its text, also from servers of another release. */
-export const unknownLogin = 'the cluster does not know this login'
-
 export type News = Omit<HostNotice, 'key' | 'token' | 'signature'>
 
 /** @param credentials the content of a `.creds` file */
@@ -69,7 +66,7 @@ export async function takeNotice(
   const notice = body as HostNotice
   const own = Authority.open(host.keys)!
   const login = own.identify(notice.key, notice.token)
-  if (login === undefined || !isSigned(notice)) throw denied(unknownLogin)
+  if (login === undefined || !isSigned(notice)) throw unknownLogin()
   // The answer to an earlier attempt was lost.
   if (notice.event === 'left' && login.revoked !== undefined) return { moves: notice.moves }
   checkSender({ ...host.shared, authority: own }, notice)
@@ -103,6 +100,12 @@ export async function takeNotice(
 
 const denied = (problem: string) => new CommandError('DENIED', problem)
 
+/** Hosts up to release 0.4.0 recognize this refusal by its text. */
+function unknownLogin(): CommandError {
+  const details = { login: 'unknown' }
+  return new CommandError('DENIED', 'the cluster does not know this login', '', { details })
+}
+
 function isSigned(notice: HostNotice): boolean {
   const signature = Buffer.from(notice.signature, 'base64')
   return (
@@ -116,7 +119,7 @@ function checkSender(
   notice: HostNotice,
 ): void {
   const login = authority.identify(notice.key, notice.token)
-  if (login === undefined) throw denied(unknownLogin)
+  if (login === undefined) throw unknownLogin()
   const { name, role, key, expires } = login
   const isServer = servers.some((server) => adminName(server) === name)
   if (isServer ? notice.event !== 'moved' : role !== 'agent' && role !== 'proxy')

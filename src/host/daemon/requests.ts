@@ -189,9 +189,9 @@ async function exchange(
   }
   if (response.statusCode === 200)
     return { body: answer, localAddress, date: response.headers.date ?? '' }
-  const { code, message, advice } = (answer ?? {}) as Partial<CommandError>
+  const { code, message, advice, details } = (answer ?? {}) as Partial<CommandError>
   if (trust === undefined || code === undefined) throw notAServer(server)
-  throw new CommandError(code, message ?? '', advice)
+  throw new CommandError(code, message ?? '', advice, { details })
 }
 
 /** @throws SyntaxError if it is too long, or not JSON */

@@ -15,6 +15,7 @@ import {
 import { systemHost } from '../../adapters/system/system-host.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { directoryProof } from '../../base/directory-proof.ts'
+import { visibleAgents } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { agentIdOf } from '../../cluster/reserved.ts'
 import { isTemporaryAgent } from '../../cluster/temporary.ts'
@@ -38,7 +39,6 @@ import {
 } from '../client.ts'
 import { packFiles } from '../local-files.ts'
 import { namesInRole } from '../names.ts'
-import { visibleAgents } from '../planning.ts'
 import { homesOf, readNamedStorage } from '../storage.ts'
 
 /** What the cluster has in the project's role. */

@@ -25,7 +25,7 @@ test('a member hears that a command which talks to nodes needs an administrator'
   const claims = JSON.stringify({ name: 'ann', nats: { tags: [loginTags.member] } })
   writeFileSync(file, `a.${Buffer.from(claims).toString('base64url')}.b`)
   const refusal = 'the broker does not let this user subscribe to meseta.pid.asker-1.*'
-  assert.match(explainToMember(file, refusal)?.advice ?? '', 'administrator')
+  assert.match(explainToMember(file, refusal, 'meseta')?.advice ?? '', 'administrator')
 })
 
 test('a new limit names those that it lifts', async () => {

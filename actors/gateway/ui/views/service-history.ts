@@ -1,7 +1,7 @@
 /** The versions and the recent failures of a service. */
 import type { Reply } from '../../../../protocol/message.ts'
 import { type GetService, GetVersions } from '../../../../protocol/work/index.ts'
-import { failedPartOf } from '../../../../protocol/work/names.ts'
+import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import type { ServiceHistory } from '../../../../src/ui/service-view-models.ts'
 import { differencesOf } from '../../../../src/workloads/differences.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
@@ -18,7 +18,7 @@ export async function serviceHistory(
   const last = failures.at(-1)
   const [{ get_versions }, sandbox] = await Promise.all([
     askScheduler(GetVersions, { get_versions: { name } }, sources.context),
-    last && sandboxOf({ ...last, part: failedPartOf(last.reason) }, contents, sources),
+    last && sandboxOf({ ...last, part: causeOf(last).failed_part }, contents, sources),
   ])
   const versions = get_versions.versions.map(
     ({ number, created, author, outcome, document }, at, all) => {
@@ -37,7 +37,7 @@ export async function serviceHistory(
       index: each.index,
       version: each.version,
       task: each.task_id,
-      link: outputLink({ ...each, part: failedPartOf(each.reason) }),
+      link: outputLink({ ...each, part: causeOf(each).failed_part }),
       agent: each.agent_id,
       host: each.hostname,
       ended: each.ended * 1000,

@@ -8,6 +8,7 @@ import {
   type RunState,
   UpdateRun,
 } from '../../../../protocol/work/index.ts'
+import { findReason } from '../../../../protocol/work/older-wording.ts'
 import { usage } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
@@ -159,7 +160,7 @@ async function lastingObstacle(client: ClusterClient, id: RunId): Promise<string
   for (let looks = 0; looks < LOOKS_MAX; looks++) {
     await pause(LOOK_MS)
     const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
-    const [obstacle] = /fits nowhere.*/.exec(run.reason ?? '') ?? []
+    const obstacle = findReason(run, 'FITS_NOWHERE')
     if (obstacle !== undefined || !isActive(run) || run.progress?.running) return obstacle
   }
   return undefined

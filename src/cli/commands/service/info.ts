@@ -8,7 +8,8 @@ import {
   type ServiceState,
   type WorkTask,
 } from '../../../../protocol/work/index.ts'
-import { failedPartOf, roleOfName } from '../../../../protocol/work/names.ts'
+import { roleOfName } from '../../../../protocol/work/names.ts'
+import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { shownState } from '../../../client/service-state.ts'
 import { idOf } from '../../../client/task-files.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
@@ -156,10 +157,10 @@ function renderFailures(
   const last = failures.at(-1)
   if (last === undefined) return []
   const newestFirst = failures.toReversed()
-  const outputs = newestFirst.flatMap(({ task_id, reason, output }) =>
+  const outputs = newestFirst.flatMap(({ output, ...failure }) =>
     (['stdout', 'stderr'] as const).flatMap((stream) => {
       const lines = (output?.[stream] ?? []).map((line) => `  ${printable(line)}\n`)
-      const id = idOf({ task_id, part: failedPartOf(reason) })
+      const id = idOf({ ...failure, part: causeOf(failure).failed_part })
       return lines.length === 0 ? [] : `Last lines of ${stream} of ${id}:\n${lines.join('')}`
     }),
   )

@@ -13,18 +13,13 @@ import {
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import { availabilityText, shownState } from '../../../client/service-state.ts'
+import { visibleAgents } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
 import { resolveWorkload } from '../../../submit/names.ts'
-import {
-  exactName,
-  fieldChanges,
-  noRoomFor,
-  renderFieldChanges,
-  visibleAgents,
-} from '../../../submit/planning.ts'
+import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { percent } from '../../../workloads/fields.ts'
