@@ -11,9 +11,8 @@ import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { onStopSignals } from '../../../base/signals.ts'
-import { exitStatusOf, sandboxPath } from '../../../client/task.ts'
-import { type ClusterClient, commandTransport } from '../../../cluster/connection.ts'
-import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
+import { exitStatusOf } from '../../../client/task.ts'
+import { commandTransport } from '../../../cluster/connection.ts'
 import { unixUser } from '../../../cluster/unix-user.ts'
 import {
   CallError,
@@ -21,30 +20,17 @@ import {
   type TaskProgress,
   TaskRun,
 } from '../../../framework/index.ts'
-import { printStreams } from '../../../submit/task-output.ts'
 import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
-import type { RunOptions } from '../../../submit/tasks/options.ts'
 import { explainWaiting, usableOffers } from '../../../submit/tasks/waiting.ts'
-import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { durationText } from '../../../terminal/times.ts'
 import { attributePatterns } from '../../../workloads/fit/attributes.ts'
 import { hintFor } from './hints.ts'
+import { Outputs } from './outputs.ts'
 import { PreemptionNotes } from './preemptions.ts'
 import { countingProgress, quietProgress } from './progress.ts'
-import type { Work } from './specs.ts'
-
-export interface FollowRun {
-  readonly client: ClusterClient
-  readonly options: RunOptions
-  readonly operands: readonly string[]
-  readonly terminal: Terminal
-  readonly name: string
-  readonly timeoutMs: number | undefined
-  readonly graceMs: number
-  readonly work: Work
-}
+import type { FollowRun, Work } from './specs.ts'
 
 /** Time after the grace period for the statuses of killed tasks to arrive. */
 const statusWaitMs = 5000
@@ -53,75 +39,24 @@ const reasonMs = 2000
 
 /** Resolves with the exit code. @throws CommandError if the framework is refused or ended by others */
 export async function follow(run: FollowRun): Promise<number> {
-  const { client, options, terminal } = run
+  const { client, terminal, work } = run
   // Fails early, with the right exit code, if there is no leader.
   await client.master(GetMaster)
-  const { specs, group, placement, helpers } = run.work
+  const { specs, group, placement } = work
   const accepts = await usableOffers(client, placement)
-  const single = specs.length === 1 && group === undefined
-  const isHelper = ({ spec }: TaskProgress) => helpers.has(spec.name)
-  const outputs: Promise<void>[] = []
-  const isQuiet = single || group !== undefined
+  const isQuiet = specs.length === 1 || group !== undefined
   const progress = isQuiet ? quietProgress(terminal) : countingProgress(terminal, specs.length)
-  let done: (all: readonly TaskProgress[]) => void = () => {}
-  const finished = new Promise<readonly TaskProgress[]>((resolve) => {
-    done = resolve
-  })
-  let output: Promise<void> | undefined
-  let typing: Typing | undefined
-  const preemptions: PreemptionNotes = new PreemptionNotes(
-    (text) => terminal.note(text),
-    (id) => tasks.progress.some(({ taskId, done }) => taskId === id && !done),
-  )
-  const tasks = new TaskRun({
-    tasks: specs,
-    ...(group && { group }),
+  const outputs = new Outputs(run, () => connected.frameworkId)
+  const { tasks, finished } = taskRunOf(run, {
     accepts,
-    ...(options.attribute.length > 0 && { on: attributePatterns(options.attribute) }),
     onUnsatisfiable: () => void explanation.tell(),
-    onPreemption: (preemption) => preemptions.started(preemption),
-    onPreemptionEnded: (id) => preemptions.ended(id),
     onProgress(task) {
       progress.changed(task)
-      if (group !== undefined) {
-        if (task.state === 'TASK_RUNNING' || task.done) show(task)
-        endHelpers()
-      }
-      if (!single || task.state !== 'TASK_RUNNING' || output !== undefined) return
-      for (const line of portLines(task)) terminal.note(line)
-      output = streams(run, task, connected.frameworkId)
-      // A failure is reported when the task has ended.
-      output.catch(() => undefined)
-      if (options.interactive) typing = typeFor(run, task)
+      outputs.changed(task)
+      if (group !== undefined) endHelpers(work, tasks.progress, connected)
     },
-    onDone: done,
   })
-  const shown = new Set<TaskProgress>()
-  /** Follows the output of a task in a group, each line with its name. */
-  const show = (task: TaskProgress) => {
-    if (shown.has(task) || !hasSandbox(task)) return
-    shown.add(task)
-    outputs.push(
-      noted(streams(run, task, connected.frameworkId, group?.nameOf(task.spec)), terminal),
-    )
-  }
-  const endHelpers = () => {
-    const all = tasks.progress
-    if (!all.every((task) => task.done || isHelper(task))) return
-    for (const { taskId, agentId, done } of all)
-      if (!done && taskId !== undefined) connected.driver.kill(taskId, agentId ? { agentId } : {})
-  }
-  const { cluster } = options
-  const connected = await connectScheduler({
-    ports: systemPorts({ transport: commandTransport(options), log: pinoLog({ level: 'fatal' }) }),
-    cluster,
-    framework: {
-      ...frameworkOf(options, run.name),
-      labels: { labels: [{ key: unixUserLabel, value: unixUser() }] },
-    },
-    needs: tasks.needs,
-    callbacks: tasks.callbacks,
-  })
+  const connected: Connected = await connect(run, tasks)
   const ended = connected.ended.then(() => {
     throw tornDown('run')
   })
@@ -130,44 +65,30 @@ export async function follow(run: FollowRun): Promise<number> {
     tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
   )
   try {
-    const first = await Promise.race([finished, ended, stop.asked])
-    let all = tasks.progress
-    if (typeof first === 'string') {
-      if (first === 'timeout') {
-        await Promise.race([explanation.tell(), pause(reasonMs)])
-        const launched = all.some(({ taskId }) => taskId !== undefined)
-        const after = durationText(run.timeoutMs ?? 0)
-        terminal.note(`timed out after ${after}${launched ? ': killing' : ''}`)
-      } else if (first !== 'closed') terminal.note('killing')
+    const why = await Promise.race([finished, ended, stop.asked])
+    const all = tasks.progress
+    if (why !== undefined) {
+      if (why === 'timeout') await Promise.race([explanation.tell(), pause(reasonMs)])
+      if (why !== 'closed') terminal.note(why === 'timeout' ? timeoutLine(run, all) : 'killing')
       tasks.stop(connected.driver)
       await Promise.race([finished, ended, pause(run.graceMs + statusWaitMs)])
-    } else all = first
-    if (first === 'closed') {
-      output?.catch(() => undefined)
-      return exitCodes.ok
     }
-    const [task] = all
-    if (single && task?.done && hasSandbox(task)) {
-      // A task that ended before it was seen running also has output.
-      output ??= streams(run, task, connected.frameworkId)
-      await (typeof first === 'string' ? noted(output, terminal) : output)
-    } else output?.catch(() => undefined)
-    await Promise.all(outputs)
+    if (why === 'closed') return exitCodes.ok
+    await outputs.finish(all, why !== undefined)
     // A helper counts only if it failed, because that ended the others.
-    const main = all.filter((task) => !isHelper(task) || hasFailed(task))
+    const main = all.filter((task) => !work.helpers.has(task.spec.name) || hasFailed(task))
     progress.finish(main)
-    if (typeof first !== 'string') {
-      const hint = wasNotFound(all) && !options.shell ? hintFor(run.operands) : undefined
+    if (why === undefined) {
+      const hint = wasNotFound(all) && !run.options.shell ? hintFor(run.operands) : undefined
       if (hint !== undefined) terminal.note(`  ${hint}`)
       return exitCodeOf(main)
     }
     noteSurvivors(all, terminal)
-    return first === 'timeout' ? exitCodes.timeout : exitCodes.interrupted
+    return why === 'timeout' ? exitCodes.timeout : exitCodes.interrupted
   } catch (error) {
-    if (error instanceof CallError) throw frameworkError(error, 'run')
-    throw error
+    throw error instanceof CallError ? frameworkError(error, 'run') : error
   } finally {
-    typing?.stop()
+    outputs.stop()
     stop.forget()
     explanation.stop()
     // A turn later, because the last acknowledgement must be sent before the framework ends.
@@ -177,9 +98,57 @@ export async function follow(run: FollowRun): Promise<number> {
   }
 }
 
-/** A task that the master refused has never reached an agent. */
-function hasSandbox({ taskId, state }: TaskProgress): boolean {
-  return taskId !== undefined && state !== 'TASK_ERROR'
+type Hooks = Pick<
+  ConstructorParameters<typeof TaskRun>[0],
+  'accepts' | 'onUnsatisfiable' | 'onProgress'
+>
+
+function taskRunOf({ work: { specs, group }, options, terminal }: FollowRun, hooks: Hooks) {
+  let onDone = () => {}
+  const finished = new Promise<undefined>((resolve) => {
+    onDone = () => resolve(undefined)
+  })
+  const preemptions: PreemptionNotes = new PreemptionNotes(
+    (text) => terminal.note(text),
+    (id) => tasks.progress.some(({ taskId, done }) => taskId === id && !done),
+  )
+  const tasks = new TaskRun({
+    ...hooks,
+    tasks: specs,
+    ...(group && { group }),
+    ...(options.attribute.length > 0 && { on: attributePatterns(options.attribute) }),
+    onPreemption: (preemption) => preemptions.started(preemption),
+    onPreemptionEnded: (id) => preemptions.ended(id),
+    onDone,
+  })
+  return { tasks, finished }
+}
+
+type Connected = Awaited<ReturnType<typeof connect>>
+
+function connect({ options, name }: FollowRun, { needs, callbacks }: TaskRun) {
+  return connectScheduler({
+    ports: systemPorts({ transport: commandTransport(options), log: pinoLog({ level: 'fatal' }) }),
+    cluster: options.cluster,
+    framework: {
+      ...frameworkOf(options, name),
+      labels: { labels: [{ key: unixUserLabel, value: unixUser() }] },
+    },
+    needs,
+    callbacks,
+  })
+}
+
+/** The helpers of a group end with its last main task. */
+function endHelpers({ helpers }: Work, all: readonly TaskProgress[], { driver }: Connected): void {
+  if (!all.every(({ done, spec }) => done || helpers.has(spec.name))) return
+  for (const { taskId, agentId, done } of all)
+    if (!done && taskId !== undefined) driver.kill(taskId, agentId ? { agentId } : {})
+}
+
+function timeoutLine({ timeoutMs = 0 }: FollowRun, all: readonly TaskProgress[]): string {
+  const launched = all.some(({ taskId }) => taskId !== undefined)
+  return `timed out after ${durationText(timeoutMs)}${launched ? ': killing' : ''}`
 }
 
 function hasFailed({ done, state }: TaskProgress): boolean {
@@ -193,15 +162,6 @@ function wasNotFound(all: readonly TaskProgress[]): boolean {
   return all.every(({ status }) => exitStatusOf(status) === notFoundStatus)
 }
 
-/** The reason of the end is known: further errors are shown and change nothing. */
-async function noted(output: Promise<void>, terminal: Terminal): Promise<void> {
-  try {
-    await output
-  } catch (error) {
-    terminal.note(`could not read the rest of the output: ${(error as Error).message}`)
-  }
-}
-
 /** Tasks that were told to end but did not report it, because their agents do not answer. */
 function noteSurvivors(all: readonly TaskProgress[], terminal: Terminal): void {
   const left = all.filter(({ done }) => !done)
@@ -213,46 +173,6 @@ function noteSurvivors(all: readonly TaskProgress[], terminal: Terminal): void {
     `${who} may still be running on ${where}, which did not confirm the kill. The agent ends remaining tasks as soon as it ` +
       'answers again; see "meseta agent ls".',
   )
-}
-
-/** Prints the task's ports on the host, which may be any that were free. */
-function portLines({ hostname, status }: TaskProgress): string[] {
-  const networks = status?.container_status?.network_infos ?? []
-  return networks.flatMap(({ port_mappings = [] }) =>
-    port_mappings.map(
-      ({ host_port, container_port }) =>
-        `port ${host_port} of ${hostname} is forwarded to port ${container_port} of the task`,
-    ),
-  )
-}
-
-/** Passes standard input on. */
-function typeFor({ client, options, terminal }: FollowRun, { agentId, status }: TaskProgress) {
-  const containerId = status?.container_status?.container_id ?? { value: '' }
-  const write = inputOf({ client, agentId: agentId ?? '', containerId })
-  const typing = typeInto(write, { terminal: options.tty, closes: true })
-  typing.trouble.catch(({ message }: Error) => terminal.note(`cannot forward input: ${message}`))
-  return typing
-}
-
-/** Prints both outputs of a task as they grow; resolves once all of both has been printed. */
-function streams(
-  run: FollowRun,
-  task: TaskProgress,
-  frameworkId: string,
-  name?: string,
-): Promise<void> {
-  const { client, terminal } = run
-  const { taskId = '', status } = task
-  const path = sandboxPath({
-    framework_id: { value: frameworkId },
-    ...(status?.executor_id && { executor_id: status.executor_id }),
-    ...(status && { statuses: [status] }),
-    task_id: { value: taskId },
-  })
-  const inGroup = name !== undefined && { taskId, prefix: `${oneLine(name)} | ` }
-  const stream = { tail: -1, ended: () => task.done, ...inGroup }
-  return printStreams(client, { agentId: task.agentId ?? '', path }, stream, terminal)
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import type { HealthCheck } from '../../../../protocol/v1/command.ts'
 import { usage } from '../../../base/command-error.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
 import type { TaskGroup, TaskSpec } from '../../../framework/index.ts'
 import { containerOf, describeTask, portsOf } from '../../../submit/tasks/container.ts'
 import { type PlacementOptions, volumesWanted } from '../../../submit/tasks/feasibility.ts'
@@ -77,7 +78,12 @@ export function specOf(
   const twice = Object.keys(secrets).find((name) => Object.hasOwn(env, name))
   if (twice !== undefined) throw usage(`${twice} is both a secret and a plain variable`)
   return {
-    ...{ cpus, mem, revocable, command, shell, secrets },
+    cpus,
+    mem,
+    revocable,
+    command,
+    shell,
+    secrets,
     ...(args !== undefined && { args }),
     ...(disk > 0 && { disk }),
     ...(gpus > 0 && { gpus }),
@@ -99,4 +105,15 @@ function checkIn(
   const line = check?.command?.value
   if (line === undefined || workdir === undefined || image !== undefined) return check
   return { ...check, command: { ...check?.command, value: lineIn(workdir, line) } }
+}
+
+export interface FollowRun {
+  readonly client: ClusterClient
+  readonly options: RunOptions
+  readonly operands: readonly string[]
+  readonly terminal: Terminal
+  readonly name: string
+  readonly timeoutMs: number | undefined
+  readonly graceMs: number
+  readonly work: Work
 }
