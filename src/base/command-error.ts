@@ -12,7 +12,7 @@ export const exitCodes = {
   notFound: 3,
   noLeader: 4,
   denied: 5,
-  /** Of nodes that cannot work until an operator mends the cause. EX_CONFIG in sysexits.h. */
+  /** A node cannot work until an operator mends the cause. EX_CONFIG in sysexits.h. */
   configuration: 78,
   timeout: 124,
   interrupted: 130,

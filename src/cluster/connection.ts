@@ -33,7 +33,7 @@ export interface ConnectionOptions {
   readonly nats_discovery?: boolean
   readonly cluster: string
   readonly request_timeout_ms: number
-  /** Of `roleSetting`, for commands about services and jobs. */
+  /** The value of `roleSetting`, for commands about services and jobs. */
   readonly role?: string
 }
 

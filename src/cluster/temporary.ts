@@ -1,6 +1,6 @@
 /** Tells the agents of a `meseta up` that keeps no data. */
 
-/** Of the directory that `meseta up` makes for itself, and deletes at its end. */
+/** Begins the name of the directory that `meseta up` makes for itself, and deletes at its end. */
 export const temporaryPrefix = 'meseta-up-'
 
 /** Whether the work directory of an agent lies in such a directory. */

@@ -9,7 +9,7 @@ import type { SuspectTask } from '../workloads/unhealthy-tasks.ts'
 import { lookForSandbox } from './sandboxes.ts'
 
 export interface FailedCheck extends CheckFailure {
-  /** Of the main task, or of a sidecar. */
+  /** The id of the main task, or of a sidecar. */
   readonly task_id: string
   readonly index: number
   /** The task was killed for it. */

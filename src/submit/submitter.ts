@@ -31,7 +31,7 @@ const local = new RegExp(
 )
 
 /**
- * The same options, with a value for each variable and an absolute `workdir`.
+ * Completes the options with a value for each variable and an absolute `workdir`.
  * @throws CommandError USAGE
  */
 export function fromSubmitter<Given extends Options>(

@@ -85,10 +85,7 @@ export function checkpointed({ total }: Ledger): Resources {
   return filter(total, needsCheckpoint)
 }
 
-/**
- * A requested resource that does not exist, such as a destroyed volume; undefined if there is none
- * (row 11).
- */
+/** A requested resource that does not exist, such as a destroyed volume; undefined if there is none. */
 export function unknownResources(
   { total }: Ledger,
   list: readonly Resource[] = [],

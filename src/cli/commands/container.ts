@@ -53,13 +53,21 @@ const run = command({
   own: {
     ...agentSetting,
     name: Type.String({ description: 'name of the container (default: a new id)', default: '' }),
-    ...{ image, args, image_user },
+    image,
+    args,
+    image_user,
     workdir: Type.String({
       description: "with --image: working directory (default: the image's, or else the sandbox)",
       default: '',
       placeholder: 'PATH',
     }),
-    ...{ fetch, net, ip, env, user, volume, mount },
+    fetch,
+    net,
+    ip,
+    env,
+    user,
+    volume,
+    mount,
     detach: Type.Boolean({
       description: 'run in the background and print its name',
       default: false,

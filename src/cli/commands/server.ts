@@ -22,7 +22,7 @@ import { command, noun } from '../options/command.ts'
 
 interface Row extends Omit<ServerHealth, 'problems'> {
   readonly problems: readonly string[]
-  /** The same with their codes and next steps. */
+  /** The problems with their codes and next steps. */
   readonly health: readonly Problem[]
   /** Whether its master leads. */
   readonly leads: boolean

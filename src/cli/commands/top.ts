@@ -74,8 +74,13 @@ function listing(hosts: ReadonlyMap<string, string>, advice: string): Listing<Co
     empty: `No tasks are running. ${advice}`,
     name: ({ executorId }) => executorId,
     document: ({ agentId, frameworkId, executorId, cpus, memoryMb, ...rest }) => ({
-      ...{ executor_id: executorId, framework_id: frameworkId, agent_id: agentId },
-      ...{ cpus, cpus_limit: rest.cpusLimit, mem_mb: memoryMb, mem_limit_mb: rest.memoryLimitMb },
+      executor_id: executorId,
+      framework_id: frameworkId,
+      agent_id: agentId,
+      cpus,
+      cpus_limit: rest.cpusLimit,
+      mem_mb: memoryMb,
+      mem_limit_mb: rest.memoryLimitMb,
       processes: rest.processes,
     }),
     columns: [

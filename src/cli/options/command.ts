@@ -78,7 +78,7 @@ export interface CliCommand {
   readonly name: string
   readonly sections: readonly Section[]
   attach(parent: Command, host: Host): void
-  /** The same as a subcommand of a noun, which then begins the name of its table: `agent_ls`. */
+  /** This command as a subcommand of a noun, which then begins the name of its table: `agent_ls`. */
   under?(noun: string): CliCommand
 }
 

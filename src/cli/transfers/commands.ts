@@ -29,7 +29,9 @@ const to = (description: string) => Type.String({ description, default: '', plac
 
 function saveCommand({ operands, help, find }: Subject) {
   return clusterCommand({
-    ...{ name: 'save', operands, ...help.save },
+    name: 'save',
+    operands,
+    ...help.save,
     shared: roleSetting,
     own: { file: fileSetting('the file to write') },
     async run({ client, options, operands, terminal }) {
@@ -48,7 +50,9 @@ function saveCommand({ operands, help, find }: Subject) {
 
 function restoreCommand({ operands, help, find }: Subject) {
   return clusterCommand({
-    ...{ name: 'restore', operands, ...help.restore },
+    name: 'restore',
+    operands,
+    ...help.restore,
     shared: { ...roleSetting, ...yesSetting },
     own: {
       file: fileSetting('a file of "meseta service save" or "meseta storage save"'),
@@ -84,7 +88,9 @@ function restoreCommand({ operands, help, find }: Subject) {
 
 function moveCommand({ operands, help, find }: Subject) {
   return clusterCommand({
-    ...{ name: 'move', operands, ...help.move },
+    name: 'move',
+    operands,
+    ...help.move,
     shared: roleSetting,
     own: { to: to('the host that gets the data (default: the scheduler chooses)') },
     async run({ client, options, operands, terminal }) {
@@ -102,7 +108,9 @@ function moveCommand({ operands, help, find }: Subject) {
 
 function adoptCommand({ operands, help, find }: Subject) {
   return clusterCommand({
-    ...{ name: 'adopt', operands, ...help.adopt },
+    name: 'adopt',
+    operands,
+    ...help.adopt,
     shared: roleSetting,
     own: {
       volume: Type.String({

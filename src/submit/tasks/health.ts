@@ -28,7 +28,7 @@ export function healthOf(options: Options): HealthCheck | undefined {
 }
 
 /**
- * The same check as the field `health` of a document.
+ * The options give the same check as the field `health` of a document.
  * @param portName finds the port of an address among those of the task
  * @throws CommandError USAGE
  */

@@ -4,9 +4,15 @@ import { usage } from '../../base/command-error.ts'
 
 const types = ['bind', 'volume', 'image'] as const
 const keys: Readonly<Record<string, string>> = {
-  ...{ type: 'type', source: 'source', src: 'source', image: 'source' },
-  ...{ target: 'target', destination: 'target', dst: 'target' },
-  ...{ readonly: 'readonly', ro: 'readonly' },
+  type: 'type',
+  source: 'source',
+  src: 'source',
+  image: 'source',
+  target: 'target',
+  destination: 'target',
+  dst: 'target',
+  readonly: 'readonly',
+  ro: 'readonly',
 }
 
 interface Mount {

@@ -71,11 +71,18 @@ export function linuxFieldsOf(options: Options): LinuxFields {
   })
   const names = (given: readonly string[] = []) => given.flatMap((text) => text.split(','))
   const given = {
-    ...{ cap_add: names(options.cap_add), cap_drop: names(options.cap_drop) },
-    ...{ ulimits: options.ulimit, sysctls: options.sysctl, devices: options.device },
+    cap_add: names(options.cap_add),
+    cap_drop: names(options.cap_drop),
+    ulimits: options.ulimit,
+    sysctls: options.sysctl,
+    devices: options.device,
     init_process: options.init,
     ...Object.assign({}, ...security),
-    ...{ tmpfs, read_only, shm_size, group_add, privileged },
+    tmpfs,
+    read_only,
+    shm_size,
+    group_add,
+    privileged,
   }
   const isSet = (value: unknown) => (Array.isArray(value) ? value.length > 0 : Boolean(value))
   const read = table(linuxFields).read(

@@ -55,7 +55,9 @@ interface Row extends AgentState {
 async function absentRows(client: ClusterClient): Promise<Row[]> {
   return (await absentAgents(client)).map(({ id, hostname = '', state }) => ({
     agent_info: { id: { value: id }, hostname },
-    ...{ active: false, version: '', state },
+    active: false,
+    version: '',
+    state,
   }))
 }
 

@@ -94,7 +94,12 @@ export function described(name: string, options: Described, words: readonly stri
       `--after ${misread.job}:${misread.on}: write the job first, as NAME, NAME:failure or NAME:end`,
     )
   const document = readOptions(['job', jobField], options, words, {
-    ...{ zone, count, together, retries, keep, after },
+    zone,
+    count,
+    together,
+    retries,
+    keep,
+    after,
     ...(schedule !== '' && { schedule }),
     ...(time_limit !== '' && { time_limit }),
     ...(task_time_limit !== '' && { task_time_limit }),

@@ -111,7 +111,7 @@ async function noteEarlierAttempts(
 /** The run with this number, or else the latest that has a task. @throws CommandError NOT_FOUND */
 function chosenRun(name: string, runs: readonly RunState[], number?: string): RunState {
   const started = runs.filter(({ tasks }) => tasks.length > 0)
-  // Of several that wait, the earliest is next, and the others only wait for it.
+  // The earliest of several waiting runs is next, and the others only wait for it.
   const candidates = [...new Set([...started, ...runs.filter(isActive).reverse(), ...runs])]
   return runAmong(candidates, 'run', name, number)
 }

@@ -73,7 +73,7 @@ interface ConfigTarget {
   readonly config: string
   /** The settings to keep. */
   readonly present: string
-  /** Of the file that they come from, which may hold secrets. */
+  /** The mode of the file that they come from, which may hold secrets. */
   readonly mode?: number
 }
 

@@ -168,7 +168,9 @@ async function enrol(
   const needsProxy = role === 'agent' && present === undefined && (asked ?? file?.proxy)
   const list = file && pinOf(file.certificate) === pin ? host.list : undefined
   const body: JoinRequest = {
-    ...{ token: text, name, release },
+    token: text,
+    name,
+    release,
     ...(list && { known: { generation: list.generation ?? 0, servers: placesOf(list.servers) } }),
     ...(options.agent && { agent: file?.agent && file.name === name ? 'again' : 'new' }),
     ...(needsProxy && { proxy: asked ? 'asked' : 'kept' }),

@@ -42,7 +42,7 @@ const changeSettings = {
 }
 
 interface Row extends LogMembers {
-  /** Of the members, and of replicas that wait to be added or were removed. By node. */
+  /** The statuses of the members, and of replicas that wait to be added or were removed. By node. */
   readonly statuses: Readonly<Record<string, string>>
 }
 

@@ -107,7 +107,9 @@ export const mpiCommand = command({
           ...(cpus < 1 && { OMPI_MCA_mpi_yield_when_idle: '1' }),
           ...(workdir !== '' && { MPI_DIRECTORY: directoryOf(workdir, terminal.env) }),
           ...holderVariables(variablesOf(env)),
-          ...{ MPI_SECRET: id, MPI_RANKS: String(ranks), MPI_PER_TASK: String(perTask) },
+          MPI_SECRET: id,
+          MPI_RANKS: String(ranks),
+          MPI_PER_TASK: String(perTask),
         },
       })
       if (read.ok) return read.value

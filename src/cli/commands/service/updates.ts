@@ -65,7 +65,7 @@ export const update = command({
   },
 })
 
-/** The same services, with updates that first try a canary on a share of the traffic. */
+/** Gives the services updates that first try a canary on a share of the traffic. */
 function withCanaries(
   services: WorkloadDocuments['service'],
   share: string,

@@ -65,7 +65,9 @@ const create = clusterCommand({
 
 function deleting(name: 'rm' | 'wipe', summary: string, about: string) {
   return clusterCommand({
-    ...{ name, summary, about },
+    name,
+    summary,
+    about,
     operands: '<name>',
     examples: [[`meseta storage ${name} shop/media --yes`, 'in the role shop']],
     shared: { ...roleSetting, ...yesSetting },

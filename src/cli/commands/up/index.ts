@@ -206,7 +206,10 @@ async function secure(
   process.env.MESETA_MASTER_AUTHENTICATE = 'true'
   return withOpenssl(() =>
     startSecured({
-      ...{ cluster, directory, count, port },
+      cluster,
+      directory,
+      count,
+      port,
       masters: masterNames(masters),
       agents: agentNames(agents),
       onChange: (line) => terminal.out(`${line}\n`),

@@ -31,7 +31,7 @@ export interface Project {
   readonly directory: string
   readonly environment: Environment
   readonly top: Value
-  /** Those of the active profiles. */
+  /** The services of the active profiles. */
   readonly services: ReadonlyMap<string, Value>
   readonly inactive: ReadonlyMap<string, Value>
   readonly findings: Findings

@@ -109,7 +109,7 @@ export interface Origin extends Location {
   readonly directory: string
   /** The variables of its file. An included project adds its own. */
   readonly environment?: ReadonlyMap<string, string>
-  /** Of YAML, as in `!override`. */
+  /** Its tag in YAML, as in `!override`. */
   readonly tag?: string | undefined
 }
 
