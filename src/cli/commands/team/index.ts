@@ -22,7 +22,7 @@ import { type Listing, renderFacts, renderJson, renderListing } from '../../../t
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
 import { endMembership, memberCommand } from './members.ts'
-import { setShare, settingsOf, teamOptions } from './settings.ts'
+import { seccompNote, setShare, settingsOf, teamOptions } from './settings.ts'
 import { findTeam, type TeamRow, teamRowsOf } from './teams.ts'
 import { userWarnings } from './user-warnings.ts'
 
@@ -49,6 +49,8 @@ const add = clusterCommand({
     await client.master(AddTeam, { add_team: { name, settings } })
     const existed = teams.some((each) => each.name === name && each.settings !== undefined)
     terminal.out(`${existed ? 'updated' : 'added'} the team ${name}\n`)
+    const note = seccompNote(settings)
+    if (note !== undefined) terminal.note(note)
     for (const other of teams.filter((each) => each.name !== name)) {
       const [outer, inner] = isWithin([name], other.name) ? [name, other.name] : [other.name, name]
       if (isWithin([outer], inner))
@@ -94,6 +96,8 @@ const set = clusterCommand({
     await setShare(client, name, options, terminal)
     if (hasSettings) await client.master(AddTeam, { add_team: { name, settings } })
     terminal.out(`updated the team ${name}\n`)
+    const note = seccompNote(settings)
+    if (note !== undefined) terminal.note(note)
     const all = teams.flatMap((each) => each.settings ?? [])
     for (const line of settings.users ? userWarnings(name, settings.users, all) : [])
       terminal.note(`warning: ${line}`)

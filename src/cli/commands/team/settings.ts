@@ -36,7 +36,9 @@ export const teamOptions = {
   users: text('other users that members may name, as in postgres,root; or "none"', 'NAMES'),
   new_privileges: toggle('let its tasks gain privileges through setuid programs (at first off)'),
   capabilities: text('Linux capabilities that its tasks may ask for; or "all" or "none"', 'NAMES'),
-  seccomp: toggle('filter the system calls of its tasks with an image (at first on)'),
+  seccomp: toggle(
+    'filter the system calls of its tasks with an image; if off, they get no filter by default and may choose any (at first on)',
+  ),
   memory_limit: toggle('hold each task to the memory that it asks for (at first on)'),
   processes: text('processes and threads of each task, or "none" (at first 4096)', 'COUNT'),
   files: text('its part of the stored files, as in 200MB (at first an equal part)', 'SIZE'),
@@ -65,6 +67,13 @@ export function settingsOf(options: Options): Partial<Team> {
     ...(files !== undefined && { files_mib: mebibytesOf(files) }),
     ...(hosts !== undefined && { hosts: listOf(hosts).map(host) }),
   }
+}
+
+/** What an admin should know after a change to these settings. */
+export function seccompNote({ seccomp }: Partial<Team>): string | undefined {
+  return seccomp === false
+    ? "The team's new tasks with an image get no filter for their system calls by default, except those of Compose, and may choose any filter or none."
+    : undefined
 }
 
 function processesOf(given: string): number {
