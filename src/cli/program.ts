@@ -96,7 +96,7 @@ export const commandGroups: readonly CommandGroup[] = [
     title: 'Actors and frameworks',
     commands: {
       start: async () => (await import('./commands/start/index.ts')).startCommand,
-      node: async () => (await import('./commands/node.ts')).nodeCommand,
+      node: async () => (await import('./commands/node/index.ts')).nodeCommand,
       actor: async () => (await import('./commands/actor.ts')).actorCommand,
       framework: async () => (await import('./commands/framework.ts')).frameworkCommand,
       offer: async () => (await import('./commands/offer/index.ts')).offerCommand,

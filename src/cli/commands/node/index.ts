@@ -1,13 +1,13 @@
 /** `meseta node`: the processes of the cluster. */
 import Type from 'typebox'
-import type { Payload, Reply } from '../../../protocol/message.ts'
-import type { ReadLog } from '../../../protocol/node.ts'
-import { CommandError, usage } from '../../base/command-error.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { connectionSettings } from '../../settings/shared-settings.ts'
-import { parseDuration, timestamp } from '../../terminal/times.ts'
-import { command, noun } from '../options/command.ts'
-import { listNodes } from './node-list.ts'
+import type { Payload, Reply } from '../../../../protocol/message.ts'
+import type { ReadLog } from '../../../../protocol/node.ts'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import { withCluster } from '../../../cluster/connection.ts'
+import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { parseDuration, timestamp } from '../../../terminal/times.ts'
+import { command, noun } from '../../options/command.ts'
+import { listNodes } from './list.ts'
 
 type Line = Reply<typeof ReadLog>['lines'][number]
 

@@ -1,20 +1,20 @@
 /** `meseta node ls`: the nodes that answer, as they describe themselves. */
 import { readFileSync } from 'node:fs'
-import type { NodeInfo } from '../../../protocol/node.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { CommandError, codeOf } from '../../base/command-error.ts'
-import { credentialsFileOf, withCluster } from '../../cluster/connection.ts'
-import { briefNodesOf } from '../../cluster/nodes.ts'
-import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
+import type { NodeInfo } from '../../../../protocol/node.ts'
+import { taskOfPrincipal } from '../../../../protocol/task-logins.ts'
+import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { credentialsFileOf, withCluster } from '../../../cluster/connection.ts'
+import { briefNodesOf } from '../../../cluster/nodes.ts'
+import { claimsOf, isIssued } from '../../../security/broker/tokens.ts'
 import {
   connectionSettings,
   outputSettings,
   watchSettings,
-} from '../../settings/shared-settings.ts'
-import { sizeText } from '../../terminal/amounts.ts'
-import { type Listing, printOrWatch, renderListing } from '../../terminal/listing.ts'
-import { age } from '../../terminal/times.ts'
-import { command } from '../options/command.ts'
+} from '../../../settings/shared-settings.ts'
+import { sizeText } from '../../../terminal/amounts.ts'
+import { type Listing, printOrWatch, renderListing } from '../../../terminal/listing.ts'
+import { age } from '../../../terminal/times.ts'
+import { command } from '../../options/command.ts'
 
 export const listNodes = command({
   name: 'ls',
