@@ -13,7 +13,7 @@ export const VALUE_BYTES_MAX = 4 * 1024 * 1024
 /** Maximum size of the names and values in one commit. */
 export const COMMIT_BYTES_MAX = 6 * 1024 * 1024
 /** A good size for a commit of unrelated changes. Reading one of its values means reading all. */
-export const BATCH_BYTES = 32 * 1024
+export const BATCH_BYTES = 64 * 1024
 /** Maximum number of names in one list of a request. */
 export const NAMES_MAX = 4096
 

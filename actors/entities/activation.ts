@@ -30,6 +30,8 @@ export interface Request {
   /** Monotonic. */
   readonly untilMs: number
   isDeferred?: boolean
+  /** The turn that has held it is stored. */
+  wasHeld?: boolean
 }
 
 export interface Mail {
@@ -54,7 +56,7 @@ export class Activation {
   readonly address: EntityAddress
   readonly name: string
   /** Monotonic. */
-  usedMs = 0
+  usedMs = Number.NEGATIVE_INFINITY
   readonly #home: Home
   /** Undefined while it loads. */
   #instance: Instance | undefined
@@ -131,8 +133,8 @@ export class Activation {
     this.#isDropped = true
     const unavailable = this.#unavailable(typeof why === 'string' ? why : why.message)
     for (const request of this.#unanswered) {
-      // An earlier attempt may have taken effect.
-      const isFinal = typeof why !== 'string' && !request.attempt.is_repeated
+      // An earlier attempt may have taken effect, and so may a request that is held.
+      const isFinal = typeof why !== 'string' && !request.attempt.is_repeated && !request.wasHeld
       this.#refuse(request, isFinal ? why : unavailable)
     }
     this.abortInvocations()
@@ -228,6 +230,7 @@ export class Activation {
       this.#parked = this.#parked.flatMap((each) => (each !== former ? each : waits ? request : []))
       if (former !== request) this.#refuse(former, this.#unavailable('it was sent again'))
     }
+    if (served === 'held') change.effects.push(() => (request.wasHeld = true))
     if (served instanceof Uint8Array) change.effects.push(() => this.#answer(request, served))
     else if (typeof served === 'object')
       this.#refuse(request, this.#unavailable(served.unavailable))
@@ -242,8 +245,7 @@ export class Activation {
 
   #takeMail(instance: Instance, { name, version, value }: Mail): void {
     const change = this.#open()
-    // A copy, because the entity may keep what is a view into a much larger answer.
-    if (!instance.problem && instance.deliver(new Uint8Array(value), change, () => {})) {
+    if (!instance.problem && instance.deliver(value, change, () => {})) {
       change.expected.push({ name, version })
       change.expunge(name)
       change.effects.push(() => --this.#mail === 0 && this.#home.mailTaken())
@@ -337,7 +339,7 @@ export class Activation {
     if (next !== record.due_ms) {
       if (record.due_ms !== undefined) change.expunge(dueName(record.due_ms, this.name))
       if (next !== undefined) change.store(dueName(next, this.name), new Uint8Array())
-      Object.assign(record, { due_ms: next })
+      record.due_ms = next
       change.isWrite = true
     }
     if (!change.isWrite) return
@@ -364,8 +366,7 @@ export class Activation {
   #settle({ record, receipts }: Instance, change: Change): void {
     const { cx, bytes, placement } = this.#home
     const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
-    // A loaded record stays in memory beside its later snapshots.
-    const size = OWN_BYTES + 2 * (record.snapshot?.length ?? 0) + items + 3 * receipts.pagedBytes
+    const size = OWN_BYTES + (record.snapshot?.length ?? 0) + items + 3 * receipts.pagedBytes
     bytes.active += size - this.#bytes
     this.#bytes = size
     if (this.#home.owns(this.address)) return

@@ -1,10 +1,11 @@
 /** Sends requests to entities, and repeats each until its entity has answered, wherever that runs by then. */
-import { AskEntity, type EntityAddress, TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
+import { AskEntity, type EntityAddress, INSPECT, TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
 import { advice, type Details } from '../../protocol/errors.ts'
 import type { Message } from '../../protocol/message.ts'
 import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
 import { decodeData, encodeData } from './data.ts'
 import type { EntityRequestOptions } from './definition.ts'
+import type { Inspection } from './instance.ts'
 import type { Host, Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
 import { BODY_BYTES_MAX } from './turn.ts'
@@ -33,6 +34,8 @@ interface Call {
   attempt: { readonly host: Host; readonly sinceMs: number } | undefined
   /** The version of its stored state, if a node was too old for that. */
   versionMin: number
+  /** An attempt has ended without an answer, so it may take effect. */
+  isInDoubt: boolean
   pauseMs: number
   why: string
 }
@@ -102,6 +105,7 @@ export class Caller {
         sentMs: undefined,
         attempt: undefined,
         versionMin: 0,
+        isInDoubt: false,
         pauseMs: 2,
         why: '',
         end: (outcome) => {
@@ -183,6 +187,7 @@ export class Caller {
       sent_ms: call.sentMs ?? cx.now(),
       timeout_ms: call.untilMs - attempt.sinceMs,
     })
+    call.isInDoubt ||= call.attempt !== undefined
     Object.assign(call, { attempt, sentMs: request.sent_ms })
     cx.ask(host.pid, AskEntity, request, { timeoutMs: ATTEMPT_MS }, (outcome) => {
       // The answer to an earlier attempt does not count, because the later one may still take effect.
@@ -197,15 +202,21 @@ export class Caller {
   #answered(call: Call, outcome: Outcome<unknown>): void {
     // During an update, a node may be too old for the stored state.
     const isUnreadable = !outcome.ok && outcome.error.code === 'ENTITY_UNREADABLE'
-    const version = isUnreadable ? Number((outcome.error.details as Details)?.version) : 0
+    const seen = outcome.ok && call.message === INSPECT ? (outcome.value as Inspection) : undefined
+    const unread = isUnreadable ? (outcome.error.details as Details) : seen?.problem && seen
+    const version = unread ? Number(unread.version) : 0
     if (version > call.versionMin) {
       call.versionMin = version
       if (this.#hostOf(call) !== undefined) return void this.#send(call)
     }
-    call.end(outcome)
+    // A refusal would say that the request has had no effect, but a newer node may still take it.
+    if (isUnreadable && call.isInDoubt && this.#hostOf(call) === undefined)
+      this.#repeat(call, outcome.error)
+    else call.end(outcome)
   }
 
   #repeat(call: Call, { code, message, details }: AskError): void {
+    call.isInDoubt = true
     if (code !== 'TIMEOUT') call.why = String((details as Details | undefined)?.reason ?? message)
     call.pauseMs = Math.min(2 * call.pauseMs, PAUSE_MS_MAX)
     const pauseMs = code === 'TIMEOUT' ? 0 : call.pauseMs

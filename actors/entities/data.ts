@@ -3,14 +3,15 @@
  * not come back as it was is refused.
  */
 import { decode, pack } from '../../protocol/codec.ts'
-import { setField } from '../../src/runtime/actor/copy.ts'
 
-/** With this key, an object stands for the `cx` of its entity. */
-export const IS_CONTEXT: unique symbol = Symbol.for('meseta.entity-context')
+/** With this key, an object is stored only as what it is: the `cx` of its entity, or the `root` of its machine. */
+export const STANDS_FOR: unique symbol = Symbol.for('meseta.stands-for')
 
 const TAG = '$meseta'
 /** Decoding allows a little more. */
 const DEPTH_MAX = 60
+/** Keeps the place of the root in a state that is migrated. */
+const absentRoot: object = Object.create({ [STANDS_FOR]: 'root' })
 
 /** @throws TypeError for functions, symbols, instances of other classes, and cycles */
 export function encodeData(value: unknown): Uint8Array {
@@ -18,11 +19,11 @@ export function encodeData(value: unknown): Uint8Array {
   return new Uint8Array(pack([tagged(value, 0)]))
 }
 
-/** @param cx takes the place of the one that the value held */
-export function decodeData(bytes: Uint8Array, cx?: object): unknown {
+/** @param cx takes the place of the one that the value held, and so does `root` */
+export function decodeData(bytes: Uint8Array, cx?: object, root = cx && absentRoot): unknown {
   const decoded = decode(bytes)
   if (!decoded.ok) throw new Error(decoded.error)
-  return untagged((decoded.value.value as unknown[])[0], cx)
+  return untagged((decoded.value.value as unknown[])[0], { cx, root })
 }
 
 function tagged(value: unknown, depth: number): unknown {
@@ -34,17 +35,21 @@ function tagged(value: unknown, depth: number): unknown {
     throw unstorable(`a ${typeof value}`)
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
   if (depth >= DEPTH_MAX) throw unstorable(`a value with a cycle or over ${DEPTH_MAX} levels`)
-  if (Array.isArray(value)) return Array.from(value, (item) => tagged(item, depth + 1))
+  if (Array.isArray(value)) return [...value].map((item) => tagged(item, depth + 1))
   const as = (tag: string, content?: unknown) => ({ [TAG]: tag, value: tagged(content, depth + 1) })
   const prototype = Object.getPrototypeOf(value)
   if (prototype === Object.prototype || prototype === null) {
-    if (TAG in value) return as('object', Object.entries(value))
+    // The decoder would rename `__proto__`.
+    if (TAG in value || Object.hasOwn(value, '__proto__'))
+      return as('object', Object.entries(value))
     const fields: Record<string, unknown> = {}
-    for (const [key, field] of Object.entries(value))
-      if (field !== undefined) setField(fields, key, tagged(field, depth + 1))
+    for (const key in value) {
+      const field = value[key as never]
+      if (field !== undefined) fields[key] = tagged(field, depth + 1)
+    }
     return fields
   }
-  if (IS_CONTEXT in value) return { [TAG]: 'cx' }
+  if (STANDS_FOR in value) return { [TAG]: value[STANDS_FOR] }
   if (value instanceof Date) return as('date', value.getTime())
   if (value instanceof Map) return as('map', [...value])
   if (value instanceof Set) return as('set', [...value])
@@ -53,20 +58,21 @@ function tagged(value: unknown, depth: number): unknown {
   return as('error', { name, message, code })
 }
 
-function untagged(value: unknown, cx: object | undefined): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  // A copy, because a handler may change it.
-  if (value instanceof Uint8Array) return new Uint8Array(value)
-  const fields = value as Record<string, never>
-  for (const key of Object.keys(fields)) setField(fields, key, untagged(fields[key], cx))
-  const content = fields.value!
+function untagged(value: unknown, own: Readonly<Record<'cx' | 'root', unknown>>): unknown {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+  if (Array.isArray(value)) return value.map((item) => untagged(item, own))
+  const fields = value as Record<string, unknown>
+  for (const key in fields) fields[key] = untagged(fields[key], own)
+  const content = fields.value as never
   switch (fields[TAG] as string | undefined) {
     case undefined:
       return value
     case 'undefined':
       return undefined
     case 'cx':
-      return cx
+      return own.cx
+    case 'root':
+      return own.root
     case 'bigint':
       return BigInt(content)
     case 'utf16':

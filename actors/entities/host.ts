@@ -31,6 +31,8 @@ const TICK_MS = 2_000
 const LISTEN_MS = 500
 /** Nodes that have only lost their broker are back in the group by then. */
 const UNREACHABLE_MS = 3_500
+/** How exactly it knows when an entity was last used. */
+const USED_MS = 500
 const REQUESTS_BYTES_MAX = 48 * mebibyte
 
 export interface HostArgs {
@@ -59,6 +61,8 @@ class EntityHost implements Swept {
   /** Monotonic. */
   listensUntilMs = Number.POSITIVE_INFINITY
   isStopping = false
+  /** The size of the activations after the last search for idle ones. */
+  searchedBytes = 0
 
   constructor(args: HostArgs, cx: Context) {
     this.cx = cx
@@ -86,7 +90,10 @@ class EntityHost implements Swept {
 
   activate(address: EntityAddress): Activation {
     const activation = this.find(address) ?? new Activation(address, this)
-    activation.usedMs = this.cx.monotonic()
+    const nowMs = this.cx.monotonic()
+    // Moving it to the end in each turn would slow a hot entity down.
+    if (nowMs - activation.usedMs < USED_MS) return activation
+    activation.usedMs = nowMs
     this.activations.delete(activation.name)
     this.activations.set(activation.name, activation)
     return activation
@@ -119,9 +126,10 @@ class EntityHost implements Swept {
   /** Drops the entities that were last used before a time, and more while they need too much memory. */
   passivate(beforeMs: number, bytesMax: number): void {
     for (const activation of this.activations.values()) {
-      if (activation.usedMs > beforeMs && this.bytes.active <= bytesMax) return
+      if (activation.usedMs > beforeMs && this.bytes.active <= bytesMax) break
       if (activation.isIdle) activation.drop('it was idle')
     }
+    this.searchedBytes = this.bytes.active
   }
 }
 
@@ -171,7 +179,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     for (const receiver of host.receivers) cx.send(receiver, MailStored, {})
     host.receivers.clear()
     // A tenth at a time, because each search passes the entities that cannot be dropped.
-    if (host.bytes.active > host.args.activeBytes)
+    if (host.bytes.active > Math.max(host.args.activeBytes, 1.1 * host.searchedBytes))
       host.passivate(Number.NEGATIVE_INFINITY, 0.9 * host.args.activeBytes)
     if (host.isStopping && host.activations.size === 0) cx.stop()
   },

@@ -11,7 +11,7 @@ import { decodeData, encodeData } from './data.ts'
 import type { HeldRequest } from './definition.ts'
 import { backoffMs } from './invocations.ts'
 import type { Invocation, MachineLogic } from './machine.ts'
-import { type Attempt, KEYS_BYTES_MAX, Receipts } from './receipts.ts'
+import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from './receipts.ts'
 import { type EntityRecord, type Key, mailName, nameOf, type Timer } from './record.ts'
 import {
   encodeOutcome,
@@ -115,9 +115,9 @@ export class Instance {
     const { message, key, is_repeated } = attempt
     const nowMs = this.#around.cx.now()
     if (message === INSPECT) return encodeData({ ok: true, value: this.#inspect() })
-    if (this.problem !== undefined && message !== REMOVE) return refusal(this.problem)
     const known = receipts.find(attempt, nowMs)
     if (known instanceof Uint8Array) return known
+    if (this.problem !== undefined && message !== REMOVE) return refusal(this.problem)
     if (known === 'ended') return { unavailable: 'its caller has ended this request' }
     const keyed = key === undefined ? undefined : receipts.findKey(key, nowMs)
     if (known === null) return keyed?.answer ?? 'held'
@@ -295,8 +295,11 @@ export class Instance {
   #finish(turn: Turn, change: Change): boolean {
     const { record } = this
     turn.isOver = true
-    if (turn.isRemoved) Object.assign(turn, { snapshot: undefined, timers: [], running: [] })
+    if (turn.isRemoved) this.#remove(turn)
     turn.requireLimits()
+    const answered = sum(turn.answers, ([, { length }]) => length)
+    if (answered > 0 && !this.receipts.hasRoomForAnswers(answered))
+      throw new LimitError('the answers to its held requests are too large')
     const { snapshot, timers, running, deferred, answers, mail } = turn
     const isChanged = !isSame(snapshot, record.snapshot)
     const isWrite =
@@ -304,7 +307,11 @@ export class Instance {
       answers.length + mail.length > 0 ||
       !haveSameItems(timers, record.timers) ||
       !haveSameItems(deferred, record.deferred)
-    Object.assign(record, { version: this.#type.version, snapshot, timers, running, deferred })
+    record.version = this.#type.version
+    record.snapshot = snapshot
+    record.timers = timers as Timer[]
+    record.running = running as string[]
+    record.deferred = deferred
     for (const [request, answer] of answers) this.receipts.settle(request, answer)
     for (const [to, event] of mail) {
       record.stamp = Math.max(record.stamp + 1, Math.floor(turn.nowMs) * 1000)
@@ -315,6 +322,13 @@ export class Instance {
     this.problem = undefined
     this.#taken(turn, change)
     return isWrite || turn.sent.length + turn.toInvocations.length > 0
+  }
+
+  #remove(turn: Turn): void {
+    Object.assign(turn, { snapshot: undefined, timers: [], running: [] })
+    const removed = refusal({ code: 'ACTOR_DIED', message: `${nameOf(this.#address)} was removed` })
+    if (turn.answer === null) turn.answer = removed
+    for (const held of this.receipts.held) turn.answers.push([held, removed])
   }
 
   #attempt(what: string, run: () => void): AskError | undefined {

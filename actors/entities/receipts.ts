@@ -42,13 +42,16 @@ export class Receipts {
   find(attempt: Attempt, nowMs: number): Uint8Array | null | 'new' | 'ended' | 'forgotten' {
     const caller = this.#callerOf(attempt)
     if (caller !== undefined && attempt.serial > caller.serial) {
-      Object.assign(caller, { serial: attempt.serial, open: attempt.open })
+      caller.serial = attempt.serial
+      caller.open = attempt.open
       caller.answers = caller.answers.filter(([number]) => isOpen(caller, number))
     }
     if (caller !== undefined && !isOpen(caller, attempt.number)) return 'ended'
     const known = caller?.answers.find(([number]) => number === attempt.number)
     if (known !== undefined) return known[1]
-    const forgottenMs = Math.max(this.#record.forgotten_ms, nowMs - CALLER_MS)
+    const [anyMs, repeatedMs] = this.#record.forgotten_ms
+    // A first attempt can have taken effect only as one of its repetitions.
+    const forgottenMs = Math.max(attempt.is_repeated ? anyMs : repeatedMs, nowMs - CALLER_MS)
     return attempt.sent_ms <= forgottenMs ? 'forgotten' : 'new'
   }
 
@@ -68,13 +71,32 @@ export class Receipts {
     return this.pagedBytes < KEYS_BYTES_MAX && sum(this.#record.keys, bytesOfKey) < mebibyte / 2
   }
 
+  /** Whether the record has room for answers to held requests, each of which it may keep twice. */
+  hasRoomForAnswers(bytes: number): boolean {
+    const { callers, keys } = this.#record
+    return sum(callers, bytesOfCaller) + sum(keys, bytesOfKey) + 2 * bytes < 2 * ANSWERS_BYTES_MAX
+  }
+
+  /** The requests that wait for an answer. */
+  get held(): Identity[] {
+    const { callers, keys } = this.#record
+    return [
+      ...callers.flatMap(({ id, answers }) =>
+        answers.flatMap(([number, answer]) => (answer === null ? { caller: id, number } : [])),
+      ),
+      ...keys.flatMap(({ key, answer }) => (answer === null ? { caller: '', number: 0, key } : [])),
+    ]
+  }
+
   add(attempt: Attempt, answer: Uint8Array | null): void {
     const { caller: id, serial, open, sent_ms, number } = attempt
     const { callers } = this.#record
     const caller = this.#callerOf(attempt) ?? { id, serial, open, sent_ms, answers: [] }
     if (!callers.includes(caller)) callers.push(caller)
     caller.sent_ms = Math.max(caller.sent_ms, sent_ms)
+    if (attempt.is_repeated) caller.has_repeated = true
     caller.answers.push([number, answer])
+    if (callers.length === 1) return
     const others = callers.filter((each) => each !== caller).sort((a, b) => a.sent_ms - b.sent_ms)
     while (others.length >= CALLERS_MAX || sum(others, bytesOfCaller) > ANSWERS_BYTES_MAX / 2)
       this.#forget(others.shift()!)
@@ -131,7 +153,12 @@ export class Receipts {
   #forget(caller: Caller): void {
     const record = this.#record
     record.callers.splice(record.callers.indexOf(caller), 1)
-    record.forgotten_ms = Math.max(record.forgotten_ms, caller.sent_ms)
+    const [anyMs, repeatedMs] = record.forgotten_ms
+    const { sent_ms, has_repeated } = caller
+    record.forgotten_ms = [
+      Math.max(anyMs, sent_ms),
+      Math.max(repeatedMs, has_repeated ? sent_ms : 0),
+    ]
   }
 
   #addPage(page: readonly Key[]): void {

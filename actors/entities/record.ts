@@ -42,6 +42,7 @@ const Caller = Type.Object({
   open: OpenRequests,
   /** The latest `sent_ms` of its requests. */
   sent_ms: Type.Number(),
+  has_repeated: Type.Optional(Type.Boolean()),
   answers: Type.Array(Type.Tuple([Type.Integer(), Answer])),
 })
 export type Caller = Static<typeof Caller>
@@ -70,17 +71,29 @@ const EntityRecord = Type.Object({
   /** Of the last message that it has sent. */
   stamp: Type.Number(),
   callers: Type.Array(Caller),
-  /** Nothing is known of requests that were sent until this time. */
-  forgotten_ms: Type.Number(),
+  /** The latest `sent_ms` of the callers that it has forgotten, and of those among them that have repeated a request. */
+  forgotten_ms: Type.Tuple([Type.Number(), Type.Number()]),
   keys: Type.Array(Key),
   /** The number of the first page of keys, and that of the next one. */
   pages: Type.Tuple([Type.Integer(), Type.Integer()]),
 })
-export type EntityRecord = Static<typeof EntityRecord>
+export type EntityRecord = Omit<Static<typeof EntityRecord>, 'snapshot' | 'due_ms'> & {
+  snapshot?: Uint8Array | undefined
+  due_ms?: number | undefined
+}
 
 export function emptyRecord(version: number): EntityRecord {
-  const receipts = { callers: [], forgotten_ms: 0, keys: [] }
-  return { version, timers: [], running: [], deferred: [], stamp: 0, ...receipts, pages: [0, 0] }
+  const receipts = { callers: [], keys: [] }
+  return {
+    version,
+    timers: [],
+    running: [],
+    deferred: [],
+    stamp: 0,
+    ...receipts,
+    forgotten_ms: [0, 0],
+    pages: [0, 0],
+  }
 }
 
 export const encodeStored: (stored: EntityRecord | readonly Key[]) => Uint8Array = pack
@@ -91,8 +104,7 @@ export const decodePage = decoderOf('keys', Type.Array(Key))
 function decoderOf<Schema extends TSchema>(name: string, schema: Schema) {
   const check = checker(name, schema)
   return (bytes: Uint8Array): Static<Schema> => {
-    // A copy, because the bytes are a view into a much larger answer.
-    const value = unpack(new Uint8Array(bytes))
+    const value = unpack(bytes)
     const problem = check(value)
     if (problem !== undefined) throw new Error(problem)
     return value as Static<Schema>

@@ -26,7 +26,7 @@ export const stateOptions = { timeoutMs: 45_000 }
 const FETCHES_MAX = 4
 const COMMITS_MAX = 16
 const NAMES_FULL = 256
-const ENTITIES_FULL = 24
+const ENTITIES_FULL = 48
 
 export interface Loaded {
   readonly version: string
@@ -176,7 +176,8 @@ export class Storage {
         const { error } = outcome
         const isFull = error.code === 'STATE_FULL' && batch.some(({ mayGrow }) => mayGrow)
         if (isFull) this.#blame(batch, ({ mayGrow }) => mayGrow, error)
-        else this.#blame(batch, () => true, error.message)
+        // A large change is alone in its batch.
+        else this.#blame(batch, () => true, error.code === 'TOO_LARGE' ? error : error.message)
         return
       }
       const conflicts = new Set(outcome.value.conflicts)

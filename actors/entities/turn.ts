@@ -15,9 +15,9 @@ import {
   parsePid,
   type Random,
 } from '../../src/runtime/index.ts'
-import { encodeData, IS_CONTEXT } from './data.ts'
+import { encodeData, STANDS_FOR } from './data.ts'
 import type { EntityContext, HeldRequest } from './definition.ts'
-import { sum } from './receipts.ts'
+import { type Identity, sum } from './receipts.ts'
 import { type EntityRecord, idProblem, nameOf, type Timer } from './record.ts'
 
 /** The state of an entity, with its timers and deferred messages. */
@@ -81,7 +81,7 @@ export class Turn {
   /** The encoded outcome of that request. Null if it is held. */
   answer: Uint8Array | null | undefined
   /** To requests of earlier turns. */
-  readonly answers: Array<readonly [HeldRequest, Uint8Array]> = []
+  readonly answers: Array<readonly [Identity, Uint8Array]> = []
   readonly mail: Array<readonly [to: EntityAddress, event: Uint8Array]> = []
   readonly sent: Array<readonly [to: Pid, message: Message, body: Uint8Array]> = []
   readonly toInvocations: InvocationEvent[] = []
@@ -102,26 +102,15 @@ export class Turn {
   /** @throws LimitError */
   requireLimits(): void {
     const { snapshot, timers, running, deferred, mail } = this
-    for (const [what, { length }] of Object.entries({
-      timers,
-      invocations: running,
-      'deferred messages': deferred,
-      'messages from one turn': mail,
-    }))
-      if (length > ITEMS_MAX) throw new LimitError(`${length} ${what}, of at most ${ITEMS_MAX}`)
-    const kept =
-      (snapshot?.length ?? 0) + sum([...timers, ...deferred], ({ event }) => event.length)
+    requireCount('timers', timers)
+    requireCount('invocations', running)
+    requireCount('deferred messages', deferred)
+    requireCount('messages from one turn', mail)
+    const timed = sum(timers, ({ id, event }) => id.length + event.length)
+    const kept = (snapshot?.length ?? 0) + timed + sum(deferred, ({ event }) => event.length)
     requireSize('its state', kept, STATE_BYTES_MAX)
-    requireSize(
-      'what one turn sends',
-      sum(mail, ([, event]) => event.length),
-      mebibyte,
-    )
-    requireSize(
-      'what one turn answers',
-      sum(this.answers, ([, { length }]) => length),
-      mebibyte / 2,
-    )
+    const sent = sum(mail, ([, event]) => event.length)
+    requireSize('what one turn sends', sent, mebibyte)
   }
 }
 
@@ -140,6 +129,10 @@ export function requireDelay(delayMs: number): number {
   throw new RangeError(
     `the delay of a timer must be a finite number of milliseconds, not ${delayMs}`,
   )
+}
+
+function requireCount(what: string, { length }: readonly unknown[]): void {
+  if (length > ITEMS_MAX) throw new LimitError(`${length} ${what}, of at most ${ITEMS_MAX}`)
 }
 
 function requireSize(what: string, bytes: number, limit: number): void {
@@ -164,8 +157,8 @@ class TurnContext implements EntityContext {
     this.#around = around
   }
 
-  get [IS_CONTEXT](): true {
-    return true
+  get [STANDS_FOR](): string {
+    return 'cx'
   }
 
   get id(): string {

@@ -92,9 +92,7 @@ export class Catalog {
   }
 
   #valueAfter(record: Single): unknown {
-    // A copy, because what was read is a view into a much larger part of the log.
-    if (record.type === 'SNAPSHOT')
-      return record.value instanceof Uint8Array && new Uint8Array(record.value)
+    if (record.type === 'SNAPSHOT') return record.value
     const before = this.values.get(record.name)
     return record.type === 'DIFF' && before && applySplice(before, record.splice)
   }

@@ -245,6 +245,33 @@ test('child machines keep their states and timers, and callbacks exchange events
   await e.w.stop()
 })
 
+test('a child keeps the reference to its parent, and a history state its memory', async () => {
+  const courier = createMachine({
+    context: ({ input }) => input,
+    after: { 10000: { actions: sendTo(({ context }) => context.parent, { type: 'resume' }) } },
+  })
+  const machine = createMachine({
+    initial: 'working',
+    states: {
+      working: {
+        initial: 'first',
+        states: { first: { on: { OPEN: 'second' } }, second: {}, last: { type: 'history' } },
+        on: { PAY: 'paused' },
+      },
+      paused: {
+        invoke: { src: courier, input: ({ self }) => ({ parent: self }) },
+        on: { resume: 'working.last' },
+      },
+    },
+  })
+  const e = await entityWorld([order(machine)])
+  assert.equal([await e.ask('x', Open), await e.ask('x', Pay)], [{ working: 'second' }, 'paused'])
+  await e.restart('a', [order(machine, { version: 2, migrate: (old) => old })])
+  await e.w.advance(11_000)
+  assert.equal((await stateOf(e)).value, { working: 'second' })
+  await e.w.stop()
+})
+
 test('an invoked promise can ask another entity', async () => {
   const Stock = entity({
     label: 'stock',

@@ -141,6 +141,7 @@ test('dates, maps, sets, bytes and big integers come back as they were', async (
     map: new Map([[1, new Set(['a'])]]),
     bytes: Uint8Array.of(1, 2),
     numbers: [2n ** 70n, 2 ** 53 + 2, -0.5, undefined, null],
+    parsed: JSON.parse('{"__proto__": 1}'),
     $meseta: { text: 'half \ud83d' },
   }
   await e.ask('x', Note, value)
@@ -253,6 +254,22 @@ test('a held request is answered by a later turn, also after a crash', async () 
   )
   assert.is(await e.outcome(waiting), 'at last')
   assert.equal((await e.outcome(e.get('x').state())).notes, [])
+  await e.w.stop()
+})
+
+test('the removal of an entity ends the requests that it holds', async () => {
+  const e = await entityWorld([Counter])
+  const hold = script((_state, cx) => cx.hold())
+  const waiting = e
+    .get('x')
+    .ask(Run, hold, { key: 'k' })
+    .catch(({ code }) => code)
+  await e.w.advance(1000)
+  await e.outcome(e.get('x').remove())
+  assert.equal(
+    [await e.outcome(waiting), await e.ask('x', Run, hold, { key: 'k' })],
+    ['ACTOR_DIED', 'ACTOR_DIED'],
+  )
   await e.w.stop()
 })
 
