@@ -38,6 +38,7 @@ const benchmarks = [
   'bookkeeping',
   'registrar',
   'actors',
+  'entities',
   'log',
   'commands',
   'idle',

@@ -210,6 +210,7 @@ function entryPoints() {
     'src/cli/commands/bench/runs.ts',
     'actors/gateway/v1/protobuf/index.ts',
     'actors/simulated-agents/index.ts',
+    'actors/bench-entities/index.ts',
     'src/adapters/processes/launcher-main.ts',
     ...drivers
       .flatMap((folder) => below(join(root, folder)))

@@ -6,6 +6,7 @@ import type { BenchProcess, Processes, Usage } from './processes.ts'
 
 /** The module of simulated agents for `meseta start`. */
 export const simulatedAgentsModule = installedFile('actors/simulated-agents/index')
+export const entitiesModule = installedFile('actors/bench-entities/index')
 
 /** A process to start. It has only numbers, so that no order can make a host run anything else. */
 export type Launch =
@@ -14,6 +15,7 @@ export type Launch =
   | { readonly part: 'gateway'; readonly port: number }
   | { readonly part: 'publisher'; readonly bytes: number }
   | { readonly part: 'peer' }
+  | { readonly part: 'replica'; readonly index: number }
 
 export interface PartUsage extends Usage {
   readonly part: string
@@ -69,6 +71,11 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
         return node('gateway', 'gateway', {
           listen: `127.0.0.1:${launch.port}`,
           'call-timeout-ms': 60_000,
+        })
+      case 'replica':
+        return node(`replica-${launch.index}`, entitiesModule, {
+          'work-dir': processes.directory(),
+          replicas: 'replica-0,replica-1,replica-2',
         })
       case 'publisher':
         return [installedFile('src/bench/publisher-main'), String(launch.bytes)]

@@ -5,7 +5,7 @@ import { type BareLoad, receiveFlood } from './bare-nats.ts'
 import { ownUsage } from './processes.ts'
 import { clear, figure, reach, type Testbed } from './testbed.ts'
 
-export type Unit = 'offers' | 'tasks' | 'messages' | 'requests'
+export type Unit = 'offers' | 'tasks' | 'messages' | 'requests' | 'turns'
 
 export interface Latency {
   readonly p50: number

@@ -1,5 +1,6 @@
 /** A run of one benchmark over one or more cases. A plan is plain data, so that a task can carry it. */
 import { type ActorsCase, type ActorsResult, measureActors } from './actors.ts'
+import { type EntitiesCase, type EntitiesResult, measureEntities } from './entities.ts'
 import {
   measureOffers,
   measureTasks,
@@ -15,10 +16,11 @@ export type Plan = { readonly durationMs: number } & (
   | { readonly benchmark: 'offers'; readonly cases: readonly OffersCase[] }
   | { readonly benchmark: 'tasks'; readonly cases: readonly TasksCase[] }
   | { readonly benchmark: 'actors'; readonly cases: readonly ActorsCase[] }
+  | { readonly benchmark: 'entities'; readonly cases: readonly EntitiesCase[] }
 )
 
 export type Case = Plan['cases'][number]
-export type CaseResult = OffersResult | TasksResult | ActorsResult
+export type CaseResult = OffersResult | TasksResult | ActorsResult | EntitiesResult
 
 /** What a run reports. Each case ends with its result. */
 export type RunEvent =
@@ -45,5 +47,6 @@ export async function runPlan(
   }
   if (plan.benchmark === 'offers') await each(plan.cases, measureOffers)
   else if (plan.benchmark === 'tasks') await each(plan.cases, measureTasks)
+  else if (plan.benchmark === 'entities') await each(plan.cases, measureEntities)
   else await each(plan.cases, measureActors)
 }

@@ -7,6 +7,7 @@ import { command, type Invocation, noun, type Outcome } from '../../options/comm
 import type * as Runs from './runs.ts'
 import {
   actorsSettings,
+  entitiesSettings,
   frameworkSettings,
   offersSettings,
   outputSetting,
@@ -72,6 +73,20 @@ const actors = command({
   run: lazily((runs) => runs.actors),
 })
 
+const entities = command({
+  name: 'entities',
+  summary: 'Measure how many turns entities commit per second.',
+  about: `Each request replaces the whole state of a machine, on three replicas that write to real disks. The latency is the time from a request to its answer. ${apart}`,
+  examples: [
+    ['meseta bench entities', '10,000 entities of 1 KB, 256 requests in flight'],
+    ['meseta bench entities --entities 1', 'one hot entity'],
+    ['meseta bench entities --on-cluster', 'across the hosts of your cluster'],
+  ],
+  shared,
+  own: entitiesSettings,
+  run: lazily((runs) => runs.entities),
+})
+
 const framework = command({
   name: 'framework',
   operands: '[command...]',
@@ -95,10 +110,8 @@ const worker = command({
   run: lazily((runs) => runs.worker),
 })
 
-export const benchCommand = noun('bench', 'Measure offers, tasks, actors or your own framework.', [
-  offers,
-  tasks,
-  actors,
-  framework,
-  worker,
-])
+export const benchCommand = noun(
+  'bench',
+  'Measure offers, tasks, actors, entities or your own framework.',
+  [offers, tasks, actors, entities, framework, worker],
+)

@@ -30,9 +30,18 @@ export function tasksOfParts(
 /** Part -> host. @param hosts in the order of the tasks */
 export function placementOf({ benchmark }: Plan, hosts: readonly string[]): Record<string, string> {
   const { broker, master, agents, here } = tasksOfParts(hosts.length)
-  const parts =
-    benchmark === 'actors'
-      ? { broker, peer: master, node: here }
-      : { broker, master, agents, frameworks: here }
+  const ofMaster = { broker, master, agents, frameworks: here }
+  const parts = {
+    offers: ofMaster,
+    tasks: ofMaster,
+    actors: { broker, peer: master, node: here },
+    entities: {
+      broker,
+      'replica-0': master,
+      'replica-1': agents,
+      'replica-2': broker,
+      client: here,
+    },
+  }[benchmark]
   return Object.fromEntries(Object.entries(parts).map(([part, task]) => [part, hosts[task] ?? '']))
 }

@@ -7,7 +7,13 @@ import type { Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
 import { parseDuration } from '../../../input/duration.ts'
 import type { Values } from '../../../settings/settings.ts'
-import { actorsSettings, offersSettings, sweeps, type tasksSettings } from './settings.ts'
+import {
+  actorsSettings,
+  entitiesSettings,
+  offersSettings,
+  sweeps,
+  type tasksSettings,
+} from './settings.ts'
 
 export const agentsMax = 50_000
 const casesMax = 100
@@ -34,9 +40,7 @@ export function tasksPlan(options: Values<typeof tasksSettings>): Plan {
 
 export function actorsPlan(options: Values<typeof actorsSettings>): Plan {
   const sizes = counts('--bytes', swept('bytes', options, actorsSettings.bytes), 65_536)
-  const inFlight = counts('--in-flight', options.in_flight, 10_000)
-  if (Math.max(...sizes) * Math.max(...inFlight) > bytesInFlightMax)
-    throw usage(`--in-flight times --bytes must be at most ${bytesInFlightMax / 2 ** 20} MiB`)
+  const inFlight = requestsOf(options.in_flight, sizes)
   const cases = counts('--nodes', options.nodes, 2).flatMap((count): ActorsCase[] => {
     const nodes = count === 1 ? 1 : 2
     // Within a node, a payload is passed by reference.
@@ -46,6 +50,22 @@ export function actorsPlan(options: Values<typeof actorsSettings>): Plan {
     ])
   })
   return limited({ benchmark: 'actors', durationMs: durationOf(options), cases })
+}
+
+export function entitiesPlan(options: Values<typeof entitiesSettings>): Plan {
+  const numbers = counts('--entities', swept('entities', options, entitiesSettings.entities), 1e6)
+  const sizes = counts('--bytes', options.bytes, 65_536)
+  const inFlight = requestsOf(options.in_flight, sizes)
+  const cases = numbers.flatMap((entities) =>
+    sizes.flatMap((bytes) => inFlight.map((in_flight) => ({ entities, bytes, in_flight }))),
+  )
+  return limited({ benchmark: 'entities', durationMs: durationOf(options), cases })
+}
+
+function requestsOf(text: string, sizes: readonly number[]): number[] {
+  const inFlight = counts('--in-flight', text, 10_000)
+  if (Math.max(...sizes) * Math.max(...inFlight) <= bytesInFlightMax) return inFlight
+  throw usage(`--in-flight times --bytes must be at most ${bytesInFlightMax / 2 ** 20} MiB`)
 }
 
 function casesOf(options: Values<typeof offersSettings>): OffersCase[] {

@@ -33,6 +33,7 @@ const latencies = {
   offers: 'from a decline to the next offer of that agent',
   tasks: 'from ACCEPT to TASK_RUNNING',
   actors: 'from a request to its answer',
+  entities: 'from a request to its answer',
 }
 
 export function several(count: number, word: string): string {
@@ -41,6 +42,14 @@ export function several(count: number, word: string): string {
 
 function wordsOf(given: Case): string[] {
   const inFlight = 'in_flight' in given ? [`${figure(given.in_flight ?? 0)} in flight`] : []
+  if ('entities' in given) {
+    const { entities, bytes } = given
+    return [
+      entities === 1 ? '1 entity' : `${figure(entities)} entities`,
+      `${figure(bytes)} B`,
+      ...inFlight,
+    ]
+  }
   if ('nodes' in given)
     return [several(given.nodes, 'node'), `${figure(given.bytes)} B`, inFlight[0] ?? 'one way']
   const { agents, frameworks, transport, interval_ms } = given
@@ -89,7 +98,9 @@ export function renderReport(report: Report, screen: Screen): string {
       right,
     )}`
   }
-  const unit = benchmark === 'actors' ? 'message or request' : benchmark.slice(0, -1)
+  const unit = { offers: 'offer', tasks: 'task', actors: 'message or request', entities: 'turn' }[
+    benchmark
+  ]
   const parts = [...new Set(results.flatMap(({ cpu }) => Object.keys(cpu)))].sort()
   return [
     `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n`,
@@ -190,7 +201,12 @@ function renderChart(results: readonly CaseResult[], { color, columns }: Screen)
 
 /** The text of an SVG file. */
 export function drawReport({ benchmark, results }: Report): string {
-  const what = { offers: 'Offers', tasks: 'Tasks', actors: 'Messages and requests' }[benchmark]
+  const what = {
+    offers: 'Offers',
+    tasks: 'Tasks',
+    actors: 'Messages and requests',
+    entities: 'Turns',
+  }[benchmark]
   const subtitle = namesOf(results).common
   return drawBars({ title: `${what} per second`, subtitle, groups: groupsOf(results) })
 }

@@ -11,10 +11,16 @@ import { renderJson } from '../../../terminal/listing.ts'
 import type { Invocation, Outcome } from '../../options/command.ts'
 import { untilInterrupted } from './interruption.ts'
 import { runOnCluster } from './on-cluster.ts'
-import { actorsPlan, offersPlan, tasksPlan } from './plans.ts'
+import { actorsPlan, entitiesPlan, offersPlan, tasksPlan } from './plans.ts'
 import { Progress } from './progress.ts'
 import { drawReport, namesOf, renderReport, reportOf } from './report.ts'
-import type { actorsSettings, offersSettings, outputSetting, tasksSettings } from './settings.ts'
+import type {
+  actorsSettings,
+  entitiesSettings,
+  offersSettings,
+  outputSetting,
+  tasksSettings,
+} from './settings.ts'
 
 export { framework } from './own-framework.ts'
 export { worker } from './worker.ts'
@@ -34,6 +40,12 @@ export function tasks(invocation: Invocation<Common & Values<typeof tasksSetting
 
 export function actors(invocation: Invocation<Common & Values<typeof actorsSettings>>): Outcome {
   return run(actorsPlan(invocation.options), invocation)
+}
+
+export function entities(
+  invocation: Invocation<Common & Values<typeof entitiesSettings>>,
+): Outcome {
+  return run(entitiesPlan(invocation.options), invocation)
 }
 
 async function run(plan: Plan, { options, terminal, sources }: Invocation<Common>): Outcome {

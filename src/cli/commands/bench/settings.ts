@@ -34,7 +34,11 @@ const ofAll = (duration: string, sweep: string) => ({
   }),
 })
 
-export const sweeps = { agents: '100,1k,10k', bytes: '16,128,1024,16384' } as const
+export const sweeps = {
+  agents: '100,1k,10k',
+  bytes: '16,128,1024,16384',
+  entities: '1,100,10k',
+} as const
 
 const ofMaster = {
   agents: list('number of simulated agents, up to 50k', '1k'),
@@ -59,6 +63,13 @@ export const actorsSettings = {
   bytes: list('size of a payload, up to 65536', '128'),
   in_flight: list('number of requests that wait for their answer', '1,250'),
   ...ofAll('3s', `--bytes ${sweeps.bytes}`),
+}
+
+export const entitiesSettings = {
+  entities: list('number of entities, up to 1000k', '10k'),
+  bytes: list('size of a state, up to 65536', '1024'),
+  in_flight: list('number of requests that wait for their answer', '256'),
+  ...ofAll('10s', `--entities ${sweeps.entities}`),
 }
 
 export const frameworkSettings = {
