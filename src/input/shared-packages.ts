@@ -1,38 +1,45 @@
 /**
  * A user's module shares some packages with the command that hosts it: Meseta itself, XState, whose actors the
  * runtime drives, and TypeBox, whose formats it checks. Imports of these lead to the command's copy. So the module
- * needs no project, and the process has one instance of each.
+ * needs no project, and the process has one instance of each. The same hooks compile its TypeScript.
  */
-import { existsSync, readFileSync } from 'node:fs'
-import Module, { type ResolveHook } from 'node:module'
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import Module, { type LoadHook, type ResolveHook } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import manifest from '../../package.json' with { type: 'json' }
 import { installedFile } from '../installed.ts'
+import { compile, sourceFor, TYPESCRIPT } from './typescript.ts'
 
 const shared = /^(meseta|xstate|typebox)(\/.*)?$/
 const ownFile = installedFile('src/input/shared-packages')
 const ownUrl = pathToFileURL(ownFile).href
+
+/** The user has chosen a compiler, which may know more of the project. */
+const hasCompiler = /(?:^|[\s=/])(?:tsx|ts-node)(?:$|[\s/])/.test(
+  [...process.execArgv, process.env.NODE_OPTIONS].join(' '),
+)
 
 /** The `code` of the error for a project that needs a later release of Meseta. */
 export const NEWER_MESETA = 'NEWER_MESETA'
 
 /** What Node's types of version 20 lack. */
 interface Loader {
-  registerHooks?(hooks: { resolve: ResolveHook }): void
+  registerHooks?(hooks: { resolve: ResolveHook; load?: LoadHook }): void
   _resolveFilename(request: string, parent?: { filename?: string }, ...rest: unknown[]): string
 }
 
 let isShared = false
 
 /** Applies to all later imports of this process. */
-export function sharePackages(): void {
+export function sharePackages(isTypeScript: boolean): void {
   if (isShared) return
   isShared = true
   const loader = Module as unknown as Loader
   // Before Node 22.15, hooks need a thread of their own.
   if (loader.registerHooks === undefined) Module.register(ownUrl)
-  else loader.registerHooks({ resolve })
+  // A hook for `load` changes how Node loads CommonJS, so other modules go without it.
+  else loader.registerHooks({ resolve, ...(isTypeScript && { load }) })
   // Those hooks do not see `require`, and the others cannot change where it looks.
   const resolveFilename = loader._resolveFilename.bind(loader)
   const own = Object.assign(new Module(ownFile), {
@@ -48,11 +55,30 @@ export function sharePackages(): void {
 /** Node's hook for `import`. */
 export const resolve: ResolveHook = (specifier, context, next) => {
   const { parentURL = '' } = context
+  if (/^file:.*\.m?ts$/.test(parentURL) && /^\.\.?\//.test(specifier)) {
+    const path = fileURLToPath(new URL(specifier, parentURL))
+    const source = statSync(path, { throwIfNoEntry: false })?.isFile() ? undefined : sourceFor(path)
+    if (source !== undefined) return next(pathToFileURL(source).href, context)
+  }
   const isCandidate = parentURL.startsWith('file:') && shared.test(specifier)
   const replaced = isCandidate ? replacement(specifier, fileURLToPath(parentURL)) : undefined
   if (replaced === undefined) return next(specifier, context)
   if (shared.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
   return { url: pathToFileURL(replaced).href, shortCircuit: true }
+}
+
+/** Node's hook for the files of `import`. */
+export const load: LoadHook = (url, context, next) => {
+  const path = url.startsWith('file:') ? fileURLToPath(url) : ''
+  if (!TYPESCRIPT.test(path) || hasCompiler) return next(url, context)
+  const source = readFileSync(path, 'utf8')
+  // Whatever its package.json says: `npm init` writes "commonjs", and tsc would convert the file.
+  if (
+    !/^\s*(?:import|export)\b(?!\s+type\b)/m.test(source) &&
+    /\b(?:require\(|exports\b)/.test(source)
+  )
+    return next(url, context)
+  return { format: 'module', source: compile(source, path), shortCircuit: true }
 }
 
 /**

@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
 import { dirname, relative, resolve, sep } from 'node:path'
+import { sourceFor, TYPESCRIPT } from '../input/typescript.ts'
 import { withoutComments } from './script-comments.ts'
 
 export interface ModuleFiles {
@@ -54,6 +55,6 @@ function fileOf(specifier: string, importer: string): string | undefined {
     if (statSync(exact, { throwIfNoEntry: false })?.isFile()) return exact
     return createRequire(importer).resolve(exact)
   } catch {
-    return undefined
+    return TYPESCRIPT.test(importer) ? sourceFor(exact) : undefined
   }
 }

@@ -93,14 +93,43 @@ test('a project with a later Meseta is refused, with both versions', () => {
   }
 })
 
-test('a TypeScript module loads where Node strips types, and elsewhere the command says what to do', () => {
-  const typed = moduleWith(`const summary: string = 'typed'`, 'summary')
-  for (const name of ['module.ts', 'module.mts'])
-    assert.match(load({ [name]: typed }, newest).text, /^typed$/m)
-  const { text } = load({ 'module.mts': typed })
-  const strips = (process.features as { typescript?: string }).typescript
-  assert.match(text, strips ? /^typed$/m : /cannot run TypeScript.*module\.mts[\s\S]*Node 22\.18/)
-  assert.match(load({ 'module.mts': 'enum A { b }' }, newest).text, 'Compile the module')
+const here = '.'
+const typed: Files = {
+  'module.ts': moduleWith(
+    `import { Size, Named } from '${here}/sizes.js'
+    import { Box } from '${here}/box'
+    const named: Named = new Box('typed')`,
+    `named.name + ' ' + Size[Size.large]`,
+  ),
+  'sizes.ts': 'export enum Size { large }\nexport interface Named { name: string }',
+  'box/index.ts': 'export class Box { constructor(readonly name: string) {} }',
+  'package.json': '{ "type": "commonjs" }',
+}
+
+test('TypeScript runs on every Node, and errors name its lines', () => {
+  for (const node of nodes) {
+    assert.match(load(typed, node).text, /^typed large$/m)
+    assert.match(load({ 'module.mts': '\n\nlet a: = 1' }, node).text, 'module.mts:3: Unexpected')
+  }
+})
+
+test('what tsc writes loads, for each kind of module', () => {
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
+  for (const [module, type] of [
+    ['commonjs', 'commonjs'],
+    ['node16', 'commonjs'],
+    ['nodenext', 'module'],
+  ] as const) {
+    const directory = project({
+      'package.json': JSON.stringify({ type }),
+      'sizes.ts': typed['sizes.ts'] ?? '',
+      'mine.ts': moduleWith(`import { Size } from '${here}/sizes.js'`, 'Size[0]'),
+      'module.ts': `export { default } from '${here}/mine.js'`,
+    })
+    run(directory, [tsc, '--noCheck', '--module', module, 'module.ts'])
+    const args = [join(root, 'dist/src/cli/main.js'), 'start', './module.js', '--help']
+    for (const node of nodes) assert.match(run(directory, args, node).text, /^large$/m, module)
+  }
 })
 
 /** A program whose node is from the build, and whose supervised actors are from a copy with that version. */

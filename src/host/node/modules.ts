@@ -8,6 +8,7 @@ import { importFile } from '../../bundled.ts'
 import { findModuleFile } from '../../input/module-file.ts'
 import { NEWER_MESETA, sharePackages } from '../../input/shared-packages.ts'
 import { nearest } from '../../input/suggestions.ts'
+import { TYPESCRIPT } from '../../input/typescript.ts'
 import { installedData, installedFile } from '../../installed.ts'
 import type { NodeModule } from '../../runtime/index.ts'
 
@@ -41,7 +42,8 @@ export function findModule(name: string, workingDirectory = process.cwd()): stri
  */
 export async function loadModule(name: string, workingDirectory?: string): Promise<NodeModule> {
   const file = findModule(name, workingDirectory)
-  if (!file.startsWith(installedData('actors/'))) sharePackages()
+  if (!file.startsWith(installedData('actors/'))) sharePackages(TYPESCRIPT.test(file))
+  if (TYPESCRIPT.test(file)) process.setSourceMapsEnabled(true)
   const loaded = (await importFile(file).catch((error: unknown) => {
     throw loadFailed(file, error)
   })) as { readonly default?: unknown }
@@ -61,12 +63,6 @@ function loadFailed(file: string, error: unknown): CommandError {
   const { code, message = String(error) } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   if (code === NEWER_MESETA)
     return usage(message, 'Upgrade the command, or use that of the project: npx meseta start ...')
-  if (code === 'ERR_UNKNOWN_FILE_EXTENSION' && /"\.[cm]?ts"/.test(message)) {
-    return usage(
-      `this Node (${process.version}) cannot run TypeScript: ${/ for (.*)/.exec(message)?.[1] ?? file}`,
-      'Compile the module to JavaScript, run the command on Node 22.18 or later, or run it with NODE_OPTIONS="--import tsx".',
-    )
-  }
   const hint = hints.find(([pattern]) => pattern.test(`${code} ${message}`))?.[1]
   return new CommandError(
     'MODULE_FAILED',
@@ -79,8 +75,8 @@ function loadFailed(file: string, error: unknown): CommandError {
 /** What to do about Node's errors, by their code and message. */
 const hints: ReadonlyArray<readonly [RegExp, string]> = [
   [
-    /^ERR_UNSUPPORTED_(TYPESCRIPT_SYNTAX|NODE_MODULES_TYPE_STRIPPING)/,
-    'Node only removes types, and only outside node_modules. Compile the module to JavaScript.',
+    /^ERR_UNSUPPORTED_(TYPESCRIPT_SYNTAX|NODE_MODULES_TYPE_STRIPPING)|^ERR_UNKNOWN_FILE_EXTENSION.*"\.c?ts"/,
+    'Write TypeScript with "import" and "export" in a .ts or .mts file, or compile it to JavaScript.',
   ],
   [
     /outside a module|Unexpected token 'export'/,
