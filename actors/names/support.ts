@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import Type, { type Static } from 'typebox'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { switchedOff } from '../../protocol/v1/agent.ts'
 import { namesFiles, parseRange, textOf, writeTaskFiles } from '../../src/names/index.ts'
 import type { Ports } from '../../src/runtime/index.ts'
 import type { HostSupport } from '../containers/index.ts'
@@ -61,7 +62,7 @@ export async function withNames(
   const directory = resolve(given.names_dir || `${given.work_dir}/names`)
   const { table } = namesFiles(directory)
   const isActive = (await ports.disk.stat(table).catch(() => undefined)) !== undefined
-  const problem = given.names === false ? 'start it with --names' : await hostProblem(ports)
+  const problem = given.names === false ? switchedOff.names : await hostProblem(ports)
   if (problem === undefined) return ok({ ...support, names: { directory, isActive } })
   if (isActive) {
     // The resolver of its last run then ends, and running tasks return to the host's name servers.

@@ -70,11 +70,19 @@ export const declaredFeatures: readonly string[] = [
   'seccomp',
 ] satisfies Array<keyof typeof agentFeatures>
 
+/** What an agent says of the features that an option switches on. */
+export const switchedOff = {
+  docker: 'start it with --containerizers mesos,docker',
+  names: 'start it with --names',
+}
+
 const agentFeature = Type.Object({
   /** One of `agentFeatures`; later versions may have more. */
   name: Type.String(),
   /** Why the agent lacks the feature, and how to enable it. Absent: the agent has it. */
   missing: Type.Optional(Type.String()),
+  /** It is missing only because the agent's settings do not ask for it. */
+  switched_off: Type.Optional(Type.Boolean()),
 })
 
 const agentInfo = Type.Object({

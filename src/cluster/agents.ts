@@ -1,7 +1,9 @@
 /** Lists agents, and finds the one that a user names. */
 
 import { type AgentHealth, GetAgents } from '../../protocol/operator/index.ts'
+import { agentFeatures } from '../../protocol/v1/agent.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
+import { isSwitchedOff } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { ClusterClient } from './connection.ts'
 import { readAgents } from './health/facts.ts'
@@ -96,4 +98,33 @@ export async function visibleAgents(client: ClusterClient): Promise<readonly Age
     if (error instanceof CommandError) return []
     throw error
   }
+}
+
+/** Lists the missing features by reason, with the agents that lack them grouped together. */
+export function missingFeatures(agents: readonly AgentState[]) {
+  const reasons = new Map<string, { isOff: boolean; names: Set<string>; hosts: Set<string> }>()
+  for (const { agent_info } of agents) {
+    for (const feature of agent_info.features ?? []) {
+      const { name, missing } = feature
+      if (missing === undefined) continue
+      const found = reasons.get(missing) ?? {
+        isOff: isSwitchedOff(feature),
+        names: new Set(),
+        hosts: new Set(),
+      }
+      found.names.add(featureText(name))
+      found.hosts.add(agent_info.hostname)
+      reasons.set(missing, found)
+    }
+  }
+  return [...reasons].map(([reason, { isOff, names, hosts }]) => ({
+    reason,
+    isOff,
+    names: [...names].join('; '),
+    hosts: [...hosts],
+  }))
+}
+
+export function featureText(name: string): string {
+  return agentFeatures[name as keyof typeof agentFeatures] ?? name
 }

@@ -260,9 +260,9 @@ function failureOf(connection: Connection): Promise<never> {
       if (status.type === 'reconnected') wasCutOff = false
       else if (status.type === 'lost' && endOfLogin.test(status.reason)) {
         // A broker also cuts off a login whose permissions have changed, but then takes it again.
-        if (wasCutOff && status.reason.includes('refuses'))
+        if (wasCutOff && status.broker === 'refused')
           reject(new CommandError('DENIED', 'the login was revoked, or has expired', newLogin))
-        wasCutOff ||= status.reason.includes('reported')
+        wasCutOff ||= status.broker === 'complained'
       } else if (status.type === 'denied') {
         const { code, message } = denied(status)
         reject(new CommandError(code, message, advice(code)))

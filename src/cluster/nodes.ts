@@ -1,5 +1,6 @@
 /** The nodes of a cluster, as they announce themselves, and requests to their actors. */
 import { encode } from '../../protocol/codec.ts'
+import type { Details } from '../../protocol/errors.ts'
 import { type ActorsQuery, type NodeInfo, nodeServiceName } from '../../protocol/node.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { afterInput } from '../adapters/system/timers.ts'
@@ -144,7 +145,9 @@ export async function asNode<T>(
       return await asker.ask(to, message, body, timeoutMs)
     } catch (error) {
       if (!(error instanceof CallError)) throw error
-      throw new CommandError(error.code, error.message, error.advice)
+      throw new CommandError(error.code, error.message, error.advice, {
+        details: error.details as Details,
+      })
     }
   }
   try {

@@ -73,7 +73,12 @@ export interface Subscription {
 export type ConnectionStatus =
   | { readonly type: 'disconnected' }
   | { readonly type: 'reconnected' }
-  | { readonly type: 'lost'; readonly reason: string }
+  | {
+      readonly type: 'lost'
+      readonly reason: string
+      /** The broker has sent an error on an open connection, or has refused a new one. */
+      readonly broker?: 'complained' | 'refused'
+    }
   | {
       readonly type: 'denied'
       readonly operation: 'publish' | 'subscribe'

@@ -16,7 +16,6 @@ const readers = {
   'protocol/work/older-wording.ts': 'nodes of earlier releases',
   'actors/containers/isolators/network.ts': 'iptables',
   'src/adapters/storage/level-store.ts': 'LevelDB',
-  'src/cli/commands/doctor.ts': 'agents of earlier releases',
   'src/cluster/connection.ts': 'nats-server',
   'src/containers/images/files.ts': 'tar',
   'src/containers/images/registry.ts': 'skopeo',

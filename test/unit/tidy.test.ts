@@ -91,6 +91,14 @@ test('a component imports only the index of another', () => {
   }
 })
 
+test('a command imports no other command', () => {
+  const commandOf = (path: string) => /^src\/cli\/commands\/([^/.]+)/.exec(path)?.[1]
+  for (const file of below('src/cli').filter(({ path }) => path !== 'src/cli/program.ts')) {
+    for (const target of imports(file).filter(commandOf))
+      assert.is(commandOf(target), commandOf(file.path), `${file.path} imports ${target}`)
+  }
+})
+
 test('examples import packages only, so that copies of them run elsewhere', () => {
   const apart = below('examples').filter((file) =>
     imports(file).some((target) => !target.startsWith('examples/')),

@@ -1,5 +1,5 @@
 /** Optional features for tasks, and why an agent lacks some of them. */
-import { agentFeatures } from '../../../protocol/v1/agent.ts'
+import { agentFeatures, switchedOff } from '../../../protocol/v1/agent.ts'
 
 export type Feature = keyof typeof agentFeatures
 
@@ -10,7 +10,9 @@ export type MissingFeatures = Readonly<Partial<Record<Feature, string>>>
 export function featureDocuments(missing: MissingFeatures) {
   return (Object.keys(agentFeatures) as Feature[]).map((name) => {
     const reason = missing[name]
-    return reason === undefined ? { name } : { name, missing: reason }
+    if (reason === undefined) return { name }
+    const isOff = Object.values(switchedOff).includes(reason)
+    return { name, missing: reason, ...(isOff && { switched_off: true }) }
   })
 }
 

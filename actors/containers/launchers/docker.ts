@@ -6,6 +6,7 @@
 
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { switchedOff } from '../../../protocol/v1/agent.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import { dockerProgram } from '../../../src/base/perl-programs.ts'
@@ -38,7 +39,7 @@ export async function findDocker(
   { disk }: Ports,
 ): Promise<Result<Docker>> {
   const names = containerizers.split(',').map((name) => name.trim())
-  if (!names.includes('docker')) return err('start it with --containerizers mesos,docker')
+  if (!names.includes('docker')) return err(switchedOff.docker)
   if (!(await hasProgram('docker', { disk })))
     return err('it needs the program docker (Debian: apt-get install docker.io)')
   if ((await disk.stat(socket)) === undefined) return err(`there is no docker at ${socket}`)

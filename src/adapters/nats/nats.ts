@@ -447,7 +447,11 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     this.#reasonsTold.add(reason)
     const does = isTemporary(error) ? 'does not complete the login' : 'refuses the connection'
     const what = `the broker ${does} (${reason}): trying until it takes it`
-    this.#emitLater({ type: 'lost', reason: what })
+    this.#emitLater({
+      type: 'lost',
+      reason: what,
+      ...(!isTemporary(error) && { broker: 'refused' }),
+    })
   }
 
   denied(denial: Denial): void {
@@ -457,7 +461,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   }
 
   complained(error: string): void {
-    this.#emitLater({ type: 'lost', reason: `the broker reported ${error}` })
+    this.#emitLater({ type: 'lost', reason: `the broker reported ${error}`, broker: 'complained' })
   }
 
   silent(): void {

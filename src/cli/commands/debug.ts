@@ -7,12 +7,12 @@ import { GetMaster, GetMetrics, GetRoles, GetState } from '../../../protocol/ope
 import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { nodesOf } from '../../cluster/nodes.ts'
+import { examine } from '../../host/doctor/examine.ts'
 import type { Finding } from '../../host/doctor/finding.ts'
 import { isNamedSecret, maskSecrets } from '../../input/looks-secret.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { versionLine } from '../../version.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
-import { examine } from './doctor.ts'
 
 /** The collected answers. None of them contains logins or the options of nodes. */
 const parts: Readonly<Record<string, (client: ClusterClient) => Promise<unknown>>> = {

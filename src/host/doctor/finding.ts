@@ -1,4 +1,5 @@
 /** What "meseta doctor" finds. */
+import type { Terminal } from '../../terminal/terminal.ts'
 export interface Finding {
   /** Stable, for programs. */
   readonly check: string
@@ -8,4 +9,14 @@ export interface Finding {
   readonly what: string
   /** What to do. */
   readonly next?: string
+}
+
+export function showFinding({ level, what, next }: Finding, { out, color }: Terminal): void {
+  const marks = {
+    ok: color.green('ok  '),
+    info: color.dim('info'),
+    warn: color.yellow('warn'),
+    bad: color.red('bad '),
+  }
+  out(`${marks[level]}  ${what}\n${next === undefined || next === '' ? '' : `      ${next}\n`}`)
 }

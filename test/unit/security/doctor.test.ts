@@ -2,8 +2,8 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nkeys } from 'nats'
 import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
-import { checkExpiry, checkLogin } from '../../../src/cli/commands/doctor.ts'
 import { checkAuthority } from '../../../src/host/doctor/authority.ts'
+import { checkExpiry, checkLogin } from '../../../src/host/doctor/examine.ts'
 import {
   checkKillMode,
   checkNotifySettings,

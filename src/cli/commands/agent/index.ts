@@ -2,9 +2,15 @@
 
 import Type from 'typebox'
 import { type AgentHealth, GetTasks } from '../../../../protocol/operator/index.ts'
-import { agentFeatures } from '../../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
-import { absentAgents, agentsOf, findAgent, idOf } from '../../../cluster/agents.ts'
+import {
+  absentAgents,
+  agentsOf,
+  featureText,
+  findAgent,
+  idOf,
+  missingFeatures,
+} from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { formatAttributes } from '../../../resources/index.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
@@ -113,29 +119,6 @@ function stateOf({ active, deactivated, drain_info, state }: Row): string {
   if (drain_info !== undefined) return drain_info.state.toLowerCase()
   if (deactivated === true) return 'deactivated'
   return active ? 'active' : 'disconnected'
-}
-
-/** Lists the missing features by reason, with the agents that lack them grouped together. */
-export function missingFeatures(agents: readonly AgentState[]) {
-  const reasons = new Map<string, { names: Set<string>; hosts: Set<string> }>()
-  for (const { agent_info } of agents) {
-    for (const { name, missing } of agent_info.features ?? []) {
-      if (missing === undefined) continue
-      const found = reasons.get(missing) ?? { names: new Set(), hosts: new Set() }
-      found.names.add(featureText(name))
-      found.hosts.add(agent_info.hostname)
-      reasons.set(missing, found)
-    }
-  }
-  return [...reasons].map(([reason, { names, hosts }]) => ({
-    reason,
-    names: [...names].join('; '),
-    hosts: [...hosts],
-  }))
-}
-
-function featureText(name: string): string {
-  return agentFeatures[name as keyof typeof agentFeatures] ?? name
 }
 
 function featureFacts(agent: AgentState): Array<readonly [string, string]> {

@@ -1,1 +1,0 @@
-export { serverWith } from '../../../host/authority/place.ts'
