@@ -1,0 +1,122 @@
+/** Finds the services that host entities, and sends requests to those without their declarations. */
+import { DescribeHost } from '../../protocol/entities.ts'
+import { CommandError, usage } from '../base/command-error.ts'
+import { bundle, importFile } from '../bundled.ts'
+import { installedFile } from '../installed.ts'
+import { type Actors, pid } from '../runtime/index.ts'
+import { nodesOf } from './nodes.ts'
+import { ofService, type Reach } from './service-actors.ts'
+import { RemoteState, serviceOf } from './states.ts'
+
+const component = installedFile('actors/entities/operator')
+
+interface RequestOptions {
+  readonly key?: string | undefined
+  readonly timeoutMs: number
+}
+
+export interface Inspection {
+  readonly node: string
+  readonly version: number
+  readonly state?: unknown
+  readonly problem?: string
+  readonly timers: ReadonlyArray<{ id: string; at_ms: number; failures?: number; error?: string }>
+  readonly invocations: number
+  readonly deferred: readonly string[]
+}
+
+export interface Handle {
+  ask(message: string, body: unknown, options: RequestOptions): Promise<unknown>
+  inspect(options: RequestOptions): Promise<Inspection>
+  remove(options: RequestOptions): Promise<boolean>
+}
+
+/** The exports of the component, which `src/` may not import. */
+interface Component {
+  entitiesOf(
+    via: Actors,
+    type: { label: string },
+    options: { service: string },
+  ): { get(id: string): Handle }
+  listEntities(state: RemoteState, prefix: string, limit: number): Promise<string[]>
+}
+
+/** A type of entity in one service. */
+export interface HostedType {
+  readonly service: string
+  readonly type: string
+  /** The highest one of its nodes. */
+  version: number
+  readonly nodes: string[]
+}
+
+/** Its actors must share the runtime with the command's node, which another bundle has a copy of. */
+export function runsUnbundled(): Promise<number> | undefined {
+  return bundle?.components.has(component) === false ? bundle.runUnbundled() : undefined
+}
+
+/** @throws CommandError NO_RESPONDERS if there are none */
+export async function hostedTypes({ client, ask, service }: Reach): Promise<readonly HostedType[]> {
+  const types = new Map<string, HostedType>()
+  const hosts = (await nodesOf(client, { matching: 'entities' })).filter(({ actors }) =>
+    actors.some(({ id, label }) => id === 'entities' && label === 'entities'),
+  )
+  await Promise.all(
+    hosts.map(async (info) => {
+      const host = await ask(pid('entities', info.node), DescribeHost, {}).catch(() => undefined)
+      const service = host?.service || (await serviceOf(ask, 'state', info))
+      for (const { label: type, version } of host?.types ?? []) {
+        const known = types.get(`${service} ${type}`) ?? { service, type, version, nodes: [] }
+        known.version = Math.max(known.version, version)
+        known.nodes.push(info.node)
+        types.set(`${service} ${type}`, known)
+      }
+    }),
+  )
+  const all = [...types.keys()].sort().map((key) => types.get(key)!)
+  const found = ofService(all, service, undefined)
+  if (found.length > 0) return found
+  throw service === ''
+    ? noHost('that this login reaches', 'On a secure cluster, name the service with --service.')
+    : noHost(`of the service ${service}`, `To see whether it runs: meseta service info ${service}`)
+}
+
+/** Not NOT_FOUND, by which a script would conclude that an entity does not exist. */
+function noHost(which: string, next: string): CommandError {
+  return new CommandError('NO_RESPONDERS', `no node ${which} hosts entities`, next)
+}
+
+/**
+ * @param own the service of the task that runs this command
+ * @throws CommandError NOT_FOUND, or USAGE if several services have it
+ */
+export async function findType(reach: Reach, type: string, own: string | undefined) {
+  const all = await hostedTypes(reach)
+  const fitting = ofService(
+    all.filter((each) => each.type === type),
+    '',
+    own,
+  )
+  if (fitting.length === 1) return fitting[0]!
+  const services = fitting.map(({ service }) => service).join(', ')
+  if (fitting.length > 1)
+    throw usage(`several services have the type ${type}: ${services}`, 'Choose one with --service.')
+  const known = [...new Set(all.map((each) => each.type))].join(', ')
+  throw new CommandError('NOT_FOUND', `no node hosts the type ${type}`, `The types are: ${known}.`)
+}
+
+export async function handleOf({ actors }: Reach, { service, type }: HostedType, id: string) {
+  const { entitiesOf } = (await importFile(component)) as Component
+  return entitiesOf(actors, { label: type }, { service }).get(id)
+}
+
+export async function idsOf(
+  { ask }: Reach,
+  { type, nodes }: HostedType,
+  prefix = '',
+  limit = Number.POSITIVE_INFINITY,
+): Promise<string[]> {
+  const { listEntities } = (await importFile(component)) as Component
+  const names = await listEntities(new RemoteState(ask, 'state', nodes), `${type}/${prefix}`, limit)
+  return names.map((name) => name.slice(type.length + 1))
+}

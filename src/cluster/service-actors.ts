@@ -1,0 +1,106 @@
+/** A command's connection to the actors of a service, which on a secure cluster only the logins of its role reach. */
+import { readFileSync } from 'node:fs'
+import Type from 'typebox'
+import { taskOfPrincipal } from '../../protocol/task-logins.ts'
+import { systemPorts } from '../adapters/index.ts'
+import { CommandError, codeOf } from '../base/command-error.ts'
+import { type Ask, connectActors, connectAsker } from '../framework/asking.ts'
+import { leaseLogin } from '../framework/leased-login.ts'
+import { type Actors, CallError, type Ports } from '../runtime/index.ts'
+import { claimsOf, isIssued } from '../security/broker/tokens.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  commandTransport,
+  connectCluster,
+  credentialsFileOf,
+  transportOf,
+  withCluster,
+} from './connection.ts'
+
+/** The scheduler answers when the brokers accept the new login. */
+const leaseTimeoutMs = 25_000
+
+export const serviceSetting = {
+  service: Type.String({
+    description:
+      'service whose nodes to ask; needed on a secure cluster, or if several fit (default in a task: its own)',
+    default: '',
+    placeholder: 'NAME',
+  }),
+}
+
+export interface ServiceOptions extends ConnectionOptions {
+  readonly service: string
+}
+
+export interface Reach {
+  readonly client: ClusterClient
+  readonly actors: Actors
+  readonly ask: Ask
+  /** With its role, if the scheduler was asked. Empty: any. */
+  readonly service: string
+}
+
+/** @throws CommandError with the refusal of the scheduler, an actor or the runtime */
+export async function withActors<T>(
+  options: ServiceOptions,
+  use: (reach: Reach) => Promise<T>,
+): Promise<T> {
+  const direct = commandTransport(options)
+  const isApart = isApartFromTasks(options)
+  const isLeased = isApart && options.service !== ''
+  // No master answers where the leased login leads.
+  const transport = isLeased ? transportOf(options) : direct
+  const ports = systemPorts({ transport, log: { level: 'fatal' } })
+  const closers: Array<() => unknown> = [() => ports.processes.close()]
+  const enter = async (client: ClusterClient, ports: Ports, service: string) => {
+    const actors = await connectActors({ ports, cluster: options.cluster })
+    closers.push(actors.close)
+    const ask: Ask = (to, message, body, timeoutMs = options.request_timeout_ms) =>
+      actors.ask(to, message, body, { timeoutMs }).catch(asCommandError)
+    return use({ client, actors, ask, service })
+  }
+  try {
+    return await withCluster(options, async (client) => {
+      if (!isLeased) return enter(client, ports, options.service)
+      const own = await connectAsker(ports, options.cluster, { reachable: false })
+      closers.push(own.close)
+      const login = await leaseLogin(ports, options.cluster, options.service, (...call) =>
+        own.request(...call, leaseTimeoutMs),
+      )
+      closers.push(login.stop)
+      const leased = await connectCluster(options, login.transport)
+      closers.push(leased.close)
+      return enter(leased, { ...ports, transport: login.transport }, login.service)
+    })
+  } catch (error) {
+    if (!isApart || isLeased || codeOf(error) !== 'DENIED') return asCommandError(error)
+    const next = 'To reach the actors of a service, name it with --service.'
+    throw new CommandError('DENIED', 'this login reaches no actors by itself', next)
+  } finally {
+    for (const close of closers.reverse()) await close()
+  }
+}
+
+/** Those of the service that was named, or else of the task's own if there are any. */
+export function ofService<Item extends { readonly service: string }>(
+  items: readonly Item[],
+  named: string,
+  own: string | undefined,
+): readonly Item[] {
+  const exact = items.filter(({ service }) => service === (named || own))
+  if (exact.length > 0) return exact
+  return items.filter(({ service }) => named === '' || service.endsWith(`/${named}`))
+}
+
+function isApartFromTasks({ nats_credentials }: ConnectionOptions): boolean {
+  if (nats_credentials === '') return false
+  const credentials = readFileSync(credentialsFileOf(nats_credentials), 'utf8')
+  return isIssued(credentials) && taskOfPrincipal(String(claimsOf(credentials).name)) === undefined
+}
+
+function asCommandError(error: unknown): never {
+  if (!(error instanceof CallError)) throw error
+  throw new CommandError(error.code, error.message, error.advice)
+}
