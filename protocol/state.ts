@@ -92,6 +92,8 @@ export const CommitVariables = message(
     ),
     store: Type.Optional(Type.Array(NamedValue, { maxItems: NAMES_MAX })),
     expunge: Type.Optional(Names),
+    /** A request that is delayed beyond this time changes nothing. */
+    until_ms: Type.Optional(Type.Number()),
   }),
   Type.Object({
     /** The variables that have another version. If there are any, nothing was changed. */

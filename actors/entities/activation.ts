@@ -5,7 +5,7 @@
  * read or written, also a commit that changes nothing, and no answer or message leaves before it. So only the
  * copy that is current can have an effect. Any other is dropped, and its callers ask again.
  */
-import { type EntityAddress, EntityChanged } from '../../protocol/entities.ts'
+import { type EntityAddress, EntityChanged, REMOVE } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import type { AskError, ReplyTo } from '../../src/runtime/index.ts'
 import { Change } from './change.ts'
@@ -44,8 +44,8 @@ export interface Mail {
 export interface Home extends Surroundings {
   readonly storage: Storage
   readonly placement: Placement
-  /** The size of the activations, and of the requests that they have not answered. */
-  readonly bytes: { active: number; requests: number }
+  /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
+  readonly bytes: { active: number; requests: number; mail: number }
   owns(address: EntityAddress): boolean
   mailStored(to: EntityAddress): void
   mailTaken(): void
@@ -66,8 +66,8 @@ export class Activation {
   readonly #unanswered = new Set<Request>()
   /** The requests that are held or deferred, oldest first. */
   #parked: Request[] = []
-  /** The number of messages from the state that are not committed yet. */
-  #mail = 0
+  /** The size of the messages from the state that are not committed yet. */
+  #mailBytes = 0
   /** The turns since the last commit began. */
   #change: Change | undefined
   #isCommitting = false
@@ -93,7 +93,7 @@ export class Activation {
   }
 
   get takesMail(): boolean {
-    return this.#mail === 0 && this.#instance?.problem === undefined
+    return this.#mailBytes === 0 && this.#instance?.problem === undefined
   }
 
   ask(request: Request): void {
@@ -104,7 +104,7 @@ export class Activation {
   }
 
   deliver(mail: readonly Mail[]): void {
-    this.#mail += mail.length
+    this.#countMail(sum(mail, sizeOfMail))
     this.#enqueue(mail)
   }
 
@@ -140,6 +140,7 @@ export class Activation {
     this.abortInvocations()
     if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
     this.#home.bytes.active -= this.#bytes
+    this.#countMail(-this.#mailBytes)
     this.#home.dropped(this)
   }
 
@@ -166,7 +167,7 @@ export class Activation {
 
   #open(): Change {
     if (this.#change === undefined && !this.#isCommitting) this.#offer()
-    this.#change ??= new Change()
+    this.#change ??= new Change(this.#home.cx.now())
     return this.#change
   }
 
@@ -180,7 +181,10 @@ export class Activation {
     if (instance === undefined || this.#isDropped) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
-    const overdue = (instance.problem ? [] : record.timers)
+    // In a full state, a timer that adds variables would fail each attempt to make room.
+    const [first] = this.#queue
+    const isRemoval = first !== undefined && 'attempt' in first && first.attempt.message === REMOVE
+    const overdue = (instance.problem || isRemoval ? [] : record.timers)
       .filter(({ at_ms }) => at_ms !== undefined && at_ms <= nowMs)
       .sort((a, b) => a.at_ms! - b.at_ms!)
     while (this.#change?.hasRoom !== false) {
@@ -243,18 +247,26 @@ export class Activation {
     } else if (former === undefined) this.#parked.push(request)
   }
 
-  #takeMail(instance: Instance, { name, version, value }: Mail): void {
+  #countMail(bytes: number): void {
+    this.#mailBytes += bytes
+    this.#home.bytes.mail += bytes
+  }
+
+  #takeMail(instance: Instance, mail: Mail): void {
+    const { name, version, value } = mail
     const change = this.#open()
     if (!instance.problem && instance.deliver(value, change, () => {})) {
       change.expected.push({ name, version })
       change.expunge(name)
-      change.effects.push(() => --this.#mail === 0 && this.#home.mailTaken())
+      change.effects.push(() => {
+        this.#countMail(-sizeOfMail(mail))
+        if (this.#mailBytes === 0) this.#home.mailTaken()
+      })
       return
     }
     // It stays in the state, and so must those behind it.
-    const others = this.#queue.filter((item) => !('value' in item))
-    this.#mail -= 1 + this.#queue.length - others.length
-    this.#queue = others
+    this.#countMail(-sum([mail, ...this.#queue.filter((item) => 'value' in item)], sizeOfMail))
+    this.#queue = this.#queue.filter((item) => !('value' in item))
   }
 
   #hear(instance: Instance, heard: InvocationEvent): void {
@@ -399,6 +411,10 @@ export class Activation {
 
 function sizeOf({ attempt }: Request): number {
   return attempt.body.length + 1_000
+}
+
+function sizeOfMail({ value }: Mail): number {
+  return value.length + 500
 }
 
 function isSameRequest(a: Identity, b: Identity): boolean {

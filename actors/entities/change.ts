@@ -14,6 +14,12 @@ export class Change {
   /** Whether the record must be written. Otherwise the commit only proves that it is current. */
   isWrite = false
   bytes = 0
+  /** When its first turn began. */
+  readonly sinceMs: number
+
+  constructor(sinceMs: number) {
+    this.sinceMs = sinceMs
+  }
 
   get hasRoom(): boolean {
     return this.stored.size + this.expunged.size < NAMES_MAX && this.bytes < BYTES_MAX

@@ -49,7 +49,7 @@ class EntityHost implements Swept {
   readonly storage: Storage
   readonly placement: Placement
   readonly caller: Caller
-  readonly bytes = { active: 0, requests: 0 }
+  readonly bytes = { active: 0, requests: 0, mail: 0 }
   /** By name, least recently used first. */
   readonly activations = new Map<string, Activation>()
   readonly timers: Sweep = timerSweep(this)

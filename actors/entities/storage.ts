@@ -1,5 +1,5 @@
 /** The requests of a host to its state. Those of many entities share a request. */
-import type { EntityAddress } from '../../protocol/entities.ts'
+import { type EntityAddress, TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
 import {
   BATCH_BYTES,
   CommitVariables,
@@ -168,6 +168,8 @@ export class Storage {
       expect: [{ name: RESTORING, version: '' }, ...changes.flatMap(({ expected }) => expected)],
       store: changes.flatMap(({ stored }) => [...stored].map(([name, value]) => ({ name, value }))),
       expunge: changes.flatMap(({ expunged }) => [...expunged]),
+      // After a long freeze, an entity that this creates may have come and gone, together with its receipts.
+      until_ms: Math.min(...changes.map(({ sinceMs }) => sinceMs)) + TIMEOUT_MS_MAX,
     })
     this.#commits++
     this.#cx.ask(this.#state, CommitVariables, body, stateOptions, (outcome) => {

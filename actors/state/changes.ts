@@ -49,6 +49,10 @@ export const changes: Handlers<StateActor, Changes> = {
       )
       if (conflicts.length > 0 || written.length === 0)
         return request.answer({ conflicts, version: '' })
+      if (cx.now() > (body.until_ms ?? Number.POSITIVE_INFINITY))
+        return request.fail(
+          failure('CONFLICT', { problem: 'The commit is too old. Check the clocks.' }),
+        )
       const { variables } = state.catalog
       const growth = store.length - written.filter((name) => variables.has(name)).length
       if (growth > 0 && variables.size + growth > state.variablesMax)

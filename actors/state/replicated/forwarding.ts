@@ -26,6 +26,7 @@ const lasting = new Set([
   'LOG_POSITION',
   'DENIED',
   'STATE_FULL',
+  'CONFLICT',
   'PAGE_EXPIRED',
 ])
 
