@@ -1,5 +1,5 @@
 /** Entities for ordinary code: handles whose requests are promises. */
-import { HOSTS_GROUP, INSPECT, REMOVE } from '../../protocol/entities.ts'
+import { DescribeHost, HOSTS_GROUP, INSPECT, REMOVE } from '../../protocol/entities.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import {
   type Actors,
@@ -8,6 +8,7 @@ import {
   child,
   describe,
   GroupChanged,
+  pid,
   table,
   watchGroup,
 } from '../../src/runtime/index.ts'
@@ -41,7 +42,7 @@ export interface Entities<Ms extends readonly Message[] = readonly Message[], St
 }
 
 export interface EntitiesOfOptions {
-  /** Needed only if several services have an entity with this label. Default: the caller's own, if it has one. */
+  /** Needed only if several services have an entity with this label. With its role, as in `eng/shop`. Default: that of this node, if it hosts the type. */
   readonly service?: string | undefined
 }
 
@@ -63,7 +64,7 @@ export function entitiesOf<Ms extends readonly Message[], State>(
       caller = own
       resolve(own)
     }
-    args = { service, attach }
+    args = { label, service, attach }
   })
   const get = (id: string): EntityHandle<Ms, State> => {
     const ask = (message: Message | string, body: unknown, options?: EntityRequestOptions) =>
@@ -90,6 +91,7 @@ export function entitiesOf<Ms extends readonly Message[], State>(
 }
 
 interface Args {
+  readonly label: string
   readonly service: string | undefined
   readonly attach: (caller: Caller) => void
 }
@@ -99,19 +101,24 @@ const messages = [GroupChanged] as const
 const behaviour = table<{ placement: Placement; caller: Caller }, typeof messages, Args>({
   label: 'entity caller',
   messages,
-  init({ service, attach }, cx) {
+  init({ label, service, attach }, cx) {
     let hasHeard = false
     const placement = new Placement(cx, () => {
       caller.hostsChanged()
       if (!hasHeard) cx.after('listen', LISTEN_MS, listened)
       hasHeard = true
     })
-    const listened = () => {
-      caller.isListening = false
-      caller.hostsChanged()
-    }
+    // A node that hosts the type means its own entities, also while only another service is up.
+    const listened = () =>
+      cx.ask(pid('entities', cx.node), DescribeHost, {}, {}, (own) => {
+        if (!own.ok && own.error.code === 'TIMEOUT') return listened()
+        if (own.ok && own.value.types.some((type) => type.label === label))
+          placement.service ??= own.value.service
+        caller.isListening = false
+        caller.hostsChanged()
+      })
     const caller = new Caller(cx, placement)
-    Object.assign(placement, { service, preferred: cx.host.env().MESETA_SERVICE })
+    placement.service = service
     caller.isListening = true
     watchGroup(cx, HOSTS_GROUP)
     attach(caller)

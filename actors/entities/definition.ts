@@ -67,12 +67,15 @@ export interface EntityInput {
 }
 
 export type EntityHandlers<State, Ms extends readonly Message[]> = {
-  [M in Ms[number] as M['name']]: (
-    state: State,
-    body: Payload<M>,
-    cx: EntityContext<M['reply'] extends undefined ? unknown : Reply<M>>,
-  ) => NoPromise
+  // With `as` in the keys, the compiler would give the parameters of a handler no types.
+  [Name in Ms[number]['name']]: EntityHandler<State, Extract<Ms[number], { name: Name }>>
 }
+
+type EntityHandler<State, M extends Message> = (
+  state: State,
+  body: Payload<M>,
+  cx: EntityContext<M['reply'] extends undefined ? unknown : Reply<M>>,
+) => NoPromise
 
 interface CommonOptions<Ms extends readonly Message[]> {
   /** Names the type in the state, so it must never change. Up to 48 letters, digits, `-` and `_`. */

@@ -199,12 +199,12 @@ function objectionOf(host: EntityHost, { entity }: EntityAddress): string | unde
 /** A node gets its share only once its state has answered. */
 function join(host: EntityHost, cx: Context): void {
   const again = () => cx.after('join', LISTEN_MS, () => join(host, cx))
-  cx.ask(host.state, ListVariables, { prefix: RESTORING }, stateOptions, (listed) => {
-    if (!listed.ok) return again()
-    cx.ask(host.state, LocateState, {}, {}, (located) => {
-      if (!located.ok) return again()
-      host.placement.service = located.value.name
-      if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
+  cx.ask(host.state, LocateState, {}, {}, (located) => {
+    if (!located.ok) return again()
+    host.placement.service = located.value.name
+    cx.ask(host.state, ListVariables, { prefix: RESTORING }, stateOptions, (listed) => {
+      if (!listed.ok) again()
+      else if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
     })
   })
 }

@@ -23,8 +23,6 @@ export interface Host {
 export class Placement {
   /** Only the hosts of this service count. */
   service: string | undefined
-  /** Otherwise those of this one, if it has the type. */
-  preferred: string | undefined
   readonly #cx: Context
   readonly #changed: () => void
   /** A member is undefined until it has described itself. */
@@ -75,13 +73,10 @@ export class Placement {
   }
 
   hostsOf(label: string): Host[] {
-    const wanted = this.service ?? this.preferred
-    const all = [...this.#members.values()].filter(
-      (host): host is Host => !!host?.versions.has(label),
+    return [...this.#members.values()].filter(
+      (host): host is Host =>
+        !!host?.versions.has(label) && (this.service ?? host.service) === host.service,
     )
-    // The nodes of one role hear each other, so the role may be left out.
-    const own = all.filter(({ service }) => service === wanted || service.endsWith(`/${wanted}`))
-    return own.length > 0 || this.service !== undefined ? own : all
   }
 
   hostOf(address: EntityAddress, hosts = this.hostsOf(address.entity)): Host | undefined {

@@ -400,6 +400,25 @@ test('nodes with separate states never share an entity', async () => {
   await w.stop()
 })
 
+test('a node whose own state has no quorum does not use the entities of another', async () => {
+  const w = world()
+  await w.start('other', { children: [entities([Counter])] })
+  const node = await w.start('a', {
+    children: [entities([Counter], { replicas: ['a', 'b', 'c'] })],
+  })
+  const counters = await (await w.probe(node)).turn((cx) => entitiesOf(cx, Counter))
+  assert.is(
+    await w.run(
+      counters
+        .get('x')
+        .ask(Get, {})
+        .catch(({ code }) => code),
+    ),
+    'NO_ACTOR',
+  )
+  await w.stop()
+})
+
 test('a wrong declaration is refused at once', () => {
   assert.throws(() => entity({ ...options, label: 'a/b' }), /label/)
   assert.throws(() => entity({ ...options, version: 0 }), /version/)
