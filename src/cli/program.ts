@@ -98,6 +98,7 @@ export const commandGroups: readonly CommandGroup[] = [
       start: async () => (await import('./commands/start/index.ts')).startCommand,
       node: async () => (await import('./commands/node/index.ts')).nodeCommand,
       actor: async () => (await import('./commands/actor.ts')).actorCommand,
+      entity: async () => (await import('./commands/entity.ts')).entityCommand,
       framework: async () => (await import('./commands/framework.ts')).frameworkCommand,
       offer: async () => (await import('./commands/offer/index.ts')).offerCommand,
       bench: async () => (await import('./commands/bench/index.ts')).benchCommand,
