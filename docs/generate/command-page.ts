@@ -194,7 +194,9 @@ const exitCodes = `## Exit codes
 | 5 | denied |
 | 78 | a node found stored data that only an operator can repair |
 
-\`meseta run\` exits with the exit code of its task. [Errors](errors.md) lists the codes in error messages.`
+\`meseta run\` exits with the exit code of its task. [Errors](errors.md) lists the codes in error messages.
+With \`-o json\`, a command whose documents are refused also prints the error as JSON. Each of its \`details.refusals\` has a
+\`code\`, and the \`name\` and \`field\` that it is about, if any. The \`findings\` of a change give the scheduler's warnings in the same form.`
 
 function paragraphs(all: readonly string[]): string {
   return `${all.join('\n\n')}\n`

@@ -32,7 +32,7 @@ test('only the readers of the texts of other programs search in messages', () =>
         join(folder, name),
       ),
     )
-    .filter((path) => /\.tsx?$/.test(path) && !path.startsWith('actors/scheduler/'))
+    .filter((path) => /\.tsx?$/.test(path))
     .filter((path) => matching.test(readFileSync(join(root, path), 'utf8')))
   assert.ok(found.includes('protocol/work/older-wording.ts'))
   assert.equal(
