@@ -23,6 +23,7 @@ export async function bundleCommand(esbuild, options) {
   const bundles = [
     { name: 'commands' },
     ...['up', 'daemon', 'status'].map((command) => ({ name: `command-${command}`, command })),
+    { name: 'command-entity', command: 'entity', hosted: ['actors/entities/operator'] },
     ...components.map((component) => ({
       name: `module-${basename(dirname(component))}`,
       command: 'start',

@@ -1,26 +1,20 @@
 /** `meseta store`: named variables in a replicated log. */
 import { readFileSync } from 'node:fs'
-import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
-import type { NodeInfo } from '../../../protocol/node.ts'
-import {
-  ExpungeVariable,
-  FetchVariable,
-  ListVariables,
-  StoreVariable,
-} from '../../../protocol/state.ts'
+import { ExpungeVariable, FetchVariable, StoreVariable } from '../../../protocol/state.ts'
+import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
-import { type ConnectionOptions, withCluster } from '../../cluster/connection.ts'
-import { asNode, nodesWith } from '../../cluster/nodes.ts'
-import { requireOneLog } from '../../cluster/replicas.ts'
-import type { Ask } from '../../framework/asking.ts'
-import { CallError } from '../../framework/driver.ts'
-import { type Pid, pid } from '../../runtime/index.ts'
+import { counted } from '../../base/counted.ts'
+import { type ServiceOptions, serviceSetting, withActors } from '../../cluster/service-actors.ts'
+import { findState, type RemoteState } from '../../cluster/states.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { type Listing, renderJson, renderListing } from '../../terminal/listing.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { command, noun } from '../options/command.ts'
+import { outputFile } from '../options/output-file.ts'
 
 const stateSettings = {
+  ...serviceSetting,
   state: Type.String({ description: 'id of the state', default: 'state', placeholder: 'ID' }),
   node: Type.String({
     description: 'node of the state to use (default: any, if all are replicas of one state)',
@@ -38,66 +32,17 @@ const versionSetting = {
   ),
 }
 
-/** An election and reading the log may come first. */
-const timeoutMs = 60_000
-/**
- * Temporary refusals: another node of the state is the log's writer, or too many requests wait
- * there.
- */
-const passing = new Set(['LOG_NOT_ELECTED', 'LOG_BUSY'])
 /** Number of attempts for a change of any version. */
 const attemptsMax = 10
 
-interface StateOptions extends ConnectionOptions {
-  readonly state: string
-  readonly node: string
-}
-
 function withState<T>(
-  options: StateOptions,
-  use: (ask: Ask, state: Pid) => Promise<T>,
+  options: ServiceOptions & { readonly state: string; readonly node: string },
+  { env }: Terminal,
+  use: (state: RemoteState) => Promise<T>,
 ): Promise<T> {
-  return withCluster(options, async (client) => {
-    const nodes = options.node === '' ? await nodesWith(client, options.state) : []
-    return asNode(options, async (ask) => {
-      const what = `states called ${options.state}`
-      const members = await requireOneLog(ask, logsOf(nodes, options.state), what)
-      const [any] = [...nodes.filter(({ node }) => members?.includes(node)), ...nodes]
-      const node = options.node || (any?.node ?? '')
-      return use(retrying(ask), pid(options.state, node))
-    })
-  })
-}
-
-/** The log of a state on each node: the one named after it, or the node's only one. */
-function logsOf(nodes: readonly NodeInfo[], state: string): Map<string, string> {
-  const logs = new Map<string, string>()
-  for (const { node, actors } of nodes) {
-    const ids = actors.filter(({ label }) => label === 'log replica').map(({ id }) => id)
-    const log = ids.length === 1 ? ids[0] : ids.find((id) => id === `${state}-log`)
-    if (log !== undefined) logs.set(node, log)
-  }
-  return logs
-}
-
-/**
- * Retries a request that had no effect and may succeed a little later, for as long as one request
- * may take.
- */
-function retrying(ask: Ask): Ask {
-  const untilMs = performance.now() + timeoutMs
-  return async (...request) => {
-    for (;;) {
-      try {
-        return await ask(...request)
-      } catch (error) {
-        const passes = error instanceof CallError && passing.has(error.code)
-        if (!passes || performance.now() >= untilMs) throw error
-        // Random, so that two clients that compete for the log do not retry at the same time.
-        await pause(100 + Math.random() * 400)
-      }
-    }
-  }
+  return withActors(options, async (reach) =>
+    use(await findState(reach, options, env.MESETA_SERVICE)),
+  )
 }
 
 const get = command({
@@ -112,9 +57,9 @@ const get = command({
   shared: { ...connectionSettings, ...outputSettings },
   own: stateSettings,
   run: ({ options, operands, terminal }) =>
-    withState(options, async (ask, state) => {
+    withState(options, terminal, async (state) => {
       const name = operands[0]!
-      const { version, value } = await ask(state, FetchVariable, { name }, timeoutMs)
+      const { version, value } = await state.ask(FetchVariable, { name })
       if (value === undefined) throw commandError('NOT_FOUND', { kind: 'variable', id: name })
       if (options.output === 'json') {
         const base64 = Buffer.from(value).toString('base64')
@@ -141,13 +86,13 @@ const set = command({
   shared: { ...connectionSettings, ...outputSettings },
   own: { ...stateSettings, ...versionSetting },
   run: ({ options, operands, terminal }) =>
-    withState(options, async (ask, state) => {
+    withState(options, terminal, async (state) => {
       const [name = '', text = ''] = operands
       const value = text.startsWith('@')
         ? new Uint8Array(readFileSync(text.slice(1)))
         : new TextEncoder().encode(text)
-      const version = await change(ask, state, name, options.if_version, (version) =>
-        ask(state, StoreVariable, { name, value, version }, timeoutMs),
+      const version = await change(state, name, options.if_version, (version) =>
+        state.ask(StoreVariable, { name, value, version }),
       )
       const json = options.output === 'json'
       terminal.out(json ? renderJson({ name, version }) : `${version}\n`)
@@ -163,13 +108,13 @@ const rm = command({
   shared: { ...connectionSettings, ...outputSettings },
   own: { ...stateSettings, ...versionSetting },
   run: ({ options, operands, terminal }) =>
-    withState(options, async (ask, state) => {
+    withState(options, terminal, async (state) => {
       const name = operands[0]!
       if (options.if_version === '')
         throw usage('--if-version: is empty, but every variable has a version')
-      await change(ask, state, name, options.if_version, (version) => {
+      await change(state, name, options.if_version, (version) => {
         if (version === '') throw commandError('NOT_FOUND', { kind: 'variable', id: name })
-        return ask(state, ExpungeVariable, { name, version }, timeoutMs)
+        return state.ask(ExpungeVariable, { name, version })
       })
       terminal.out(options.output === 'json' ? renderJson({ name }) : `removed ${name}\n`)
     }),
@@ -177,13 +122,12 @@ const rm = command({
 
 /** Changes the given version or, if none is given, the current one. */
 async function change(
-  ask: Ask,
-  state: Pid,
+  state: RemoteState,
   name: string,
   given: string | undefined,
   make: (version: string) => Promise<{ readonly changed: boolean; readonly version: string }>,
 ): Promise<string> {
-  let expected = given ?? (await ask(state, FetchVariable, { name }, timeoutMs)).version
+  let expected = given ?? (await state.ask(FetchVariable, { name })).version
   for (let attempt = 1; ; attempt++) {
     const { changed, version } = await make(expected)
     if (changed) return version
@@ -210,8 +154,8 @@ const ls = command({
   shared: { ...connectionSettings, ...outputSettings },
   own: stateSettings,
   run: ({ options, operands, terminal }) =>
-    withState(options, async (ask, state) => {
-      const { names } = await ask(state, ListVariables, { prefix: operands[0] ?? '' }, timeoutMs)
+    withState(options, terminal, async (state) => {
+      const names = await state.names(operands[0] ?? '')
       terminal.out(renderListing(listing, names, options.output, terminal))
     }),
 })
@@ -223,9 +167,60 @@ const listing: Listing<string> = {
   columns: [{ title: 'NAME', value: (name) => name }],
 }
 
-export const storeCommand = noun('store', 'Read and write replicated variables.', [
+const save = command({
+  name: 'save',
+  operands: '<file>',
+  summary: 'Save all variables, and so all entities, to a file. "-" is standard output.',
+  about:
+    'The state keeps working, and is saved as of one moment. Only you can read the file, and it is not encrypted. ' +
+    'Standard output gets it through a temporary file.',
+  examples: [
+    ['meseta store save shop.state --service shop', 'the state of a service'],
+    ['meseta store save - --service shop | gzip >shop.gz', 'compressed'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings },
+  own: stateSettings,
+  async run({ options, operands: [file = ''], terminal }) {
+    if (file === '-' && terminal.live) throw usage('standard output is a terminal: redirect it')
+    const path = file === '-' ? file : outputFile(file)
+    const variables = await withState(options, terminal, (state) => saveState(state, path))
+    const line = `saved ${counted(variables, 'variable')}`
+    if (file === '-') terminal.note(line)
+    else if (options.output === 'json') terminal.out(renderJson({ file, variables }))
+    else terminal.out(`${line} to ${file}\n`)
+  },
+})
+
+const restore = command({
+  name: 'restore',
+  operands: '<file>',
+  summary: 'Replace all variables with those of a saved file. "-" is standard input.',
+  about:
+    'The state must run. It may belong to another cluster or service, and have another number of replicas. ' +
+    'The whole file is checked first. Entities stop until the restore is complete. If it is interrupted, run it again.',
+  examples: [
+    ['meseta store restore shop.state --service shop', 'into a new service'],
+    ['meseta store restore shop.state --service shop --force', 'back to that moment'],
+  ],
+  shared: { ...connectionSettings, ...outputSettings },
+  own: {
+    ...stateSettings,
+    force: Type.Boolean({ description: 'replace a state that has variables', default: false }),
+  },
+  run: ({ options, operands: [file = ''], terminal }) =>
+    withSavedFile(file, async (saved) => {
+      await withState(options, terminal, (state) => restoreState(state, saved, options.force))
+      const variables = saved.names.size
+      if (options.output === 'json') terminal.out(renderJson({ file, variables }))
+      else terminal.out(`restored ${counted(variables, 'variable')}\n`)
+    }),
+})
+
+export const storeCommand = noun('store', 'Read, write, save and restore replicated variables.', [
   get,
   set,
   ls,
   rm,
+  save,
+  restore,
 ])

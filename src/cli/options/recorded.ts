@@ -16,6 +16,10 @@ export const recordedCommands: Readonly<Record<string, readonly [call: string, o
     'meseta log init': ['INITIALIZE_LOG', 0],
     'meseta store set': ['SET_VARIABLE', 1],
     'meseta store rm': ['REMOVE_VARIABLE', 1],
+    'meseta store save': ['SAVE_VARIABLES', 1],
+    'meseta store restore': ['REPLACE_VARIABLES', 1],
+    'meseta entity ask': ['ASK_ENTITY', 3],
+    'meseta entity rm': ['REMOVE_ENTITY', 2],
     'meseta actor ask': ['ASK_ACTOR', 2],
     'meseta secret replace-key': ['REPLACE_SECRET_KEY', 0],
     'meseta node log': ['SET_LOGGING_LEVEL', 1],
@@ -32,11 +36,12 @@ export async function recorded<T>(
   run: () => Promise<T>,
 ): Promise<T> {
   const [call, count] = recordedCommands[command] ?? []
-  const options = given.options as ConnectionOptions & { readonly level?: string }
+  const options = given.options as ConnectionOptions & { level?: string; service?: string }
   if (call === undefined || (call === 'SET_LOGGING_LEVEL' && !options.level)) return run()
   const report = async (refused?: string) => {
     const { reportAudit, reportedRecords } = await import('../../cluster/audit.ts')
-    const of = given.operands.slice(0, count).join(', ')
+    const where = options.service ? ` in ${options.service}` : ''
+    const of = given.operands.slice(0, count).join(', ') + where
     const records = reportedRecords([{ call, of, refused }])
     const endMs = performance.now() + (call.startsWith('RESTORE_') && !refused ? restartMs : 0)
     // These commands also serve clusters that have no masters.
