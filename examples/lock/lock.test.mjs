@@ -1,27 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { pid } from 'meseta/runtime'
-import { replicatedState } from 'meseta/state'
+import { entities, entitiesOf } from 'meseta/entities'
 import { world } from 'meseta/testing'
-import { lock, Take } from './lock.mjs'
+import { Lock, Take } from './lock.mjs'
 
-test('the lock survives a crash, and frees itself after an hour', async () => {
+test('a lock survives a crash, and frees itself after an hour', async () => {
   const w = world()
-  const start = async () => {
-    const node = await w.start('n1', { children: [replicatedState(), lock] })
-    await w.advance(5000)
-    const probe = await w.probe(node)
-    const take = async (by) => (await probe.ask(pid('lock', 'n1'), Take, { by })).value.holder
-    return { node, take }
-  }
+  const start = () => w.start('n1', { children: [entities([Lock])] })
+  const node = await start()
+  const client = await w.probe(await w.start('client'))
+  const door = (await client.turn((cx) => entitiesOf(cx, Lock))).get('door')
+  const take = async (holder) => (await w.run(door.ask(Take, { holder }))).holder
 
-  const first = await start()
-  assert.equal(await first.take('ann'), 'ann')
-  await w.crash(first.node)
-
-  const second = await start()
-  assert.equal(await second.take('bob'), 'ann')
-  await w.advance(3_600_000)
-  assert.equal(await second.take('bob'), 'bob')
+  assert.equal(await take('ann'), 'ann')
+  await w.crash(node)
+  await start()
+  await w.advance(1_800_000)
+  assert.equal(await take('bob'), 'ann')
+  await w.advance(1_800_000)
+  assert.equal(await take('bob'), 'bob')
   await w.stop()
 })

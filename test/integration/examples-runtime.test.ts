@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { copiedExamples } from '../support/examples.ts'
+import { copiedExamples, saveFilesOf } from '../support/examples.ts'
 import { Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -60,13 +60,16 @@ test('authors test their actors without a broker', async () => {
   assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
 })
 
-test('the statechart of the manual passes its test', async () => {
-  const page = readFileSync(join(root, 'docs', 'develop', 'statecharts.md'), 'utf8')
-  for (const [, name, code] of page.matchAll(/ as `(\S+\.mjs)`[\s\S]*?```js\n([\s\S]*?)```/g))
-    writeFileSync(join(copies, name), code)
-  const lines = await run(copies, 'lock.test.mjs')
-  assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
-})
+for (const [page, file] of [
+  ['develop/statecharts.md', 'lock.test.mjs'],
+  ['develop/entities.md', 'shop.test.mjs'],
+  ['start/actors-tutorial.md', 'lock.test.mjs'],
+] as const)
+  test(`the actors of ${page} pass their test`, async () => {
+    saveFilesOf(page, copies)
+    const lines = await run(copies, file)
+    assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
+  })
 
 test('the command hosts a module of your own, with its options', async () => {
   const path = join(root, 'examples', 'greeter.mjs')

@@ -76,7 +76,7 @@ test('installed globally, the command works from any folder', slow, async () => 
 })
 
 test(
-  "a module in a user's project shares the runtime with the node that hosts it",
+  "a module in a user's project shares the runtime with its node, and has the types of entities",
   slow,
   async () => {
     const { file } = await pack()
@@ -98,6 +98,20 @@ test(
       cwd: project,
     })
     assert.is(stdout, 'true function state function\n')
+
+    const typed = readFileSync(join(root, 'test', 'types', 'entities.ts'), 'utf8')
+      .replace("'../../actors/entities/index.ts'", "'meseta/entities'")
+      .replace("'../../protocol/index.ts'", "'meseta/protocol'")
+      .replace("'../../src/runtime/library.ts'", "'meseta/runtime'")
+      .replace("'../../src/runtime/xstate.ts'", "'meseta/xstate'")
+    writeFileSync(join(project, 'typed.ts'), typed)
+    const types = ['--typeRoots', join(root, 'node_modules', '@types'), '--types', 'node']
+    const flags = ['--strict', '--skipLibCheck', '--module', 'nodenext', ...types]
+    const tsc = join(root, 'node_modules', '.bin', 'tsc')
+    await run(tsc, [...flags, 'typed.ts'], { cwd: project }).catch(({ stdout }) =>
+      assert.unreachable(stdout),
+    )
+    await run(process.execPath, ['typed.js'], { cwd: project })
   },
 )
 

@@ -8,6 +8,7 @@ import { followActorsTutorial, makeTutorialCluster } from '../support/actors-tut
 import { benchAcrossHosts } from '../support/bench-across-hosts.ts'
 import { runFrameworkAsService } from '../support/framework-service.ts'
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
+import { restoreAsMember } from '../support/state-service.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -123,6 +124,10 @@ onHosts(
 )
 
 onHosts('the tutorial for actors works there', slowest, () => followActorsTutorial(three.all))
+
+onHosts("a team's member restores its state into a service with a singleton", slowest, () =>
+  restoreAsMember(three.all),
+)
 
 onHosts('a framework in Python runs there as a service, with its own login', slowest, () =>
   runFrameworkAsService(three.all),

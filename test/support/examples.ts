@@ -1,5 +1,5 @@
 /** The examples, as a user has them after copying them from the installed package. */
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { temporaryDirectory } from './temp.ts'
 
@@ -16,4 +16,11 @@ export function copiedExamples(): string {
     symlinkSync(target, join(directory, 'node_modules', name))
   }
   return directory
+}
+
+/** Saves the modules that a page of the manual tells its reader to save. */
+export function saveFilesOf(page: string, directory: string): void {
+  const text = readFileSync(join(root, 'docs', page), 'utf8')
+  for (const [, name, code] of text.matchAll(/ as `(\S+\.mjs)`[\s\S]*?```js\n([\s\S]*?)```/g))
+    writeFileSync(join(directory, name), code)
 }

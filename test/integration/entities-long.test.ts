@@ -1,0 +1,188 @@
+/** `meseta entity`, and saving a state, with the modules of the manual on nodes that are started by hand. */
+import { execFile, spawn } from 'node:child_process'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { copiedExamples, saveFilesOf } from '../support/examples.ts'
+import { meseta, Running } from '../support/meseta.ts'
+import { natsServerFor } from '../support/nats.ts'
+import { release } from '../support/released.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('commands for entities')
+const broker = natsServerFor(test)
+const slow = { timeoutMs: 300_000 }
+const project = copiedExamples()
+const file = join(temporaryDirectory('saved'), 'shop.state')
+const nodes: Running[] = []
+const env = () => ({ MESETA_NATS_URL: broker().url, MESETA_REQUEST_TIMEOUT_MS: '60000' })
+
+const attempt = (line: string) => meseta(line.split(' '), env())
+
+async function done(line: string): Promise<string> {
+  const { code, stdout, stderr } = await attempt(line)
+  assert.is(code, 0, `${line}\n${stdout}${stderr}`)
+  return stdout
+}
+
+async function refused(line: string, expected: number, text: RegExp): Promise<void> {
+  const { code, stderr } = await attempt(line)
+  assert.match(stderr, text)
+  assert.is(code, expected, line)
+}
+
+/** The state of a lone node has that node's name. */
+async function start(name: string): Promise<void> {
+  const path = join(project, `${name}-node.mjs`)
+  writeFileSync(
+    path,
+    `import { entities, entity } from 'meseta/entities'
+    import { message } from 'meseta/protocol'
+    import { nodeModule, Type } from 'meseta/runtime'
+    import { Order, Till } from './shop.mjs'
+    const init = () => ({ at: new Date(0), map: new Map([['a', new Set([1n])]]), pairs: new Map([[1, 2]]), bytes: Uint8Array.of(1) })
+    const Note = entity({ label: 'note', messages: [message('WRITE', 'Keeps it.', Type.String())], init,
+      handlers: { WRITE: (state, text) => { state.text = text } } })
+    export default nodeModule({ name: 'shop', summary: 'Sells.', options: Type.Object({}),
+      children: () => [entities([Order, Till, Note], { path: ${JSON.stringify(join(project, name))} })] })`,
+  )
+  const node = new Running(['start', '--name', name, path], env())
+  nodes.push(node)
+  await node.says(/is up/)
+}
+
+test.after(async () => {
+  for (const { child } of nodes) child.kill('SIGKILL')
+  await Promise.all(nodes.map(({ ended }) => ended))
+})
+
+test('it asks an entity, once for each key, and shows it with its timer', slow, async () => {
+  await refused('entity get order o-1', 1, /no node .* hosts entities/)
+  saveFilesOf('develop/entities.md', project)
+  await start('shop')
+  const place = 'entity ask order o-1 PLACE {"cents":5} --key first'
+  assert.equal([await done(place), await done(place)], ['"unpaid"\n', '"unpaid"\n'])
+  assert.match(
+    await done('entity get order o-1'),
+    /node +shop\n[\s\S]*"unpaid"[\s\S]*900000.* at 2/,
+  )
+  await refused('entity ask order o-1 PLACE {"cents":5}', 1, /NOT_ACCEPTED/)
+  await refused('entity ask order o-1 PLACE {"cents":"x"}', 2, /cents/)
+  await refused('entity ask order o-1 PLACE {', 2, /not JSON/)
+  await refused('entity ask order o-1 SHIP', 1, /only PLACE, PAY/)
+  await refused('entity get order o-2', 3, /order\/o-2 does not exist/)
+  await refused('entity get odrer o-1', 3, /note, order, till/)
+})
+
+test('it shows any stored value as JSON, and as harmless text', slow, async () => {
+  await done('entity ask note a/b WRITE "\\u001b[2J\\u009b"')
+  assert.equal(JSON.parse(await done('entity get note a/b -o json')).state, {
+    at: '1970-01-01T00:00:00.000Z',
+    map: { a: ['1'] },
+    pairs: [[1, 2]],
+    bytes: 'AQ==',
+    text: '\u001b[2J\u009b',
+  })
+  assert.match(await done('entity get note a/b'), '"\\u001b[2J\\u009b"')
+})
+
+test('it lists the entities that exist, and not a removed one', slow, async () => {
+  for (const id of ['o-0', 'o-2', 'p-1']) await done(`entity ask order ${id} PLACE {"cents":1}`)
+  await done('entity rm order o-0')
+  await refused('entity rm order o-0', 3, /does not exist/)
+  assert.is(await done('entity ls order -o name'), 'o-1\no-2\np-1\n')
+  assert.is(await done('entity ls order --prefix p -o name'), 'p-1\n')
+  await refused('entity ls order --limit 2', 0, /more than these 2/)
+  assert.is(await done('entity ls order --limit 1 -o name'), 'o-1\n')
+  const types = JSON.parse(await done('entity ls -o json'))
+  assert.equal(
+    types.map(({ type, count }) => `${type} ${count}`),
+    ['note 1', 'order 3', 'till 0'],
+  )
+})
+
+test('a saved state continues in another service, with its keys and timers', slow, async () => {
+  writeFileSync(join(project, 'large'), Buffer.alloc(1_500_000, 'x'))
+  for (const name of ['a', 'b', 'c']) await done(`store set ${name} @${join(project, 'large')}`)
+  await done(`store save ${file}`)
+  assert.is(statSync(file).mode & 0o777, 0o600)
+  await start('copy')
+  await refused('entity get order o-1', 2, /copy, shop[\s\S]*--service/)
+  await refused('store ls', 2, /--service: copy, shop/)
+  const args = ['store', 'restore', '-', '--service', 'copy']
+  assert.match((await new Running(args, env(), readFileSync(file)).ended).stdout, /^restored \d+/)
+  const get = async (service: string) => {
+    const { state, timers } = JSON.parse(
+      await done(`entity get order o-1 -o json --service ${service}`),
+    )
+    return { state, timers }
+  }
+  assert.equal(await get('copy'), await get('shop'))
+  await done('entity ask order o-1 PLACE {"cents":5} --key first --service copy')
+  assert.is((await done('store get c --service copy')).length, 1_500_000)
+  const piped = await new Running(['store', 'save', '-', '--service', 'copy'], env()).ended
+  assert.ok(piped.stdout.startsWith('meseta-state 1 ') && piped.stdout.length > 4_500_000)
+})
+
+test('a restore refuses a bad file, and replaces variables only by force', slow, async () => {
+  await done('store set newer x --service copy')
+  const whole = readFileSync(file)
+  for (const [bytes, text] of [
+    [whole.subarray(0, -1), /cut short/],
+    [Buffer.from(whole).fill(0, 3_000_000, 3_000_001), /damaged/],
+    [Buffer.from('meseta-state 2 0\n'), /has format 2/],
+    [Buffer.from(''), /not a saved state/],
+  ] as const) {
+    writeFileSync(join(project, 'bad'), bytes)
+    await refused(`store restore ${join(project, 'bad')} --service copy --force`, 2, text)
+  }
+  await refused(`store restore ${file} --service copy`, 1, /--force/)
+  assert.is(await done('store get newer --service copy'), 'x')
+  await done(`store restore ${file} --service copy --force`)
+  await refused('store get newer --service copy', 3, /no variable/)
+})
+
+test('an interrupted restore stops entities and saves, until it is run again', slow, async () => {
+  await done('store set --service copy -- @restoring x')
+  const before = readFileSync(file)
+  await refused(`store save ${file} --service copy`, 1, /restore has not ended/)
+  assert.ok(before.equals(readFileSync(file)))
+  assert.equal(readdirSync(join(file, '..')), ['shop.state'])
+  await refused('entity ask order o-1 PAY --service copy --timeout-ms 1000', 1, /in time|no node/)
+  await done(`store restore ${file} --service copy`)
+  assert.is(await done('entity ask order o-2 PAY --service copy'), '"paid"\n')
+})
+
+test("the manual's program asks an entity", slow, async () => {
+  // Without a scheduler, nobody knows services by name, so only one may be left.
+  nodes[1]?.child.kill('SIGKILL')
+  await nodes[1]?.ended
+  const program = readFileSync(join(project, 'pay.mjs'), 'utf8').replace("service: 'shop'", '')
+  writeFileSync(join(project, 'pay.mjs'), program)
+  const variables = { ...process.env, ...env() }
+  const run = promisify(execFile)
+  const { stdout } = await run(process.execPath, ['pay.mjs'], { cwd: project, env: variables })
+  assert.is(stdout, 'paid\n')
+})
+
+test('an older state lists its variables, and is too old to be saved', slow, async () => {
+  const { command } = await release('0.2.0')
+  const args = `start --name old state --work-dir ${join(project, 'old')} --nats ${broker().url}`
+  const old = spawn(process.execPath, [...command, ...args.split(' ')], { stdio: 'ignore' })
+  try {
+    await until(async () => (await attempt('store set a 1 --node old')).code === 0, {
+      what: 'the old state',
+      timeoutMs: 120_000,
+      intervalMs: 200,
+    })
+    for (const verb of ['save', 'restore --force'])
+      await refused(`store ${verb} ${file} --node old`, 1, /release 0.4.0 or earlier/)
+    assert.is(await done('store ls --node old -o name'), 'a\n')
+  } finally {
+    old.kill('SIGKILL')
+  }
+})
+
+test.run()
