@@ -41,7 +41,7 @@ async function start(name: string): Promise<void> {
     `import { entities, entity } from 'meseta/entities'
     import { message } from 'meseta/protocol'
     import { nodeModule, Type } from 'meseta/runtime'
-    import { Order, Till } from './shop.mjs'
+    import { Order, Till } from '${join(project, 'shop.mjs')}'
     const init = () => ({ at: new Date(0), map: new Map([['a', new Set([1n])]]), pairs: new Map([[1, 2]]), bytes: Uint8Array.of(1) })
     const Note = entity({ label: 'note', messages: [message('WRITE', 'Keeps it.', Type.String())], init,
       handlers: { WRITE: (state, text) => { state.text = text } } })
