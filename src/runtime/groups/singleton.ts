@@ -63,9 +63,14 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     }
     joinGroup(cx, singletonGroup(cx, spec.id))
     const changed = () => follow(state, cx)
-    findLease(spec.id, cx, changed, (lease) => {
+    const found = (lease?: Lease) => {
       state.lease = lease ?? 'none'
       changed()
+    }
+    // The state may start after this actor.
+    findLease(spec.id, cx, changed, (lease) => {
+      if (lease !== undefined) found(lease)
+      else cx.after('find', LISTEN_MS / 2, () => findLease(spec.id, cx, changed, found))
     })
     listen(state, cx)
     return state
