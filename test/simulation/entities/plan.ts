@@ -1,0 +1,86 @@
+/** What a seed decides about a world of entities: its nodes, its settings and its faults. */
+import { CLOCK_DRIFT } from '../../../protocol/log.ts'
+import { stream } from '../../../src/adapters/index.ts'
+import { pick, spread } from '../chance.ts'
+
+/** These take a process, so a host has only one of them at a time. */
+const ofProcesses = ['kill', 'crash', 'wipe', 'stop', 'update', 'freeze'] as const
+const ofNetwork = ['isolate', 'cut', 'route', 'disconnect', 'jam', 'lose', 'delay'] as const
+
+export interface Fault {
+  readonly type: (typeof ofProcesses)[number] | (typeof ofNetwork)[number] | 'stall' | 'broker'
+  readonly host: string
+  /** The other side of a fault of the network. */
+  readonly others: readonly string[]
+  readonly atMs: number
+  readonly forMs: number
+  /** It waits for the next turn of an entity on its host, and begins this much later. */
+  readonly afterTurnMs?: number
+}
+
+export type Plan = ReturnType<typeof drawPlan>
+
+/** Longer than an entity remembers a caller. */
+const LONG_MS = 660_000
+
+/** The prefixes `large:` and `long:` choose the kinds of world that other seeds draw rarely. */
+export function drawPlan(seed: string) {
+  const draw = stream(seed, 'plan')
+  const [prefix] = /^(large|long)(?=:)/.exec(seed) ?? []
+  const kind = prefix ?? pick(draw, ['long', 'large', 'large', ...Array<string>(17).fill('usual')])
+  const replicas = ['n1', 'n2', 'n3']
+  const nodes = [...replicas, 'n4', 'n5'].slice(0, 3 + draw.int(3))
+  const clients = ['c1', 'c2']
+  const all = [...nodes, ...clients]
+  const latencyMs = pick(draw, [1, 5, 25])
+  const forMs = 40_000
+  const types = [...ofProcesses, ...ofNetwork, 'stall', 'broker'] as const
+  // A world with few kinds of faults gets further into each.
+  const chosen = [pick(draw, types), ...types.filter(() => draw.int(2) === 0)]
+  const unlucky = pick(draw, replicas)
+  const drawFault = (type: Fault['type'], given?: string): Fault => {
+    const host = given ?? (type === 'wipe' ? unlucky : pick(draw, draw.int(4) > 0 ? nodes : all))
+    const rest = all.filter((each) => each !== host)
+    return {
+      type,
+      host,
+      others: [pick(draw, rest), ...rest.filter(() => draw.int(2) === 0)],
+      atMs: draw.int(forMs),
+      forMs: draw.int(pick(draw, [300, 3_000, 3_000, 8_000, 20_000])),
+      ...(draw.int(3) > 0 && { afterTurnMs: draw.int(2) * draw.int(6 * latencyMs) }),
+    }
+  }
+  const faults = Array.from({ length: 3 + draw.int(10) }, () =>
+    drawFault(pick(draw, chosen)),
+  ).filter(({ type }) => type !== 'update')
+  if (chosen.includes('update'))
+    for (const [index, node] of nodes.entries())
+      faults.push({ ...drawFault('update', node), atMs: 5_000 + 6_000 * index, forMs: 500 })
+  if (kind === 'large') faults.push({ ...drawFault('kill', unlucky), atMs: 0, forMs })
+  if (kind === 'long')
+    faults.push({ ...drawFault('freeze', pick(draw, nodes)), forMs: LONG_MS, afterTurnMs: 0 })
+  const offsetMs = pick(draw, [0, 50, 2_000, 120_000])
+  const clockOf = () => ({
+    offsetMs: Math.round(spread(draw, offsetMs)),
+    speed: 1 + spread(draw, CLOCK_DRIFT / 2),
+  })
+  return {
+    seed,
+    kind,
+    replicas,
+    nodes,
+    clients,
+    /** The hosts that send requests. */
+    callers: [...clients, ...nodes.filter(() => draw.int(3) === 0)],
+    clocks: new Map(all.map((name) => [name, clockOf()])),
+    offsetMs,
+    latencyMs,
+    commitMs: pick(draw, [0, 3, 30]),
+    idleMs: pick(draw, [1, 3_000, 120_000, 120_000]),
+    activeBytes: pick(draw, [1, 12_000, 50_000_000, 50_000_000]),
+    /** The mean time between two requests. */
+    paceMs: pick(draw, [50, 100, 200]),
+    forMs,
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+  }
+}

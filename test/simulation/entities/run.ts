@@ -1,0 +1,172 @@
+/** One run of a world of entities: requests under faults, then a time without faults, then the rules. */
+import { createHash } from 'node:crypto'
+import { dueName } from '../../../actors/entities/record.ts'
+import { Positions } from '../../../protocol/log.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { ListVariables } from '../../../protocol/state.ts'
+import { type Pid, pid } from '../../../src/runtime/index.ts'
+import type { Plan } from './plan.ts'
+import { type Book, Fill, Give, type Job, LEDGERS, Read, Take, WITNESS } from './programs.ts'
+import { isServed, Requests, unwrapped } from './requests.ts'
+import {
+  checkHistories,
+  checkJobs,
+  checkLedgers,
+  checkWorld,
+  type Finding,
+  type Stored,
+} from './rules.ts'
+import { ACT_MS, World } from './world.ts'
+
+/** After the last fault, everything must answer within this time. */
+const RECOVERY_MS = 15_000
+/** The longest timer, a promise that fails once, and the sweeps that find them. */
+const WORK_MS = 20_000
+const HOUR_MS = 3_600_000
+
+export interface Result {
+  readonly findings: readonly Finding[]
+  readonly requests: number
+  readonly answered: number
+  readonly faults: number
+  readonly isCompacted: boolean
+  /** Of the trace. */
+  readonly hash: string
+}
+
+export async function runEntities(plan: Plan, trace?: (line: string) => void): Promise<Result> {
+  const hash = createHash('sha256')
+  const world = new World(plan, (line) => {
+    hash.update(line)
+    trace?.(line)
+  })
+  const requests = new Requests(world)
+  const findings: Finding[] = []
+  let [isOver, isCompacted] = [false, false]
+  const story = async () => {
+    await disturb(world, requests)
+    await recover(world, requests, findings)
+    await inspect(world, requests, findings)
+    isCompacted = (await ask(world, pid('state-log', 'n1'), Positions, {})).begin > 0
+  }
+  void story()
+    .catch((error: Error) => findings.push(['answers', error.message]))
+    .then(() => (isOver = true))
+  await world.clock.advanceUntil(() => isOver, HOUR_MS)
+  findings.unshift(...checkWorld(world), ...checkHistories(requests.all))
+  for (const host of world.hosts.values()) host.kill()
+  return {
+    findings,
+    requests: requests.all.length,
+    answered: requests.all.filter(isServed).length,
+    faults: world.struck,
+    isCompacted,
+    hash: hash.digest('hex').slice(0, 8),
+  }
+}
+
+async function disturb(world: World, requests: Requests): Promise<void> {
+  const { plan, clock } = world
+  await world.sleep(2_000)
+  // A lost disk is a minority only once all replicas vote.
+  for (const name of plan.replicas)
+    while ((await ask(world, pid('state-log', name), Positions, {})).status !== 'VOTING')
+      await world.sleep(500)
+  for (const fault of plan.faults) world.schedule(fault)
+  const untilMs = clock.monotonic() + plan.forMs
+  const fill = async (id: string) => {
+    for (let count = 0; count < 25 && clock.monotonic() < untilMs; count++)
+      await requests.send('register', id, Fill, { timeoutMs: 5_000 })
+  }
+  if (plan.kind === 'large') void Promise.all(['ballast-1', 'ballast-2'].map(fill))
+  await requests.run(plan.forMs)
+  while (world.faults > 0) await world.sleep(100)
+  // Delayed messages arrive, and the broker notices the last loss of power.
+  if (plan.faults.some(({ type }) => type === 'delay')) await world.sleep(2_000)
+  for (const [name, host] of world.hosts)
+    host.clock.jump(plan.offsetMs - (plan.clocks.get(name)?.offsetMs ?? 0))
+  world.note('all', 'the faults have ended')
+}
+
+async function recover(world: World, requests: Requests, findings: Finding[]): Promise<void> {
+  const { plan, clock } = world
+  const late = (what: string) => findings.push(['answers', `${what} 15 s after the last fault`])
+  const waits = ({ type }: { type: string }) => type === 'WAIT' || type === 'WATCH'
+  const earlier = [...requests.open].filter((request) => !waits(request))
+  const untilMs = clock.monotonic() + RECOVERY_MS
+  // A program that has just started takes a moment to have a caller.
+  await world.sleep(1_500)
+  const probes = plan.callers.flatMap((name) =>
+    ['r0', 'r1', 'r2', 'r3', 'r4', 'r5'].map((id) => {
+      const options = { via: world.callers.get(name), timeoutMs: untilMs - clock.monotonic() }
+      return requests.send('register', `${name}-${id}`, Read, options)
+    }),
+  )
+  for (const probe of await Promise.all(probes))
+    if (!isServed(probe)) late(`${probe.op} has no answer`)
+  const isOpen = () => earlier.some((request) => request.return === 0)
+  while (isOpen() && clock.monotonic() < untilMs) await world.sleep(100)
+  for (const { op } of earlier.filter((each) => each.return === 0)) late(`${op} is still open`)
+
+  const workUntilMs = clock.monotonic() + WORK_MS
+  while (clock.monotonic() < workUntilMs) {
+    for (const id of new Set([...requests.open].filter(waits).map((request) => request.id)))
+      for (const message of [Take, Give]) await requests.send('lock', id, message)
+    await world.sleep(500)
+  }
+  for (const { op } of requests.open) findings.push(['answers', `${op} never gets an answer`])
+  if (clock.monotonic() - world.actedMs > 2 * ACT_MS)
+    findings.push(['singleton', 'no copy acts after the faults'])
+}
+
+async function inspect(world: World, requests: Requests, findings: Finding[]): Promise<void> {
+  const { clock, plan } = world
+  const { entities } = world.callers.get(WITNESS)!
+  const requireNone = async (prefix: string, before = `${prefix}~`) => {
+    const { names } = await ask(world, pid('state', 'n1'), ListVariables, { prefix, before })
+    if (names.length > 0) findings.push(['leftovers', `${names.length} like ${names[0]}`])
+  }
+  const readMs = Math.floor(clock.now()) + plan.offsetMs
+  await requireNone('@mail/')
+  await requireNone('@due/', dueName(readMs - 5_000))
+
+  const [books, jobs] = [new Map<string, Book>(), new Map()]
+  const empty = { ops: [], sent: {}, received: {}, alarms: {} }
+  const readJob = async (id: string) => {
+    const state = (await entities.job.get(id).state()) as { value: string; context: Job }
+    if (state !== undefined) jobs.set(id, { ...state.context, value: state.value })
+  }
+  await Promise.all(requests.all.flatMap(({ label, id }) => (label === 'job' ? readJob(id) : [])))
+  for (const id of LEDGERS)
+    books.set(id, unwrapped((await entities.ledger.get(id).state()) as Book) ?? empty)
+  // The last value shows a write that was lost or repeated after the last request.
+  const registers = requests.all.flatMap(({ label, id }) => (label === 'register' ? id : []))
+  const used = [...new Set(registers)].filter((id) => id.startsWith('r'))
+  await Promise.all(used.map((id) => requests.send('register', id, Read)))
+  const stored: Stored = { books, jobs, readMs }
+  findings.unshift(
+    ...checkLedgers(requests.all, stored, world.told),
+    ...checkJobs(requests.all, stored, world.tokens),
+  )
+
+  // A day later, the keys have expired, and so has what removed entities remember.
+  clock.jump(25 * HOUR_MS)
+  await world.sleep(8_000)
+  for (const prefix of ['@due/', '@keys/']) await requireNone(prefix)
+}
+
+/** Asks from the host without faults. The first request to a node that has restarted may fail. */
+async function ask<M extends Message>(
+  world: World,
+  to: Pid,
+  message: M,
+  body: Payload<M>,
+  attempts = 3,
+): Promise<Reply<M>> {
+  const answer = new Promise<Reply<M>>((resolve, reject) =>
+    world.witness!.ask(to, message, body, {}, (outcome) =>
+      outcome.ok ? resolve(outcome.value) : reject(new Error(`${to}: ${outcome.error.message}`)),
+    ),
+  )
+  return attempts > 1 ? answer.catch(() => ask(world, to, message, body, attempts - 1)) : answer
+}

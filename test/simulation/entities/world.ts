@@ -1,0 +1,239 @@
+/** The hosts of a world of entities, and the faults that strike them. */
+import { type Entities, entities, entitiesOf } from '../../../actors/entities/index.ts'
+import { stream, virtualClock } from '../../../src/adapters/index.ts'
+import type { Passing } from '../../../src/adapters/memory/faults.ts'
+import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
+import { type ChildSpec, type Context, singleton } from '../../../src/runtime/index.ts'
+import { SimulatedHost } from '../host.ts'
+import type { Fault, Plan } from './plan.ts'
+import { running, type Types, typesOf, WITNESS, witness } from './programs.ts'
+
+/** A program that takes longer to stop is killed. */
+const GRACE_MS = 10_000
+export const ACT_MS = 200
+
+/** One life of a program that sends requests. */
+export interface Caller {
+  readonly host: string
+  readonly entities: Record<keyof Types, Entities>
+  readonly ended: AbortSignal
+}
+
+export class World {
+  readonly plan: Plan
+  readonly clock = virtualClock()
+  readonly broker
+  readonly hosts = new Map<string, SimulatedHost>()
+  readonly callers = new Map<string, Caller>()
+  /** The actor that ledgers tell, on a host without faults. */
+  witness: Context | undefined
+  readonly told: string[] = []
+  /** By job: the inputs with which its promise has started. */
+  readonly tokens = new Map<string, Set<string>>()
+  /** The copies of the singleton in the order in which they have acted, and when one last did. */
+  readonly copies: string[] = []
+  actedMs = 0
+  /** What no fault excuses: programs that gave up, and actors that crashed. */
+  readonly failures: string[] = []
+  /** The number of faults that have not ended, and of those that have begun. */
+  faults = 0
+  struck = 0
+  readonly note: (host: string, what: string) => void
+  readonly #versions = new Map<string, 1 | 2>()
+  readonly #tried = new Set<string>()
+  /** The hosts with a fault of their process. */
+  readonly #busy = new Set<string>()
+  readonly #awaitingTurn = new Map<string, Array<() => void>>()
+  /** With the time until which they hold messages. */
+  readonly #jams = new Map<Fault, number>()
+
+  constructor(plan: Plan, trace: (line: string) => void) {
+    const { clock } = this
+    const draw = stream(plan.seed, 'latency')
+    this.plan = plan
+    this.note = (host, what) => trace(`${(clock.monotonic() / 1000).toFixed(3)} ${host} ${what}`)
+    this.broker = memoryBroker({
+      clock,
+      latencyMs: (from, to) => {
+        let heldMs = 0
+        for (const [fault, untilMs] of this.#jams)
+          if (crosses(fault, { from, to })) heldMs = Math.max(heldMs, untilMs - clock.monotonic())
+        return heldMs + plan.latencyMs * (0.5 + draw.next())
+      },
+    })
+    for (const name of [...plan.nodes, ...plan.clients, WITNESS]) this.#add(name).start()
+  }
+
+  /** Begins a fault of the plan at its time, counted from now. */
+  schedule(fault: Fault): void {
+    const { clock } = this
+    let hasBegun = false
+    const begin = () => {
+      if (hasBegun) return
+      hasBegun = true
+      void this.#suffer(fault)
+    }
+    const { afterTurnMs, host } = fault
+    this.faults++
+    clock.setTimeout(() => {
+      if (afterTurnMs === undefined) return begin()
+      // A freeze can begin within the turn, and so before its commit has left.
+      const isAtOnce = afterTurnMs === 0 && fault.type === 'freeze'
+      const then = isAtOnce ? begin : () => void clock.setTimeout(begin, afterTurnMs)
+      this.#awaitingTurn.set(host, [...(this.#awaitingTurn.get(host) ?? []), then])
+      clock.setTimeout(begin, 2_000)
+    }, fault.atMs)
+  }
+
+  async #suffer(fault: Fault): Promise<void> {
+    const { type, host, others, forMs } = fault
+    // An update must reach every node. Other faults of a busy host are left out.
+    while (type === 'update' && this.#busy.has(host)) await this.sleep(500)
+    if (!this.#busy.has(host)) {
+      this.struck++
+      this.note(host, `FAULT ${type} for ${forMs} ms, others ${others}`)
+      const end = this.#disturb(fault) ?? (await this.#interrupt(fault))
+      await this.sleep(forMs)
+      this.note(host, `FAULT ${type} ends`)
+      end()
+    }
+    this.faults--
+  }
+
+  /** Begins a fault that leaves the process alone, and returns the function that ends it. */
+  #disturb(fault: Fault): (() => void) | undefined {
+    const { broker } = this
+    const { type, host, others, forMs } = fault
+    const removing = (rule: { remove(): void }) => () => rule.remove()
+    const draw = stream(this.plan.seed, type, fault.atMs)
+    const sometimes = (passing: Passing) => crosses(fault, passing) && draw.int(5) === 0
+    const owner = type === 'broker' ? undefined : host
+    switch (type) {
+      case 'isolate':
+        return removing(broker.isolate(host))
+      case 'cut':
+        return removing(broker.drop((passing) => crosses(fault, passing)))
+      case 'route':
+        return removing(broker.sever([host], others))
+      case 'lose':
+        return removing(broker.drop(sometimes))
+      case 'delay':
+        return removing(broker.delay(sometimes, Math.min(forMs, 2_000)))
+      case 'jam':
+        this.#jams.set(fault, this.clock.monotonic() + forMs)
+        return () => this.#jams.delete(fault)
+      case 'broker':
+      case 'disconnect':
+        broker.disconnect(owner)
+        return () => broker.reconnect(owner)
+      case 'stall':
+        this.hosts.get(host)!.stall(forMs)
+        return () => {}
+      default:
+        return undefined
+    }
+  }
+
+  /** The same for a fault of the process. */
+  async #interrupt({ type, host: name }: Fault): Promise<() => void> {
+    const host = this.hosts.get(name)!
+    this.#busy.add(name)
+    if (type === 'freeze') host.clock.pause()
+    else if (type === 'kill' || type === 'crash' || type === 'wipe') host[type]()
+    else await this.#stop(host)
+    return () => {
+      this.#busy.delete(name)
+      if (type === 'update') this.#versions.set(name, 2)
+      host.clock.resume()
+      host.start()
+    }
+  }
+
+  async #stop(host: SimulatedHost): Promise<void> {
+    const { node } = host
+    await Promise.race([host.stop(), this.sleep(GRACE_MS)])
+    node?.crash()
+    host.kill()
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.clock.setTimeout(resolve, ms))
+  }
+
+  #add(name: string): SimulatedHost {
+    const { plan, clock, broker } = this
+    const disk = stream(plan.seed, 'disk', name)
+    const host: SimulatedHost = new SimulatedHost({
+      name,
+      seed: plan.seed,
+      clock,
+      broker,
+      ...plan.clocks.get(name),
+      log: {
+        write: (level, message, fields = {}) => {
+          const { stack, ...shown } = fields
+          this.note(name, `${level}: ${message} ${JSON.stringify(shown)}`)
+          if (stack !== undefined && !/^CallError|on purpose/.test(String(stack)))
+            this.failures.push(`${name}: ${message}\n${stack}`)
+        },
+      },
+      restartMs: 1_000,
+      commitMs: () => plan.commitMs * disk.next(),
+      diskMs: () => 0,
+      arrived: (_subject, data) => data,
+      program: () => this.#program(host),
+      onLife: () => this.note(name, 'starts'),
+      onEvent: (_host, what) => {
+        this.note(name, what)
+        // A node cannot start without its broker.
+        if (!what.includes('cut off')) this.failures.push(`${name} ${what}`)
+      },
+    })
+    this.hosts.set(name, host)
+    return host
+  }
+
+  #program({ name, clock }: SimulatedHost): ChildSpec[] {
+    const { replicas, nodes, callers, idleMs, activeBytes } = this.plan
+    const types = typesOf(this.#versions.get(name) ?? 1, {
+      clock,
+      turn: () => {
+        for (const begin of this.#awaitingTurn.get(name)?.splice(0) ?? []) begin()
+      },
+      succeeds: (op) => this.#tried.has(op) || !this.#tried.add(op),
+      invoked: (op, token) => this.tokens.set(op, (this.tokens.get(op) ?? new Set()).add(token)),
+    })
+    const caller = running('caller', (cx) => {
+      const handles = Object.entries(types).map(([label, type]) => [
+        label,
+        entitiesOf(cx, type as Types['job']),
+      ])
+      cx.job((ended) => {
+        this.callers.set(name, { host: name, entities: Object.fromEntries(handles), ended })
+        return new Promise(() => {})
+      })
+    })
+    if (name === WITNESS)
+      return [witness(this.told), caller, running('asker', (cx) => (this.witness = cx))]
+    const hosted = [
+      entities(Object.values(types), { replicas, path: '/state', idleMs, activeBytes }),
+      singleton(running('one', (cx) => this.#act(`${name} ${cx.newId()}`, cx))),
+    ]
+    return [...(nodes.includes(name) ? hosted : []), ...(callers.includes(name) ? [caller] : [])]
+  }
+
+  #act(copy: string, cx: Context): void {
+    if (this.copies.at(-1) !== copy) this.copies.push(copy)
+    this.actedMs = this.clock.monotonic()
+    cx.after('act', ACT_MS, () => this.#act(copy, cx))
+  }
+}
+
+/** A fault of the network strikes what its host sends, what it receives, or both. */
+function crosses({ host, others, atMs }: Fault, { from, to = '' }: Pick<Passing, 'from' | 'to'>) {
+  const way = atMs % 3
+  return (
+    (way !== 0 && from === host && others.includes(to)) ||
+    (way !== 1 && to === host && others.includes(from))
+  )
+}
