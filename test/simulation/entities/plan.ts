@@ -22,12 +22,13 @@ export type Plan = ReturnType<typeof drawPlan>
 
 /** Longer than an entity remembers a caller. */
 const LONG_MS = 660_000
+const kinds = ['long', 'large', 'large', 'split', 'split', ...Array<string>(15).fill('usual')]
 
-/** The prefixes `large:` and `long:` choose the kinds of world that other seeds draw rarely. */
+/** The prefixes `large:`, `long:` and `split:` choose the kinds of world that other seeds draw rarely. */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
-  const [prefix] = /^(large|long)(?=:)/.exec(seed) ?? []
-  const kind = prefix ?? pick(draw, ['long', 'large', 'large', ...Array<string>(17).fill('usual')])
+  const [prefix] = /^(large|long|split)(?=:)/.exec(seed) ?? []
+  const kind = prefix ?? pick(draw, kinds)
   const replicas = ['n1', 'n2', 'n3']
   const nodes = [...replicas, 'n4', 'n5'].slice(0, 3 + draw.int(3))
   const clients = ['c1', 'c2']
@@ -64,7 +65,7 @@ export function drawPlan(seed: string) {
     offsetMs: Math.round(spread(draw, offsetMs)),
     speed: 1 + spread(draw, CLOCK_DRIFT / 2),
   })
-  return {
+  const plan = {
     seed,
     kind,
     replicas,
@@ -82,5 +83,30 @@ export function drawPlan(seed: string) {
     paceMs: pick(draw, [50, 100, 200]),
     forMs,
     faults: faults.sort((a, b) => a.atMs - b.atMs),
+  }
+  if (kind !== 'split') return plan
+  // The node with the singleton is cut off from the other nodes, but not from all callers. Then nodes die in turns.
+  const clocks = new Map(replicas.map((name, at) => [name, { offsetMs: 900 * at, speed: 1 }]))
+  const split: Fault = {
+    type: 'route',
+    host: 'n1',
+    others: ['n2', 'n3', 'c1'],
+    atMs: 2_000,
+    forMs: 13_000,
+  }
+  const kills = [0, 1, 2, 3].map((at) => {
+    const aimed = { atMs: 17_000 + 2_500 * at, forMs: 200, afterTurnMs: draw.int(100) }
+    return { ...drawFault('kill', pick(draw, replicas)), ...aimed }
+  })
+  const fixed = { offsetMs: 2_000, latencyMs: 20, paceMs: 100, forMs: 26_000 }
+  const memory = { idleMs: 120_000, activeBytes: 50_000_000 }
+  return {
+    ...plan,
+    ...fixed,
+    ...memory,
+    nodes: replicas,
+    callers: clients,
+    clocks,
+    faults: [split, ...kills],
   }
 }

@@ -10,7 +10,7 @@ const usage = `npm run simulate:entities -- [options]
 
   --seed SEED          only this seed
   --trace              print its faults, requests and log lines
-  --from N             the first seed (default 1)
+  --from SEED          the first seed, such as 100 or split:1 (default 1)
   --seeds N            the number of seeds (default 10)
   --minutes N          run seeds for this long instead
   --rule RULE          stop at the first seed that breaks this rule, and ignore the others
@@ -25,15 +25,16 @@ const { values, positionals } = parseArgs({
     ...{ trace: flag, mutants: flag, help: flag },
   },
 })
-const numbers = [values.from, values.seeds, values.minutes].map((given) => Number(given ?? 1))
+const [, prefix = '', first] = /^(\w+:)?(.*)/.exec(values.from ?? '1') ?? []
+const numbers = [first, values.seeds, values.minutes].map((given) => Number(given ?? 1))
 
 async function search(): Promise<boolean> {
-  const { seed: only, minutes, rule, from = 1 } = values
+  const { seed: only, minutes, rule } = values
   const count = only ? 1 : Number(values.seeds ?? (minutes ? Number.POSITIVE_INFINITY : 10))
   const untilMs = performance.now() + 60_000 * Number(minutes ?? Number.POSITIVE_INFINITY)
   const total = { seeds: 0, failed: 0, requests: 0, faults: 0 }
   while (total.seeds < count && performance.now() < untilMs && !(rule && total.failed > 0)) {
-    const seed = only ?? String(Number(from) + total.seeds)
+    const seed = only ?? prefix + (Number(first) + total.seeds)
     const plan = drawPlan(seed)
     const result = await runEntities(plan, values.trace ? console.log : undefined)
     const { requests, answered, faults, isCompacted, hash } = result
