@@ -63,6 +63,7 @@ export class Requests {
     while (world.clock.monotonic() < untilMs) {
       await world.sleep(draw.int(3) === 0 ? 0 : 3 * world.plan.paceMs * draw.next())
       if (this.open.size >= 60) continue
+      if (draw.int(3) === 0) this.#share()
       const label = pick(draw, labels)
       const isKeyed = draw.int(2) === 0
       const timeoutMs = pick(draw, [1_000, 5_000, 30_000, 30_000, 300_000])
@@ -75,7 +76,7 @@ export class Requests {
     label: Label,
     id: string,
     message: Message | string,
-    { isKeyed = false, timeoutMs = 30_000, via = undefined as Caller | undefined } = {},
+    { isKeyed = false, timeoutMs = 30_000, via = this.#world.plan.callers } = {},
   ): Promise<Request> {
     const [draw, world] = [this.#draw, this.#world]
     const op = `op${this.all.length}`
@@ -87,8 +88,8 @@ export class Requests {
     const isDelayed = message === Remind || message === Start
     const body = { op, ...(isDelayed && { ms: draw.int(8_000), isFlaky: draw.int(5) === 0 }) }
     const attempt = async () => {
-      let caller = via ?? this.#caller()
-      for (; caller === undefined; caller = this.#caller()) await world.sleep(500)
+      let caller = this.#caller(via)
+      for (; caller === undefined; caller = this.#caller(via)) await world.sleep(500)
       world.note(caller.host, `${op} ${type} ${label}/${id}${isKeyed ? ' with a key' : ''}`)
       const options = { timeoutMs, key: isKeyed ? op : undefined }
       const output = await outputOf(caller, request, message, body, options)
@@ -114,9 +115,18 @@ export class Requests {
     return request
   }
 
-  #caller(): Caller | undefined {
-    const { callers, hosts, plan } = this.#world
-    const able = plan.callers.filter((name) => {
+  /** One client writes these registers, and another reads them. No write would stop its outdated copy. */
+  #share(): void {
+    const id = `r-${this.#draw.int(4)}`
+    const isWrite = this.#draw.int(2) === 0
+    const via = [this.#world.plan.clients[Number(!isWrite)]!]
+    if ([...this.open].filter((each) => each.id === id && each.isKeyed === isWrite).length < 3)
+      void this.send('register', id, isWrite ? Swap : Read, { isKeyed: isWrite, via })
+  }
+
+  #caller(names: readonly string[]): Caller | undefined {
+    const { callers, hosts } = this.#world
+    const able = names.filter((name) => {
       const { isUp, clock } = hosts.get(name)!
       return isUp && !clock.paused && callers.get(name)?.ended.aborted === false
     })

@@ -98,7 +98,7 @@ async function recover(world: World, requests: Requests, findings: Finding[]): P
   await world.sleep(1_500)
   const probes = plan.callers.flatMap((name) =>
     ['r0', 'r1', 'r2', 'r3', 'r4', 'r5'].map((id) => {
-      const options = { via: world.callers.get(name), timeoutMs: untilMs - clock.monotonic() }
+      const options = { via: [name], timeoutMs: untilMs - clock.monotonic() }
       return requests.send('register', `${name}-${id}`, Read, options)
     }),
   )
