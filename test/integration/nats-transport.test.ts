@@ -300,6 +300,28 @@ test('pings reveal a silent broker, and the client reconnects', async () => {
   await until(() => connection.flush().then(() => true), { what: 'an answer of the broker' })
 })
 
+test('after a broker has fallen silent, the client tries another one first', async () => {
+  const dialled: number[] = []
+  const startSilentBroker = async () => {
+    const server = createServer((socket) => {
+      dialled.push(socket.localPort!)
+      socket.on('error', () => undefined)
+      socket.write('INFO {"max_payload":1048576,"version":"2.9.10"}\r\n')
+      // It confirms only the login.
+      socket.once('data', () => socket.write('PONG\r\n'))
+    })
+    await listen(server)
+    cleanups.push(() => server.close())
+    return `127.0.0.1:${(server.address() as { port: number }).port}`
+  }
+  const servers = [await startSilentBroker(), await startSilentBroker()]
+  const options = { servers, pingIntervalMs: 50, pingsOutstandingMax: 1, reconnectWaitMs: 1 }
+  const connection = await natsTransport(options).connect({ name: 'test' })
+  cleanups.push(() => connection.close())
+  await until(() => dialled.length >= 2, { what: 'a second attempt' })
+  assert.is.not(dialled[1], dialled[0])
+})
+
 test('the client leaves a broker that sends nonsense, and connects again', async () => {
   let logins = 0
   const server = createServer((socket) => {

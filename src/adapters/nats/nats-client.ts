@@ -377,6 +377,10 @@ export class NatsClient extends ProtocolHandler {
   /** Called when the broker does not answer pings. */
   override disconnect(): void {
     this.listener?.silent()
+    // The library leaves the broker of its first attempt at the head of the list, and would wait for it again.
+    const servers = this.servers.getServers()
+    const index = servers.findIndex(({ listen }) => listen === this.server.listen)
+    if (index >= 0) servers.push(...servers.splice(index, 1))
     // An orderly end would wait until the broker has accepted all data.
     this.#socket?.destroy()
   }
