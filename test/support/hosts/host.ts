@@ -7,6 +7,7 @@ import {
   fstatSync,
   mkdirSync,
   openSync,
+  readFileSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -158,6 +159,17 @@ export class Host {
 
   heal(): Promise<void> {
     return this.#link('set', this.name, 'master', 'switch')
+  }
+
+  /** Stops all its processes. Its kernel goes on, so its connections stay open and its clocks run. */
+  async freeze(): Promise<void> {
+    writeFileSync(join(this.#cgroup, 'cgroup.freeze'), '1')
+    const events = () => readFileSync(join(this.#cgroup, 'cgroup.events'), 'utf8')
+    await until(() => events().includes('frozen 1'), { what: `${this.name} to freeze` })
+  }
+
+  thaw(): void {
+    writeFileSync(join(this.#cgroup, 'cgroup.freeze'), '0')
   }
 
   /** Sets its wall clock this far from the true time, also for later boots. See `clock.c`. */
