@@ -61,7 +61,7 @@ export async function runEntities(plan: Plan, trace?: (line: string) => void): P
     answered: requests.all.filter(isServed).length,
     faults: world.struck,
     isCompacted,
-    hash: hash.digest('hex').slice(0, 8),
+    hash: hash.copy().digest('hex').slice(0, 8),
   }
 }
 
