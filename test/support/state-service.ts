@@ -3,11 +3,12 @@ import type { Host } from './hosts/index.ts'
 import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
+const lock = './lock.mjs'
 const module = `
 import { entities } from 'meseta/entities'
 import { FetchVariable, message } from 'meseta/protocol'
 import { child, nodeModule, pid, singleton, table, Type } from 'meseta/runtime'
-import { Lock } from './lock.mjs'
+import { Lock } from '${lock}'
 
 const Greet = message('GREET', 'Reads the greeting.', Type.Object({}), Type.String())
 const behaviour = table({ label: 'greeter', messages: [Greet], init: () => ({}), handlers: {
