@@ -45,3 +45,11 @@ export function isReordered(path: readonly string[], before: unknown, after: unk
     Object.keys(own).filter((key) => Object.hasOwn(other, key))
   return !isDeepStrictEqual(common(before, after), common(after, before))
 }
+
+/** Names of the top-level fields that differ, sorted. */
+export function differences<T extends object>(before: T, after: T): string[] {
+  const names = new Set([...Object.keys(before), ...Object.keys(after)]) as Set<string & keyof T>
+  const differs = (name: string & keyof T) =>
+    !isDeepStrictEqual(before[name], after[name]) || isReordered([name], before[name], after[name])
+  return [...names].filter(differs).sort()
+}

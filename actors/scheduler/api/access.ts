@@ -5,19 +5,11 @@
  * logins of a team, everything in their role is their own, and nothing else exists.
  */
 
-import { decode, encode } from '../../../protocol/codec.ts'
-import { type Failure, fail, failure } from '../../../protocol/errors.ts'
-import type { Reply } from '../../../protocol/message.ts'
-import { GetAcls } from '../../../protocol/operator/index.ts'
-import { err, ok } from '../../../protocol/result.ts'
-import { subjects } from '../../../protocol/subjects.ts'
+import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { RefusalDetails, WorkCall } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
-import type { Context } from '../../../src/runtime/index.ts'
 import {
-  aclsTimeoutMs,
   inTeamOf,
-  MasterAcls,
   mayDo,
   type Permission,
   PRIVILEGED,
@@ -26,6 +18,7 @@ import {
 } from '../../../src/security/acl/index.ts'
 import { because, withRefusals } from '../core/reasons.ts'
 import type { SeesFramework } from '../placement/holders.ts'
+import type { ServicesState } from '../services/state.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'
@@ -43,22 +36,6 @@ import { lacksOfSettings } from './team-documents.ts'
 import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 const LOGGED_MAX = 10
-
-export function masterAcls(cx: Context): MasterAcls {
-  const { cluster } = cx
-  return new MasterAcls(
-    (then) => {
-      const [call, options] = [encode({ type: GetAcls.name }), { timeoutMs: aclsTimeoutMs }]
-      cx.request(subjects(cluster).masterCall, call, options, (outcome) => {
-        const decoded = outcome.ok ? decode(outcome.value) : undefined
-        if (!decoded?.ok) return then(fail('NO_LEADER', { cluster }))
-        const answer = decoded.value.value as Reply<typeof GetAcls> | { readonly error: Failure }
-        then('error' in answer ? err(answer.error) : ok(answer))
-      })
-    },
-    () => cx.monotonic(),
-  )
-}
 
 /** Why the call is refused; undefined if it is allowed. Lists are filtered instead, by `maySee`. */
 export function refusalOfCall(
@@ -80,9 +57,15 @@ export function refusalOfCall(
   const full = isInTeam(caller) && refusalOfShares(state, caller.acls, call)
   if (full) return withRefusals(full, [because('SHARE_EXCEEDED', full.message)])
   const taken = isInTeam(caller)
-    ? foreignHostIn(state, caller.acls, call, (name) => mayUse(caller, name), caller.reservedPorts)
+    ? foreignHostIn(
+        state.services,
+        caller.acls,
+        call,
+        (name) => mayUse(caller, name),
+        caller.reservedPorts,
+      )
     : undefined
-  const other = refusalOfNeeds(state, caller, call)
+  const other = refusalOfNeeds(state.services, caller, call)
   if (taken === undefined) return other
   const refusal = failure('DENIED', { principal: caller.principal, action: taken })
   const others = (other?.details as RefusalDetails | undefined)?.refusals ?? []
@@ -93,11 +76,7 @@ export function refusalOfCall(
   ])
 }
 
-function refusalOfNeeds(
-  state: SchedulerState,
-  caller: Caller,
-  call: WorkCall,
-): Failure | undefined {
+function refusalOfNeeds(state: ServicesState, caller: Caller, call: WorkCall): Failure | undefined {
   const refused: Refused[] = []
   for (const each of refusedNeeds(state, caller, call)) {
     const isHidden = each.present !== undefined && !maySee(caller, each.present)
@@ -130,7 +109,7 @@ interface Refused {
 }
 
 /** Lazy, because each refusal is logged. */
-function* refusedNeeds(state: SchedulerState, caller: Caller, call: WorkCall): Generator<Refused> {
+function* refusedNeeds(state: ServicesState, caller: Caller, call: WorkCall): Generator<Refused> {
   let count = 0
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     const acls = inTeamOf(caller.acls, caller.principal, roleOfSubject(caller, subject))

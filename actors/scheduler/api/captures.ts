@@ -12,9 +12,9 @@ import { isBelow } from '../../../src/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
 import { conflict, withRefusals } from '../core/reasons.ts'
 import { teamOfName } from '../core/team-shares.ts'
-import { servicesOf } from '../services/traffic/routing.ts'
+import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
-import type { SchedulerState } from '../state.ts'
+import { servicesOf } from '../services/workload.ts'
 import { mayUse } from './access.ts'
 import {
   closestMatch,
@@ -41,7 +41,7 @@ interface Party {
 }
 
 /** Whether a call in the default role needs the teams for `refusalOfCapture`. */
-export function mayMeetTeams(state: SchedulerState, call: WorkCall): boolean {
+export function mayMeetTeams(state: ServicesState, call: WorkCall): boolean {
   const documents = call.type === 'APPLY_WORK' ? Object.values(wantedBy(state, call) ?? {}) : []
   // They have not been parsed yet.
   const isReached = documents.some((each) => each?.route ?? each?.routes ?? each?.aliases)
@@ -50,7 +50,7 @@ export function mayMeetTeams(state: SchedulerState, call: WorkCall): boolean {
 }
 
 export function refusalOfCapture(
-  state: SchedulerState,
+  state: ServicesState,
   acls: Acls,
   call: WorkCall,
   caller: Caller | undefined,

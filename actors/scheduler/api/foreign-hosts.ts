@@ -16,10 +16,10 @@ import {
 } from '../../../src/workloads/traffic.ts'
 import { teamOfName } from '../core/team-shares.ts'
 import { type Service, versionOf } from '../services/service.ts'
-import { servicesOf } from '../services/traffic/routing.ts'
+import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { revertTarget } from '../services/updates/versions.ts'
-import type { SchedulerState } from '../state.ts'
+import { servicesOf } from '../services/workload.ts'
 import { documentsOf } from './namespaces.ts'
 
 const ALL = '*'
@@ -54,7 +54,7 @@ interface Claims {
  * @param reservedPorts further ports that no team may route
  */
 export function foreignHostIn(
-  state: SchedulerState,
+  state: ServicesState,
   acls: Acls,
   call: WorkCall,
   isOwn: (name: string) => boolean,
@@ -130,7 +130,7 @@ function partlyRouted(
 }
 
 /** Whether `foreignHostIn` needs a survey of the agents. */
-export function addsPorts(state: SchedulerState, call: WorkCall): boolean {
+export function addsPorts(state: ServicesState, call: WorkCall): boolean {
   const wanted = Object.entries(wantedBy(state, call))
   if (wanted.length === 0) return false
   const services = servicesOf(state)
@@ -138,12 +138,12 @@ export function addsPorts(state: SchedulerState, call: WorkCall): boolean {
 }
 
 function refusalOfPorts(
-  state: SchedulerState,
+  state: ServicesState,
   routes: readonly RouteDocument[],
   reservedPorts: readonly number[],
 ): string | undefined {
   const shared = [...sharedPorts(state)]
-  const offered = state.surveyor.last?.ports
+  const offered = state.placement.surveyor.last?.ports
   for (const { kind, listen: port = 0 } of routes) {
     if (kind !== 'udp' && (HOST_PORTS.includes(port) || reservedPorts.includes(port)))
       return `route the port ${port}, which the hosts need for themselves`
@@ -208,7 +208,7 @@ export function closestMatch(patterns: readonly string[], host: string): number 
 }
 
 export function wantedBy(
-  state: SchedulerState,
+  state: ServicesState,
   call: WorkCall,
 ): Readonly<Record<string, Reached | undefined>> {
   if (call.type === 'APPLY_WORK') return documentsOf(call).service

@@ -1,10 +1,10 @@
-/** The interface between the dispatcher (calls.ts) and the handlers of operators' calls. */
+/** The interface between the dispatcher (serve.ts) and the handlers of operators' calls. */
 
 import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
+import type { PendingRemoval } from '../core/state.ts'
 import type { Workload } from '../core/workload.ts'
-import type { PendingRemoval, SchedulerState } from '../state.ts'
 
 /** A login, and what its calls are checked with. */
 export interface Caller {
@@ -32,11 +32,7 @@ export interface Answer {
 
 type CallOf<Type extends WorkCall['type']> = Extract<WorkCall, { type: Type }>
 
-export type Handlers<Type extends WorkCall['type'] = WorkCall['type']> = {
-  readonly [K in Type]: (
-    state: SchedulerState,
-    call: CallOf<K>,
-    answer: Answer,
-    caller?: Caller,
-  ) => void
+/** A table of handlers gets only the state of the part that it calls. */
+export type Handlers<State, Type extends WorkCall['type']> = {
+  readonly [K in Type]: (state: State, call: CallOf<K>, answer: Answer, caller?: Caller) => void
 }

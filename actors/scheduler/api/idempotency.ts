@@ -5,16 +5,29 @@
  * answer is first written to a variable of its own.
  */
 
-import type { StoredRecord } from '../core/store.ts'
+import type { Core } from '../core/state.ts'
 import { teamOfName } from '../core/team-shares.ts'
 import type { HasIdempotencyRecords, IdempotencyRecord } from '../core/workload.ts'
-import { namedPrefix } from '../data/named.ts'
-import { secretPrefix } from '../secrets/store.ts'
-import type { Removal, SchedulerState } from '../state.ts'
-import { storagePrefix } from './calls/storage.ts'
+import { namedPrefix } from '../data/mounts.ts'
+import { type DataState, storagePrefix } from '../data/state.ts'
+import { type SecretsState, secretPrefix } from '../secrets/store.ts'
 
 /** The variable with all removals. */
 export const removalsRecord = 'removals'
+
+/** The answer to a change that removes a record. */
+export interface Removal extends IdempotencyRecord {
+  readonly record: string
+  /** What was to be removed, in contrast to a later record with the same name. */
+  readonly of: string
+}
+
+export interface IdempotencyState extends Core {
+  readonly data: DataState
+  readonly secrets: SecretsState
+  /** Oldest first. */
+  removals: Removal[]
+}
 
 /** Limits for each document, and for the removals of each team. */
 const ANSWERS_MAX = 100
@@ -36,7 +49,7 @@ export function answerIn({ answers = [] }: HasIdempotencyRecords, id: string): o
 }
 
 /** Writes the answer to a removal. Call it before the record changes in memory. */
-export function recordRemoval(state: SchedulerState, record: string, answer: IdempotencyRecord) {
+export function recordRemoval(state: IdempotencyState, record: string, answer: IdempotencyRecord) {
   const teamOf = (each: string) =>
     teamOfName(state, state.rules.known, each.slice(each.indexOf('/') + 1))
   const kept = state.removals.filter(
@@ -50,21 +63,16 @@ export function recordRemoval(state: SchedulerState, record: string, answer: Ide
   return (then: () => void) => state.records.put(removalsRecord, { removals: state.removals }, then)
 }
 
-export function removalsIn(loaded: readonly StoredRecord[]): Removal[] {
-  const found = loaded.find(({ name }) => name === removalsRecord)?.document
-  return (found as { removals: Removal[] } | undefined)?.removals ?? []
-}
-
 /** The answer to a request that came before, and the record that it changed. */
 export function answerTo(
-  state: SchedulerState,
+  state: IdempotencyState,
   id: string,
 ): { readonly record: string; readonly answer: object } | undefined {
   for (const { record, document } of state.workloads.values()) {
     const answer = answerIn(document, id)
     if (answer !== undefined) return { record, answer }
   }
-  for (const storage of state.namedStorage.values()) {
+  for (const storage of state.data.namedStorage.values()) {
     const answer = answerIn(storage, id)
     if (answer !== undefined) return { record: namedPrefix + storage.name, answer }
   }
@@ -72,14 +80,14 @@ export function answerTo(
   return state.removals.find((each) => each.id === id && identityOf(state, each.record) !== each.of)
 }
 
-function identityOf(state: SchedulerState, record: string): string | undefined {
+function identityOf(state: IdempotencyState, record: string): string | undefined {
   const workload = state.workloads.get(record)
   if (workload !== undefined) return String(workload.document.created_ms)
   if (record.startsWith(secretPrefix))
     return state.secrets.stored.get(record.slice(secretPrefix.length))?.set_ms.toString()
   if (record.startsWith(namedPrefix))
-    return state.namedStorage.get(record.slice(namedPrefix.length))?.created_ms.toString()
-  const homes = state.retainedVolumes.get(record.slice(storagePrefix.length))
+    return state.data.namedStorage.get(record.slice(namedPrefix.length))?.created_ms.toString()
+  const homes = state.data.retainedVolumes.get(record.slice(storagePrefix.length))
   return (
     homes &&
     Object.values(homes)

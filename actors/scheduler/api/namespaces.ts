@@ -17,11 +17,11 @@ import { pathText } from '../../../src/workloads/fields.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { renamed, type WorkloadDocuments, work } from '../../../src/workloads/spec.ts'
 import { because, invalid, withRefusals } from '../core/reasons.ts'
-import type { SchedulerState } from '../state.ts'
+import type { Core } from '../core/state.ts'
 import type { Caller } from './handlers.ts'
 
 /** A login has the role of its default team, unless one of its teams is the default role. */
-export function namespacesFor({ roles }: SchedulerState, caller: Caller | undefined): Namespaces {
+export function namespacesFor({ roles }: Core, caller: Caller | undefined): Namespaces {
   const team = caller?.acls.teams.get(caller.principal) ?? []
   const login_role = team.includes(roles.main)
     ? undefined

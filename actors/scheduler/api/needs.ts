@@ -1,4 +1,6 @@
-import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
+/** The permissions that each call needs. access.ts checks them. */
+import type { Payload } from '../../../protocol/message.ts'
+import { type StartTransfer, type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import {
   decide,
@@ -8,38 +10,33 @@ import {
 } from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import { serviceToRunIn } from '../../../src/workloads/scale.ts'
-import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
+import type {
+  JobDocument,
+  ServiceDocument,
+  WorkloadDocuments,
+} from '../../../src/workloads/spec.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { Routed } from '../../../src/workloads/traffic.ts'
 import { rolesOfName, type WorkloadRoles } from '../core/roles.ts'
-import type { Workload } from '../core/workload.ts'
-import { holdersFor, usersOf } from '../data/holders.ts'
-import { isJob, storageOf, usersOfStorage } from '../data/named.ts'
+import { eachDocument, type Workload } from '../core/workload.ts'
+import { usersOf } from '../data/holders.ts'
+import { storageOf, usersOfStorage } from '../data/mounts.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { usersOfSecrets } from '../secrets/uses.ts'
+import type { ServicesState } from '../services/state.ts'
 import { newShadowedClaims } from '../services/traffic/routing.ts'
 import { documentOf, revertTarget } from '../services/updates/versions.ts'
-import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
+import { ServiceWorkload, serviceOf } from '../services/workload.ts'
+import { holdersFor } from '../transfers/parts.ts'
 import type { Caller } from './handlers.ts'
 import { documentsOf } from './namespaces.ts'
 
 /** The fields of a document that need permissions. */
 type GuardedFields = Partial<
-  Pick<
-    ServiceDocument,
-    | 'user'
-    | 'image_user'
-    | 'volumes'
-    | 'devices'
-    | 'privileged'
-    | 'storage'
-    | 'class'
-    | 'init'
-    | 'sidecar'
-  >
+  Pick<ServiceDocument, OfTasks | 'storage' | 'class' | 'init' | 'sidecar'>
 >
+type OfTasks = 'user' | 'image_user' | 'volumes' | 'devices' | 'privileged'
 
 /** A service or job that exists. */
 export interface ExistingWorkload {
@@ -68,257 +65,223 @@ function isOwner(caller: Caller, owner: string | undefined): boolean {
   return owner === caller.principal || isInTeam(caller)
 }
 
-export function existingService({ document: service }: ServiceWorkload): ExistingWorkload {
-  const { name, owner, versions, members, target } = service
-  const document = documentOf(service)
+export function existing(workload: Workload): ExistingWorkload {
+  const { name, owner } = workload.document
+  if (!(workload instanceof ServiceWorkload))
+    return { name, owner, tasks: [workload.templateToLaunch()] }
+  const { versions, members, target } = workload.document
   const running = new Set(members.map(({ version }) => version))
   const others = versions.filter(({ number }) => number !== target && running.has(number))
-  return { name, owner, tasks: [document, ...others.map(({ template }) => template)] }
-}
-
-export function existingJob(job: {
-  name: string
-  owner?: string
-  document: JobDocument
-}): ExistingWorkload {
-  return { name: job.name, owner: job.owner, tasks: [job.document] }
+  return {
+    name,
+    owner,
+    tasks: [documentOf(workload.document), ...others.map(({ template }) => template)],
+  }
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
-export function needsOfCall(state: SchedulerState, caller: Caller, call: WorkCall): SubjectNeeds[] {
-  const toMountNamed = (name: string): Need[] => {
-    const present = state.namedStorage.get(name)
-    if (present === undefined || isOwner(caller, present.owner)) return []
+export function needsOfCall(state: ServicesState, caller: Caller, call: WorkCall): SubjectNeeds[] {
+  const needs = new Needs(state, caller, otherDocumentOf(state, call))
+  const { toRead, toStart, toStop } = needs
+  const [name = ''] = namesIn(call)
+  const [service, job] = [serviceOf(state, name), jobOf(state, name)]
+  switch (call.type) {
+    case 'APPLY_WORK':
+      return needs.toApply(documentsOf(call))
+    case 'GET_FILE':
+      return [...of(service, toRead), ...of(job, toRead)]
+    case 'SET_SECRET':
+    case 'REMOVE_SECRET': {
+      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
+      // A new value changes what uses it.
+      const users = usersOfSecrets(state).get(name) ?? []
+      return [[`secret.${name}`, [inRole]], ...users.flatMap((user) => of(user, toStart))]
+    }
+    case 'GET_STORAGE': {
+      const toView: Need = [['view_roles', rolesOfName(state.roles, name).storage], 'storage']
+      return [...of(service, toRead), [`service.${name}`, [toView]]]
+    }
+    case 'SCALE_SERVICE':
+      return of(
+        service,
+        call.scale_service.count > (service?.document.count ?? 0) ? toStart : toStop,
+      )
+    case 'REVERT_SERVICE':
+      return needs.toRevert(service, call.revert_service.version)
+    case 'CANCEL_DEPLOYMENT':
+    case 'SHARE_TRAFFIC':
+    case 'REMOVE_SERVICE':
+      return of(service, toStop)
+    case 'FORGET_STORAGE':
+      return [...of(service, toStop), ...needs.toForget(name, service?.document.homes)]
+    case 'START_TRANSFER':
+      return needs.toTransfer(call.start_transfer)
+    case 'CREATE_STORAGE':
+      return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
+    case 'FORGET_NAMED_STORAGE': {
+      const toDestroy: Need = [needs.toDestroy(name, state.data.namedStorage.get(name)?.owner)]
+      const users = usersOfStorage(state, 'all').get(name) ?? []
+      return [
+        [`storage.${name}`, [toDestroy, ...needs.toMountNamed(name)]],
+        ...users.flatMap((user) => of(user, toStop)),
+      ]
+    }
+    case 'PAUSE_JOB':
+      return of(job, call.pause_job.paused ? toStop : toStart)
+    case 'STOP_RUN':
+    case 'REMOVE_JOB':
+      return of(job, toStop)
+    default: {
+      // Any other call reads its service or job, or may start tasks of it. A list names none.
+      const isOfJob = workJobCalls.some((each) => each.name === call.type)
+      return of(isOfJob ? job : service, call.type.startsWith('GET_') ? toRead : toStart)
+    }
+  }
+}
+
+/** Nothing if the workload does not exist. */
+function of(
+  workload: Workload | undefined,
+  needs: (present: ExistingWorkload) => Need[],
+): SubjectNeeds[] {
+  if (workload === undefined) return []
+  const present = existing(workload)
+  return [[workload.record.replace('/', '.'), needs(present), present]]
+}
+
+/** What one caller needs for each kind of action. */
+class Needs {
+  readonly #state: ServicesState
+  readonly #caller: Caller
+  /** The document of a run, if its job has another. */
+  readonly #other: JobDocument | undefined
+
+  constructor(state: ServicesState, caller: Caller, other: JobDocument | undefined) {
+    this.#state = state
+    this.#caller = caller
+    this.#other = other
+  }
+
+  toRead = (present: ExistingWorkload): Need[] => toRead(this.#caller, present)
+
+  toStop = ({ owner }: ExistingWorkload): Need[] => {
+    if (isOwner(this.#caller, owner)) return []
+    return [[['teardown_frameworks', owner, owner === undefined ? 'it has no owner' : undefined]]]
+  }
+
+  toStart = (present: ExistingWorkload): Need[] => {
+    const { name = '', tasks } = present
+    const ofRun = this.#other ? [...this.toRead(present), ...this.#toRun(name, this.#other)] : []
+    return [...this.toStop(present), ...this.#toRun(name, ...tasks), ...ofRun]
+  }
+
+  toApply(documents: WorkloadDocuments): SubjectNeeds[] {
+    const own = eachDocument(documents).flatMap(({ kind, name, document }): SubjectNeeds[] => [
+      ...of(this.#state.workloads.get(`${kind}/${name}`), this.#toReplace),
+      // A new service takes over the data that a removed one with its name has left.
+      ...(kind === 'service' ? [this.#toOwnData(name)] : []),
+      [`${kind}.${name}`, this.#toRun(name, document)],
+    ])
+    const others = Object.entries(documents.service).flatMap(([name, each]) =>
+      this.#toAffect(name, each),
+    )
+    return [...own, ...others]
+  }
+
+  toRevert(workload: ServiceWorkload | undefined, version: number | undefined): SubjectNeeds[] {
+    const wanted = workload && revertTarget(workload.document, version)
+    if (workload === undefined || wanted === undefined) return of(workload, this.toStart)
+    const { name, document } = workload.document
+    const { settings = document } = wanted
+    const toRun = this.#toRun(name, { class: settings.class, ...wanted.template })
+    return [
+      ...of(workload, (present) => [...this.toStop(present), ...toRun]),
+      ...this.#toAffect(name, settings),
+    ]
+  }
+
+  toForget(
+    name: string,
+    bindings = this.#state.data.retainedVolumes.get(name) ?? {},
+  ): SubjectNeeds[] {
+    const creators = Object.values(bindings).map(({ owner }) => owner)
+    if (creators.length === 0) creators.push(undefined)
+    // The masters check the same when the caller goes on to destroy the volumes.
+    const toDestroy = creators.map((owner): Need => [this.toDestroy(name, owner), 'storage'])
+    return [this.#toOwnData(name, bindings), [`service.${name}`, toDestroy]]
+  }
+
+  /** A transfer gives and takes what new tasks of the service could read and write. */
+  toTransfer({
+    name,
+    index,
+    kind,
+    named_storage,
+  }: Payload<typeof StartTransfer>['start_transfer']): SubjectNeeds[] {
+    const { data, roles } = this.#state
+    const all = holdersFor(data, kind, named_storage ? { storage: name } : { service: name, index })
+    const toUse = (present: ExistingWorkload) => [...this.toRead(present), ...this.toStart(present)]
+    const ofData = all.map((each): SubjectNeeds => {
+      if ('service' in each)
+        return this.#toOwnData(each.service, serviceOf(data, each.service)?.document.homes)
+      const needs = [...toCreate(rolesOfName(roles, name)), ...this.toMountNamed(each.storage)]
+      return [`storage.${each.storage}`, needs]
+    })
+    return [...usersOf(data, all).flatMap((user) => of(user, toUse)), ...ofData]
+  }
+
+  toMountNamed(name: string): Need[] {
+    const present = this.#state.data.namedStorage.get(name)
+    if (present === undefined || isOwner(this.#caller, present.owner)) return []
     const why = `the storage ${name} belongs to another login`
     return [[['teardown_frameworks', present.owner, why], 'storage']]
   }
-  const toDestroyData = (name: string, owner: string | undefined): Permission => [
-    'destroy_volumes',
-    owner,
-    undefined,
-    roleOf(caller, name),
-  ]
-  const toRun = (name: string, ...tasks: readonly GuardedFields[]) =>
-    tasks.flatMap((each) => [
-      ...toLaunch(rolesOfName(state.roles, name), caller, each),
-      ...storageOf(name, each).flatMap(([storage]) => toMountNamed(storage)),
+
+  toDestroy(name: string, owner: string | undefined): Permission {
+    return ['destroy_volumes', owner, undefined, roleOf(this.#caller, name)]
+  }
+
+  #toRun(name: string, ...tasks: readonly GuardedFields[]): Need[] {
+    return tasks.flatMap((each) => [
+      ...toLaunch(rolesOfName(this.#state.roles, name), this.#caller, each),
+      ...storageOf(name, each).flatMap(([storage]) => this.toMountNamed(storage)),
     ])
-  // A run may have another document than its job.
-  const other = otherDocumentOf(state, call)
-  const toStart = (present: ExistingWorkload) => [
-    ...toStop(caller, present),
-    ...toRun(present.name ?? '', ...present.tasks),
-    ...(other === undefined
-      ? []
-      : [...toRead(caller, present), ...toRun(present.name ?? '', other)]),
-  ]
-  const read = (present: ExistingWorkload) => toRead(caller, present)
-  const stop = (present: ExistingWorkload) => toStop(caller, present)
-  const serviceOf = (name: string) => {
-    const workload = state.workloads.get(servicePrefix + name)
-    return workload instanceof ServiceWorkload ? workload : undefined
   }
-  const service = (
-    { name }: { readonly name: string },
-    needs: (present: ExistingWorkload, workload: ServiceWorkload) => Need[],
-  ): SubjectNeeds[] => {
-    const workload = serviceOf(name)
-    if (workload === undefined) return []
-    const present = existingService(workload)
-    return [[`service.${name}`, needs(present, workload), present]]
-  }
-  const job = (
-    { name }: { readonly name: string },
-    needs: (present: ExistingWorkload) => Need[],
-  ): SubjectNeeds[] => {
-    const workload = jobOf(state, name)
-    if (workload === undefined) return []
-    const present = existingJob(workload.document)
-    return [[`job.${name}`, needs(present), present]]
-  }
-  const existing = ({ document }: Workload, needs: (present: ExistingWorkload) => Need[]) =>
-    (isJob(document) ? job : service)(document, needs)
-  const storage = (
+
+  /** The new tasks inherit the data, the routes and the pending runs of the old ones. */
+  #toReplace = (present: ExistingWorkload): Need[] =>
+    isOwner(this.#caller, present.owner)
+      ? [[['use_role', roleOf(this.#caller, present.name ?? '')]]]
+      : [...this.toRead(present), ...this.toStart(present)]
+
+  #toOwnData(
     name: string,
-    bindings = state.retainedVolumes.get(name) ?? {},
-  ): SubjectNeeds => [
-    `service.${name}`,
-    Object.values(bindings)
-      .filter(({ owner }) => !isOwner(caller, owner))
-      .map(({ owner }) => [
-        ['teardown_frameworks', owner, 'the data belongs to another login'],
-        'storage',
-      ]),
-  ]
-  // The new tasks inherit the data, the routes and the pending runs of the old ones.
-  const replace = (present: ExistingWorkload): Need[] => {
-    const inRole: Need = [['use_role', roleOf(caller, present.name ?? '')]]
-    return isOwner(caller, present.owner) ? [inRole] : [...read(present), ...toStart(present)]
+    bindings = this.#state.data.retainedVolumes.get(name) ?? {},
+  ): SubjectNeeds {
+    const foreign = Object.values(bindings).filter(({ owner }) => !isOwner(this.#caller, owner))
+    const why = 'the data belongs to another login'
+    return [
+      `service.${name}`,
+      foreign.map(({ owner }) => [['teardown_frameworks', owner, why], 'storage']),
+    ]
   }
-  // A shadowed route gets the traffic of its holder as soon as that one lets go.
-  const holders = (name: string, routed: Routed) =>
-    newShadowedClaims(state, name, routed).flatMap(({ by }) =>
-      service({ name: by }, (present) =>
-        replace(present).map(([permission]) => [permission, 'route']),
-      ),
-    )
-  // The commands of `scale` can do whatever the tasks can in which they run.
-  const runsIn = (name: string, { scale }: Pick<ServiceDocument, 'scale'>) =>
-    scale?.run_in === undefined
-      ? []
-      : service({ name: serviceToRunIn(name, scale) }, (present) =>
-          [...replace(present), ...toRun(name, ...present.tasks)].map(([permission]) => [
-            permission,
-          ]),
-        )
-  switch (call.type) {
-    case 'APPLY_WORK': {
-      const given = documentsOf(call)
-      const own = Object.entries({ service, job }).flatMap(([kind, present]) =>
-        Object.entries<GuardedFields>(given[kind as 'service' | 'job']).flatMap(
-          ([name, document]): SubjectNeeds[] => [
-            ...present({ name }, replace),
-            // A new service takes over the data that a removed one with its name has left.
-            ...(kind === 'service' ? [storage(name)] : []),
-            [`${kind}.${name}`, toRun(name, document)],
-          ],
-        ),
+
+  /** For the other services that the settings of one reach. */
+  #toAffect(name: string, settings: Routed & Pick<ServiceDocument, 'scale'>): SubjectNeeds[] {
+    const state = this.#state
+    // A shadowed route gets the traffic of its holder as soon as that one lets go.
+    const toFollow = (present: ExistingWorkload) =>
+      this.#toReplace(present).map(([permission]): Need => [permission, 'route'])
+    // The commands of `scale` can do whatever the tasks can in which they run.
+    const toEnter = (present: ExistingWorkload) =>
+      [...this.#toReplace(present), ...this.#toRun(name, ...present.tasks)].map(
+        ([permission]): Need => [permission],
       )
-      return [
-        ...own,
-        ...Object.entries(given.service).flatMap(([name, document]) => [
-          ...holders(name, document),
-          ...runsIn(name, document),
-        ]),
-      ]
-    }
-    case 'GET_SCHEDULER':
-    case 'GET_SERVICES':
-    case 'GET_INSTANCE_PORTS':
-    case 'GET_JOBS':
-    case 'GET_QUEUE':
-    case 'GET_ROUTES':
-    case 'GET_SECRETS':
-    case 'GET_NAMED_STORAGE':
-      return []
-    case 'GET_FILE':
-      return [...service(call.get_file, read), ...job(call.get_file, read)]
-    case 'SET_SECRET':
-    case 'REMOVE_SECRET': {
-      const [name = ''] = namesIn(call)
-      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
-      // A new value changes what uses it.
-      const users = (usersOfSecrets(state).get(name) ?? []).flatMap((user) =>
-        (user instanceof ServiceWorkload ? service : job)(user.document, toStart),
-      )
-      return [[`secret.${name}`, [inRole]], ...users]
-    }
-    case 'GET_SERVICE':
-      return service(call.get_service, read)
-    case 'GET_VERSIONS':
-      return service(call.get_versions, read)
-    case 'GET_INSTANCES':
-      return service(call.get_instances, read)
-    case 'GET_STORAGE':
-      return [
-        ...service(call.get_storage, read),
-        [
-          `service.${call.get_storage.name}`,
-          [[['view_roles', rolesOfName(state.roles, call.get_storage.name).storage], 'storage']],
-        ],
-      ]
-    case 'RETRY_SERVICE':
-      return service(call.retry_service, toStart)
-    case 'PROMOTE_SERVICE':
-      return service(call.promote_service, toStart)
-    case 'RESTART_SERVICE':
-      return service(call.restart_service, toStart)
-    case 'SCALE_SERVICE':
-      return service(call.scale_service, (present, { document }) =>
-        call.scale_service.count > document.count ? toStart(present) : stop(present),
-      )
-    case 'REVERT_SERVICE': {
-      const { name, version } = call.revert_service
-      const { document } = serviceOf(name) ?? {}
-      const wanted = document && revertTarget(document, version)
-      if (document === undefined || wanted === undefined) return service({ name }, toStart)
-      const { settings = document.document } = wanted
-      const tasks = { class: settings.class, ...wanted.template }
-      return [
-        ...service({ name }, (present) => [...stop(present), ...toRun(name, tasks)]),
-        ...holders(name, settings),
-        ...runsIn(name, settings),
-      ]
-    }
-    case 'CANCEL_DEPLOYMENT':
-      return service(call.cancel_deployment, stop)
-    case 'SHARE_TRAFFIC':
-      return service(call.share_traffic, stop)
-    case 'REMOVE_SERVICE':
-      return service(call.remove_service, stop)
-    case 'FORGET_STORAGE': {
-      const { name } = call.forget_storage
-      const bindings = serviceOf(name)?.document.homes ?? state.retainedVolumes.get(name) ?? {}
-      const creators = Object.values(bindings).map(({ owner }) => owner)
-      if (creators.length === 0) creators.push(undefined)
-      // The masters check the same when the caller goes on to destroy the volumes.
-      const toDestroy = creators.map((owner): Need => [toDestroyData(name, owner), 'storage'])
-      return [...service({ name }, stop), storage(name, bindings), [`service.${name}`, toDestroy]]
-    }
-    case 'START_TRANSFER': {
-      // It gives and takes what new tasks of the service could read and write.
-      const { name, index, kind, named_storage } = call.start_transfer
-      const all = holdersFor(
-        state,
-        kind,
-        named_storage ? { storage: name } : { service: name, index },
-      )
-      return [
-        ...usersOf(state, all).flatMap((user) =>
-          existing(user, (present) => [...read(present), ...toStart(present)]),
-        ),
-        ...all.map(
-          (each): SubjectNeeds =>
-            'storage' in each
-              ? [
-                  `storage.${each.storage}`,
-                  [...toCreate(rolesOfName(state.roles, name)), ...toMountNamed(each.storage)],
-                ]
-              : storage(each.service, serviceOf(each.service)?.document.homes),
-        ),
-      ]
-    }
-    case 'CREATE_STORAGE': {
-      const { name } = call.create_storage
-      return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
-    }
-    case 'FORGET_NAMED_STORAGE': {
-      const { name } = call.forget_named_storage
-      const toDestroy: Need = [toDestroyData(name, state.namedStorage.get(name)?.owner)]
-      const users = usersOfStorage(state, 'all').get(name) ?? []
-      return [
-        [`storage.${name}`, [toDestroy, ...toMountNamed(name)]],
-        ...users.flatMap((user) => existing(user, stop)),
-      ]
-    }
-    case 'GET_JOB':
-      return job(call.get_job, read)
-    case 'START_JOB':
-      return job(call.start_job, toStart)
-    case 'PAUSE_JOB':
-      return job(call.pause_job, call.pause_job.paused ? stop : toStart)
-    case 'STOP_RUN':
-      return job(call.stop_run, stop)
-    case 'REMOVE_JOB':
-      return job(call.remove_job, stop)
-    default: {
-      // Any other call reads its service or job, or may start tasks of it.
-      const { type } = call as WorkCall
-      const [name] = namesIn(call)
-      if (name === undefined) return []
-      const isOfJob = workJobCalls.some((each) => each.name === type)
-      return (isOfJob ? job : service)({ name }, type.startsWith('GET_') ? read : toStart)
-    }
+    const { scale } = settings
+    const host =
+      scale?.run_in === undefined ? undefined : serviceOf(state, serviceToRunIn(name, scale))
+    const holders = newShadowedClaims(state, name, settings).map(({ by }) => serviceOf(state, by))
+    return [...holders.flatMap((each) => of(each, toFollow)), ...of(host, toEnter)]
   }
 }
 
@@ -338,24 +301,15 @@ export function toRead(caller: Caller, { owner, tasks }: ExistingWorkload): Need
   return tasks.flatMap(tasksOf).map(({ user }) => [['view_tasks', user || caller.defaultUser]])
 }
 
-function toStop(caller: Caller, { owner }: ExistingWorkload): Need[] {
-  if (isOwner(caller, owner)) return []
-  return [
-    [
-      owner === undefined
-        ? ['teardown_frameworks', owner, 'it has no owner']
-        : ['teardown_frameworks', owner],
-    ],
-  ]
-}
-
 function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): Need[] {
   const hasStorage = usesStorage(wanted)
   const needs: Need[] = [
-    ...toStart(caller, wanted),
+    ...toStartTask(caller, wanted),
     // The role also decides which secrets a task gets.
     [['register_frameworks', hasStorage ? roles.storage : roles.main]],
-    ...partsOf(wanted).flatMap(({ kind, name, task }) => toStart(caller, task, `${kind}.${name}.`)),
+    ...partsOf(wanted).flatMap(({ kind, name, task }) =>
+      toStartTask(caller, task, `${kind}.${name}.`),
+    ),
   ]
   if (hasStorage) needs.push(...toCreate(roles))
   // It preempts the tasks of any other service or job in its role.
@@ -372,7 +326,7 @@ function toCreate({ storage: role }: WorkloadRoles): Need[] {
 }
 
 /** One task of an instance. `at` is its place in the document. */
-function toStart(caller: Caller, task: GuardedFields, at = ''): Need[] {
+function toStartTask(caller: Caller, task: GuardedFields, at = ''): Need[] {
   const { user, image_user, volumes = [], devices = [], privileged } = task
   const asPrivileged: Permission[] = privileged ? [['run_tasks', 'root'], toMount(caller, '/')] : []
   return [

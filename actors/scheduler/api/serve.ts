@@ -1,14 +1,13 @@
-/** Handles operators' calls (protocol/work/index.ts). A change is answered once it is written. */
-
+/** Takes the calls of operators and proxies (protocol/work/index.ts). A change is answered once it is written. */
 import { isAudited, type Person, personOf } from '../../../protocol/audit.ts'
-import { decode, type Format, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure } from '../../../protocol/errors.ts'
+import type { Format } from '../../../protocol/codec.ts'
+import { fail } from '../../../protocol/errors.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
-import { err, ok, type Result } from '../../../protocol/result.ts'
+import { err, ok } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
-import { answerList, continueList, encodeAnswer } from '../../../src/paging/index.ts'
+import { answerList, continueList, noLists, type OpenLists } from '../../../src/paging/index.ts'
 import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { shareOfLogin } from '../../../src/security/acl/owners.ts'
 import {
@@ -17,162 +16,172 @@ import {
   detailsOf,
   objectsText,
 } from '../../../src/security/audit/index.ts'
-import { because, invalid, withRefusals } from '../core/reasons.ts'
-import { declareStorage, hasTies, storageRefusals } from '../data/documents.ts'
-import { sourceRefusals } from '../files/sent-files.ts'
-import { jobRefusals } from '../jobs/changes.ts'
-import { loginRefusals } from '../logins/launching.ts'
+import { type Incoming, type Respond, serve } from '../core/requests.ts'
+import { saveWorkload } from '../core/state.ts'
+import { type StoredRecord, storedAs } from '../core/store.ts'
+import { hasTies } from '../data/documents.ts'
+import type { PlacementState } from '../placement/state.ts'
 import type { Wait } from '../placement/waiting.ts'
-import { findDependencyCycle } from '../services/dependencies.ts'
 import { answerCertificateCall } from '../services/traffic/certificates.ts'
-import { serviceRefusals } from '../services/updates/changes.ts'
-import { type SchedulerState, saveWorkload, whenSaved } from '../state.ts'
-import { transferCalls } from '../transfers/lifecycle.ts'
+import type { SchedulerState } from '../state.ts'
 import { refusalOfCall } from './access.ts'
-import { changesOf } from './calls/apply.ts'
+import { applyCalls } from './calls/apply.ts'
 import { jobCalls } from './calls/jobs.ts'
 import { namedStorageCalls } from './calls/named-storage.ts'
 import { queueCalls } from './calls/queue.ts'
+import { removalCalls } from './calls/removal.ts'
 import { secretCalls } from './calls/secrets.ts'
 import { serviceCalls } from './calls/services.ts'
 import { storageCalls } from './calls/storage.ts'
 import { trafficCalls } from './calls/traffic.ts'
+import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
-import { answerIn, answerTo, recordAnswer, recordRemoval, removalsRecord } from './idempotency.ts'
+import {
+  answerTo,
+  type IdempotencyState,
+  type Removal,
+  recordAnswer,
+  recordRemoval,
+  removalsRecord,
+} from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
-import { serveProxies } from './proxies.ts'
 import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
 
-const handlers: Handlers = {
-  APPLY_WORK(state, call, answer, caller) {
-    const {
-      apply_work: { plan = false, unsent, author },
-      request_id: id = '',
-    } = call
-    const documents = documentsOf(call)
-    const cycle = findDependencyCycle(state, documents)
-    const coming = unsent && new Set(unsent)
-    const all = changesOf(state, documents, caller, author)
-    const refusals = [
-      ...(cycle
-        ? [because('DEPENDENCY_CYCLE', `each of these services waits for the next one: ${cycle}`)]
-        : []),
-      ...sourceRefusals(state, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
-      ...serviceRefusals(state, documents.service),
-      ...jobRefusals(state, documents.job),
-      ...loginRefusals(state, documents),
-      ...storageRefusals(state, documents, all),
-    ]
-    if (refusals[0] !== undefined)
-      return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
-    const warnings = all.flatMap(({ summary: { kind, name }, warnings }) =>
-      warnings.map((each) => ({ ...each, kind, name })),
-    )
-    const storage = plan ? [] : declareStorage(state, documents, caller?.principal)
-    const changes = all.map((change) => {
-      const { summary, workload, document } = change
-      const before = answerIn(workload.document, id)
-      if (before !== undefined || plan) return before ?? summary
-      if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
-      if (state.adoption === undefined) change.apply()
-      else state.adoption.apply(change)
-      return summary
-    })
-    whenSaved(
-      state,
-      [...all.map(({ workload }) => workload), ...storage.map((record) => ({ record }))],
-      () => answer.done({ apply_work: { changes, warnings } }),
-    )
-  },
+interface ApiState extends SchedulerState, IdempotencyState {
+  readonly handlers: Record<WorkCall['type'], Handler>
+  readonly lists: OpenLists
+  readonly audit: Audit
+  /** Ports that no team may route. */
+  readonly reservedPorts: readonly number[]
+}
+
+type Handler = (call: WorkCall, answer: Answer, caller?: Caller) => void
+
+/** Gives each table the state of its part. The build fails if a call has no handler. */
+function handlersOf(state: SchedulerState): Record<WorkCall['type'], Handler> {
+  return {
+    ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls }),
+    ...bound(state.services, { ...serviceCalls, ...trafficCalls, ...secretCalls }),
+    ...bound(state.jobs, jobCalls),
+    ...bound(state.placement, queueCalls),
+    ...bound(state.data, { ...storageCalls, ...namedStorageCalls, ...transferCalls }),
+  }
+}
+
+function bound<State, Type extends string>(
+  state: State,
+  table: Record<Type, (state: State, call: never, answer: Answer, caller?: Caller) => void>,
+) {
+  const all = Object.keys(table).map((type) => [type, table[type as Type].bind(undefined, state)])
+  return Object.fromEntries(all) as Record<Type, Handler>
+}
+
+const schedulerCalls: Handlers<SchedulerState, 'GET_SCHEDULER'> = {
   GET_SCHEDULER(state, { get_scheduler }, answer) {
     const scheduler = state.exclusive.identify(get_scheduler?.asker)
     answer.done({ get_scheduler: { scheduler, framework_ids: state.frameworkIds } })
   },
-  ...serviceCalls,
-  ...storageCalls,
-  ...namedStorageCalls,
-  ...transferCalls,
-  ...trafficCalls,
-  ...jobCalls,
-  ...queueCalls,
-  ...secretCalls,
 }
 
-type Respond = (outcome: Result<object, Failure>) => void
-
-/**
- * Answers operators until the scheduler's actor ends.
- * @param defaultUser the user of tasks that do not name one
- */
+/** Answers until the scheduler's actor ends. */
 export function serveCalls(
-  state: SchedulerState,
-  defaultUser: string,
+  scheduler: SchedulerState,
+  loaded: readonly StoredRecord[],
   reservedPorts: readonly number[] = [],
 ): void {
-  const { cx, lists, rules } = state
-  const audit = auditOfNode(cx)
-  serveProxies(state, (call, format, send) => dispatch(state, call, undefined, format, send))
-  cx.subscribe(subjects(cx.cluster).workCall, ({ data, reply, caller: login, callerTags }) => {
-    const format = formatOf(data)
-    const respond: Respond = (outcome) => {
-      const body = outcome.ok ? outcome.value : errorReply(outcome.error)
-      if (reply !== undefined) cx.publish(reply, encodeAnswer(body, format, cx))
-    }
-    const decoded = decode(data)
-    if (!decoded.ok) return respond(err(invalid(decoded.error)))
-    const principal = login ?? forPrincipalOf(decoded.value.value)
-    const person = personOf(principal, decoded.value.value)
-    const certificate = answerCertificateCall(state, decoded.value.value, principal)
-    if (certificate !== undefined) return respond(certificate)
-    const checked = validateWorkCall(decoded.value.value)
-    if (!checked.ok) return respond(checked)
-    const call = checked.value
-    if ('page_token' in call) return respond(continueList(lists, call, format, cx))
-    const serve = (acls: Acls | undefined) => {
-      const { main: defaultRole } = state.roles
-      const caller =
-        principal === undefined || acls === undefined
-          ? undefined
-          : { principal, acls, defaultUser, defaultRole, reservedPorts }
-      const resolved = resolveNames(call, namespacesFor(state, caller))
-      const send = audited(resolved.ok ? resolved.value : call, person, respond, audit)
-      if (!resolved.ok) return send(resolved)
-      const whole = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
-      const decide = () => {
-        const denial =
-          caller &&
-          (refusalOfLogin(caller.acls, principal, callerTags) ??
-            refusalOfCall(state, caller, whole))
-        const refusal =
-          denial ??
-          (acls &&
-            (refusalOfSettings(whole, acls, defaultRole) ??
-              refusalOfCapture(state, acls, whole, caller)))
-        if (refusal !== undefined) send(err(refusal))
-        else withFacts(state, whole, () => dispatch(state, whole, caller, format, send))
-      }
-      if (caller && isInTeam(caller) && addsPorts(state, whole)) state.surveyor.refresh(decide)
-      else decide()
-    }
-    // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
-    if (principal === undefined && !hasTeamDocuments(state, call) && !mayMeetTeams(state, call))
-      return serve(rules.known)
-    rules.read((acls) => {
-      if (acls.ok) serve(acls.value)
-      else if (principal === undefined) serve(undefined)
-      else audited(call, person, respond, audit)(acls)
-    })
+  const { cx } = scheduler
+  const { removals = [] } = storedAs<{ removals: Removal[] }>(loaded, removalsRecord) ?? {}
+  const own = { removals, reservedPorts, lists: noLists(), audit: auditOfNode(cx) }
+  const state: ApiState = { ...scheduler, ...own, handlers: handlersOf(scheduler) }
+  serve(cx, subjects(cx.cluster).workRoutes, (request) => answerProxy(state, request))
+  serve(cx, subjects(cx.cluster).workCall, (request) => answerOperator(state, request))
+}
+
+/**
+ * Proxies have a subject of their own, so the broker keeps a login of the role `proxy` away from all
+ * other calls, even while an older scheduler leads.
+ */
+function answerProxy(state: ApiState, { value, format, respond, message }: Incoming): void {
+  const certificate = answerCertificateCall(state.services, value, undefined)
+  if (certificate !== undefined) return void respond(certificate)
+  const call = validateWorkCall(value)
+  const { caller: principal = 'a proxy' } = message
+  if (!call.ok) respond(call)
+  else if (call.value.type !== 'GET_ROUTES')
+    respond(fail('DENIED', { principal, action: `send ${call.value.type}` }))
+  else if ('page_token' in call.value)
+    respond(continueList(state.lists, call.value, format, state.cx))
+  else dispatch(state, call.value, undefined, format, respond)
+}
+
+function answerOperator(state: ApiState, request: Incoming): void {
+  const { value, format, respond, message } = request
+  const principal = message.caller ?? forPrincipalOf(value)
+  const certificate = answerCertificateCall(state.services, value, principal)
+  if (certificate !== undefined) return void respond(certificate)
+  const checked = validateWorkCall(value)
+  if (!checked.ok) return void respond(checked)
+  const call = checked.value
+  if ('page_token' in call) return void respond(continueList(state.lists, call, format, state.cx))
+  const withRules = (acls: Acls | undefined) =>
+    checkAndDispatch(state, request, call, principal, acls)
+  // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
+  if (
+    principal === undefined &&
+    !hasTeamDocuments(state, call) &&
+    !mayMeetTeams(state.services, call)
+  )
+    return void withRules(state.rules.known)
+  state.rules.read((acls) => {
+    if (acls.ok) withRules(acls.value)
+    else if (principal === undefined) withRules(undefined)
+    else audited(call, personOf(principal, value), respond, state.audit)(acls)
   })
+}
+
+function checkAndDispatch(
+  state: ApiState,
+  { value, format, respond, message }: Incoming,
+  given: WorkCall,
+  principal: string | undefined,
+  acls: Acls | undefined,
+): void {
+  const { services, placement, defaultUser, reservedPorts } = state
+  const { main: defaultRole } = state.roles
+  const caller =
+    principal === undefined || acls === undefined
+      ? undefined
+      : { principal, acls, defaultUser, defaultRole, reservedPorts }
+  const resolved = resolveNames(given, namespacesFor(state, caller))
+  const person = personOf(principal, value)
+  const send = audited(resolved.ok ? resolved.value : given, person, respond, state.audit)
+  if (!resolved.ok) return void send(resolved)
+  const call = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
+  const decide = () => {
+    const denial =
+      caller &&
+      (refusalOfLogin(caller.acls, principal, message.callerTags) ??
+        refusalOfCall(state, caller, call))
+    const refusal =
+      denial ??
+      (acls &&
+        (refusalOfSettings(call, acls, defaultRole) ??
+          refusalOfCapture(services, acls, call, caller)))
+    if (refusal !== undefined) send(err(refusal))
+    else withFacts(placement, call, () => dispatch(state, call, caller, format, send))
+  }
+  if (caller && isInTeam(caller) && addsPorts(services, call)) placement.surveyor.refresh(decide)
+  else decide()
 }
 
 /**
  * Answers that say why work waits need to know who holds the offers, once it has waited for long. A
  * plan needs to know the room on the agents for groups that must be on one host.
  */
-function withFacts(state: SchedulerState, call: WorkCall, then: () => void): void {
+function withFacts(state: PlacementState, call: WorkCall, then: () => void): void {
   const { cx, waits, holders, driver, surveyor } = state
   const { type } = call
   const isPlan = type === 'APPLY_WORK' && call.apply_work.plan === true
@@ -209,7 +218,7 @@ function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): R
 }
 
 function dispatch(
-  state: SchedulerState,
+  state: ApiState,
   call: WorkCall,
   caller: Caller | undefined,
   format: Format,
@@ -250,11 +259,7 @@ function dispatch(
       return { whenRecorded, done: () => done(answer) }
     },
   }
-  const handle = handlers[type] as (
-    state: SchedulerState,
-    call: WorkCall,
-    answer: Answer,
-    caller?: Caller,
-  ) => void
-  handle(state, call, answer, caller)
+  if (type === 'GET_ROUTES' && caller === undefined)
+    state.names.hosts.heardProxy(call.addresses ?? [])
+  state.handlers[type](call, answer, caller)
 }

@@ -11,6 +11,7 @@ import { hasNamedPorts } from '../../../src/workloads/network.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
 import { conflict } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
+import type { Core } from '../core/state.ts'
 import {
   allowanceOf,
   type Capacity,
@@ -19,19 +20,27 @@ import {
   sumByTeam,
 } from '../core/team-shares.ts'
 import { mountsIn } from '../data/documents.ts'
-import { addsFile, removeUnusedFiles, STORED_BYTES_MAX } from '../files/sent-files.ts'
+import type { DataState } from '../data/state.ts'
+import {
+  addsFile,
+  type FilesState,
+  removeUnusedFiles,
+  STORED_BYTES_MAX,
+} from '../files/sent-files.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { isActive, type Job } from '../jobs/job.ts'
 import { PENDING_MAX } from '../jobs/reconciler.ts'
-import { JobWorkload, jobOf } from '../jobs/workload.ts'
+import { jobOf, jobWorkloads } from '../jobs/workload.ts'
 import { addresses } from '../names/addresses.ts'
-import { TOTAL_BYTES_MAX as SECRETS_BYTES, type StoredSecret } from '../secrets/store.ts'
+import {
+  TOTAL_BYTES_MAX as SECRETS_BYTES,
+  type SecretsState,
+  type StoredSecret,
+} from '../secrets/store.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import { claimsOfService } from '../services/traffic/route-claims.ts'
-import { servicesOf } from '../services/traffic/routing.ts'
 import { documentOfVersion, revertTarget } from '../services/updates/versions.ts'
-import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
+import { serviceOf, servicesOf } from '../services/workload.ts'
 import { documentsOf } from './namespaces.ts'
 
 const DOCUMENTS_BYTES = 256 * mebibyte
@@ -39,6 +48,13 @@ const DOCUMENTS_BYTES = 256 * mebibyte
 const RECORD_BYTES = 1024
 /** Shorter variables of a run do not count, so that a team with a full share can start its jobs. */
 const FREE_ENV_BYTES = 256
+
+/** The parts that hold something bounded. */
+interface Stores extends Core {
+  readonly data: DataState
+  readonly files: FilesState
+  readonly secrets: SecretsState
+}
 
 /** Pairs of a full name and an amount. */
 type Amounts = ReadonlyArray<readonly [name: string, amount: number]>
@@ -49,10 +65,10 @@ interface Kind {
   readonly what: string
   readonly isBytes?: true
   capacity(acls: Acls): Capacity
-  held(state: SchedulerState): Amounts
-  added(state: SchedulerState, call: WorkCall): Amounts
+  held(state: Stores): Amounts
+  added(state: Stores, call: WorkCall): Amounts
   /** Frees what nothing needs, before a call is refused. */
-  tidy?(state: SchedulerState): void
+  tidy?(state: Stores): void
   advice(team: string, acls: Acls): string
 }
 
@@ -69,12 +85,12 @@ const files: Kind = {
       ),
     ),
   }),
-  held: (state) => [...state.files].map(([key, { size }]) => [key, size + RECORD_BYTES]),
+  held: (state) => [...state.files.files].map(([key, { size }]) => [key, size + RECORD_BYTES]),
   added: (state, call) =>
-    call.type === 'SEND_FILE' && addsFile(state, call.send_file)
+    call.type === 'SEND_FILE' && addsFile(state.files, call.send_file)
       ? [[call.send_file.name, call.send_file.size + RECORD_BYTES]]
       : [],
-  tidy: removeUnusedFiles,
+  tidy: (state) => removeUnusedFiles(state.files),
   advice: (team, { teamRoles }) =>
     teamRoles.get(team) === undefined
       ? `${REMOVE}, and wait a minute.`
@@ -101,8 +117,8 @@ const documents: Kind = {
   capacity: () => allReserved(DOCUMENTS_BYTES),
   held: (state) => [
     ...[...servicesOf(state)].map(([name, each]) => [name, sizeOfService(each)] as const),
-    ...jobsOf(state).map((job) => [job.name, sizeOfJob(job)] as const),
-    ...[...state.namedStorage.keys()].map((name) => [name, RECORD_BYTES] as const),
+    ...jobWorkloads(state).map(({ document: job }) => [job.name, sizeOfJob(job)] as const),
+    ...[...state.data.namedStorage.keys()].map((name) => [name, RECORD_BYTES] as const),
   ],
   added(state, call) {
     switch (call.type) {
@@ -112,9 +128,12 @@ const documents: Kind = {
         const growth = (all: object, present: (name: string) => object | undefined): Amounts =>
           Object.entries(all).map(([name, each]) => [name, sizeOf(each) - sizeOf(present(name))])
         return [
-          ...growth(service, (name) => serviceOf(state, name)?.document),
+          ...growth(service, (name) => serviceOf(state, name)?.document?.document),
           ...growth(job, (name) => jobOf(state, name)?.document.document),
-          ...[...storage].map((name) => [name, state.namedStorage.has(name) ? 0 : RECORD_BYTES]),
+          ...[...storage].map((name) => [
+            name,
+            state.data.namedStorage.has(name) ? 0 : RECORD_BYTES,
+          ]),
         ] as Amounts
       }
       case 'CREATE_STORAGE':
@@ -161,7 +180,9 @@ const tasks: Kind = {
   capacity: () => ({ total: 200_000, reserved: 100_000 }),
   held: (state) => [
     ...instances.held(state),
-    ...jobsOf(state).map((job) => [job.name, tasksOfRuns(activeDocuments(job))] as const),
+    ...jobWorkloads(state).map(
+      ({ document: job }) => [job.name, tasksOfRuns(activeDocuments(job))] as const,
+    ),
   ],
   added(state, call) {
     const job = call.type === 'START_JOB' ? jobOf(state, call.start_job.name)?.document : undefined
@@ -200,11 +221,7 @@ const kinds: readonly Kind[] = [
   },
 ]
 
-export function refusalOfShares(
-  state: SchedulerState,
-  acls: Acls,
-  call: WorkCall,
-): Failure | undefined {
+export function refusalOfShares(state: Stores, acls: Acls, call: WorkCall): Failure | undefined {
   const byRole = (amounts: Amounts): Holdings =>
     amounts.map(([name, amount]) => [roleOf(state, name), amount])
   for (const kind of hasSeveralTeams(acls) ? kinds : [files, secrets, documents]) {
@@ -248,7 +265,7 @@ function ofServices(
     held: (state) => [...servicesOf(state)].map(([name, service]) => [name, heldBy(service)]),
     added: (state, call) =>
       changedServices(state, call).map(([name, document, count]) => {
-        const present = serviceOf(state, name)
+        const present = serviceOf(state, name)?.document
         const { min = 0, max = Number.POSITIVE_INFINITY } = document.scale ?? {}
         const after = Math.min(max, Math.max(min, count ?? present?.count ?? 1))
         return [name, measure(document, after) - heldBy(present)]
@@ -258,43 +275,32 @@ function ofServices(
 
 /** The services as the call would leave them. Without a count, they keep theirs. */
 function changedServices(
-  state: SchedulerState,
+  state: Stores,
   call: WorkCall,
 ): Array<readonly [name: string, document: ServiceDocument, count: number | undefined]> {
   if (call.type === 'APPLY_WORK')
     return Object.entries(documentsOf(call).service).map(([name, each]) => [name, each, each.count])
   if (call.type === 'SCALE_SERVICE') {
     const { name, count } = call.scale_service
-    const service = serviceOf(state, name)
+    const service = serviceOf(state, name)?.document
     return service ? [[name, service.document, count]] : []
   }
   if (call.type !== 'REVERT_SERVICE') return []
   const { name, version, count } = call.revert_service
-  const service = serviceOf(state, name)
+  const service = serviceOf(state, name)?.document
   const target = service && revertTarget(service, version)
   return service && target ? [[name, documentOfVersion(service, target), count]] : []
 }
 
-function serviceOf({ workloads }: SchedulerState, name: string): Service | undefined {
-  const workload = workloads.get(servicePrefix + name)
-  return workload instanceof ServiceWorkload ? workload.document : undefined
-}
-
-function jobsOf({ workloads }: SchedulerState): Job[] {
-  return [...workloads.values()].flatMap((each) =>
-    each instanceof JobWorkload ? each.document : [],
-  )
-}
-
-function namesOfWork({ workloads }: SchedulerState): string[] {
+function namesOfWork({ workloads }: Stores): string[] {
   return [...workloads.values()].map(({ document }) => document.name)
 }
 
-function roleOf(state: SchedulerState, name: string): string {
+function roleOf(state: Stores, name: string): string {
   return rolesOfName(state.roles, name).main
 }
 
-function onePerRole(state: SchedulerState, names: readonly string[]): Amounts {
+function onePerRole(state: Stores, names: readonly string[]): Amounts {
   const byRole = new Map(names.map((name) => [roleOf(state, name), name]))
   return [...byRole.values()].map((name) => [name, 1])
 }

@@ -9,15 +9,15 @@ import { partsOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import { taskFieldsOfTeams } from '../../../src/workloads/team-fields.ts'
 import { invalid, withRefusals } from '../core/reasons.ts'
+import type { Core } from '../core/state.ts'
 import { eachDocument } from '../core/workload.ts'
-import type { SchedulerState } from '../state.ts'
 import { documentsOf } from './namespaces.ts'
 import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 type Table = Readonly<Record<string, unknown>>
 
 /** Whether the call has documents in a role, which may be that of a team. */
-export function hasTeamDocuments({ roles }: SchedulerState, call: WorkCall): boolean {
+export function hasTeamDocuments({ roles }: Core, call: WorkCall): boolean {
   const hasRole = (name: string) => (roleOfName(name) ?? roles.main) !== '*'
   if (call.type === 'START_JOB') return 'document' in call.start_job && hasRole(call.start_job.name)
   if (call.type !== 'APPLY_WORK') return false

@@ -45,13 +45,13 @@ export class Exclusive {
   readonly #cx: Context
   readonly #inbox: string
   readonly #own: { -readonly [K in keyof SchedulerIdentity]: SchedulerIdentity[K] }
-  readonly #restoredMs: () => number | undefined
 
-  constructor(cx: Context, restoredMs: () => number | undefined) {
+  constructor(cx: Context, restoredMs: number | undefined) {
     this.#cx = cx
-    this.#restoredMs = restoredMs
+
     this.#inbox = `_INBOX.${cx.newId()}`
     this.#own = { node: cx.node, leading_since: cx.now() / 1000 }
+    if (restoredMs !== undefined) this.#own.restored = restoredMs / 1000
     cx.subscribe(this.#inbox, ({ data, noResponders }) => {
       const other = noResponders ? undefined : otherIn(data, cx)
       if (other === 'older') {
@@ -70,8 +70,7 @@ export class Exclusive {
   /** Asks who serves the cluster, now and periodically. */
   check(): void {
     const cx = this.#cx
-    const restoredMs = this.#restoredMs()
-    if (restoredMs !== undefined) this.#own.restored = restoredMs / 1000
+
     const call = encode({ type: 'GET_SCHEDULER', get_scheduler: { asker: this.#own } })
     cx.publish(subjects(cx.cluster).workCall, call, { reply: this.#inbox })
     cx.after('other schedulers', CHECK_MS, () => this.check())

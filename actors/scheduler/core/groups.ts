@@ -2,7 +2,6 @@
 
 import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskTimeLimit } from '../../../src/workloads/time-limit.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
 import type { TaskRecord } from './task-records.ts'
 
 export interface TaskGroup {
@@ -10,7 +9,7 @@ export interface TaskGroup {
   readonly record: string
   /** Prefix of its task ids. */
   readonly name: string
-  /** Number of the run. */
+  /** Number of the run. Absent if its workload is lasting. */
   readonly run?: number
   /** The login that created the service. */
   readonly owner?: string | undefined
@@ -42,6 +41,10 @@ export interface TaskGroup {
   agentsToAvoid?(pendingTask: PendingTask): readonly string[]
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean
+  /** Versions of one generation share their instances, and the values of their secrets. */
+  generationOf?(version: number): number
+  /** For the launches of one evaluation: gives each new task the variables about the others. */
+  newPeers?(): (task: TaskRecord) => Record<string, string>
   /** Environment variables that tell a task who it is. */
   variables(pendingTask: PendingTask): Readonly<Record<string, string>>
 }
@@ -58,4 +61,29 @@ export interface PendingTask {
   readonly agentId?: string
   /** Where its data is, if it has any. */
   readonly binding?: VolumeBinding
+}
+
+export interface VolumeBinding {
+  /** In the label of its reservations, and at the beginning of its volume ids. */
+  readonly id: string
+  /** The principal of its reservations and volumes, by which the masters guard them. */
+  readonly owner?: string
+  readonly agent_id: string
+  readonly host: string
+  /** Sizes in MB, by directory. */
+  readonly volumes: Readonly<Record<string, number>>
+  /** There may be data. Before that, any other agent will do. */
+  used: boolean
+  /** Of a removed service. Its group still prefers this host. */
+  readonly same_host?: string
+  /** Of a removed service: those that name its volumes. */
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+/** By index of the instance. */
+export type VolumeBindings = Readonly<Record<string, VolumeBinding>>
+
+/** The template of the next task of a group. */
+export function nextTemplateOf(group: TaskGroup): Template {
+  return group.template(group.pending[0]?.version ?? 0)
 }

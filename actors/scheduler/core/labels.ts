@@ -9,6 +9,7 @@ import { ownerLabel, workloadLabel } from '../../../protocol/usage.ts'
 import { gangLabel, type Task, type TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
+import { servicePrefix } from './workload.ts'
 
 const INDEX = 'meseta.index'
 const TEMPLATE = 'meseta.template'
@@ -43,7 +44,7 @@ export function labelsOf(
     ...(owner !== undefined && { [ownerLabel]: owner }),
     ...(together && { [gangLabel]: name }),
     // Runs are never adopted, and may have very many tasks.
-    ...(record.startsWith('service/') && {
+    ...(record.startsWith(servicePrefix) && {
       [INDEX]: index,
       [TEMPLATE]: digestOf(template(version)),
     }),

@@ -1,38 +1,126 @@
-/** Reads a list from the leading master, in pages, because in a large cluster it exceeds a message. */
-import { decode, encode } from '../../../protocol/codec.ts'
-import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { Message, Reply } from '../../../protocol/message.ts'
+/** Requests to the masters and the agents, and from others to the scheduler. */
+import { decode, encode, type Format, formatOf } from '../../../protocol/codec.ts'
+import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import { GetAcls, GetAgent, GetAgents } from '../../../protocol/operator/index.ts'
 import { joinPages } from '../../../protocol/paging.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { WorkEvent } from '../../../protocol/routes.ts'
+import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
+import type { AgentInfo } from '../../../protocol/v1/agent.ts'
+import type { AgentState } from '../../../protocol/v1/index.ts'
+import type { ScalingEvent } from '../../../protocol/work/scaling.ts'
+import { encodeAnswer } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { aclsTimeoutMs, MasterAcls } from '../../../src/security/acl/index.ts'
+import { invalid } from './reasons.ts'
 
-/** For each page. */
-const TIMEOUT_MS = 2000
+const TIMEOUT_MS = 5000
+const PAGE_TIMEOUT_MS = 2000
 const PAGE_SIZE = 1000
 
-export function readMasterList<M extends Message>(
+export interface Addressee {
+  /** Its id. Default: the leading master. */
+  readonly agent?: string
+  /** The login whose rights apply. */
+  readonly principal?: string | undefined
+  readonly timeoutMs?: number
+}
+
+/** Calls `then` with undefined if there is no answer. */
+export function ask<M extends Message>(
+  cx: Context,
+  { agent, principal, timeoutMs = TIMEOUT_MS }: Addressee,
+  message: M,
+  payload: Omit<Payload<M>, 'type'>,
+  then: (answer: Result<Reply<M>, Failure> | undefined) => void,
+): void {
+  const names = subjects(cx.cluster)
+  const subject = agent === undefined ? names.masterCall : names.agentCall(agent)
+  const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, principal))
+  cx.request(subject, call, { timeoutMs }, (outcome) => {
+    // A copy, because bytes in the answer would be views into a buffer of the connection.
+    const decoded = outcome.ok ? decode(new Uint8Array(outcome.value)) : undefined
+    if (!decoded?.ok) return then(undefined)
+    const { error } = decoded.value.value as { readonly error?: Failure }
+    then(error === undefined ? ok(decoded.value.value as Reply<M>) : err(error))
+  })
+}
+
+/** Reads a list in pages, because in a large cluster it exceeds a message. The time-out is for each. */
+export function readList<M extends Message>(
   cx: Context,
   list: M,
   failed: (error: Failure) => void,
   then: (whole: Reply<M>) => void,
-  fields: object = {},
+  { fields, ...to }: Addressee & { readonly fields?: object } = {},
 ): void {
-  const { cluster } = cx
   const pages: object[] = []
-  const ask = (paging: object) => {
-    const call = encode({ type: list.name, ...fields, page_size: PAGE_SIZE, ...paging })
-    cx.request(subjects(cluster).masterCall, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
-      const decoded = outcome.ok ? decode(outcome.value) : undefined
-      if (!decoded?.ok) return failed(failure('NO_LEADER', { cluster }))
-      const page = decoded.value.value as {
-        readonly error?: Failure
-        readonly next_page_token?: string
-      }
-      if (page.error !== undefined) return failed(page.error)
-      pages.push(page)
-      if (page.next_page_token === undefined) then(joinPages(pages) as Reply<M>)
-      else ask({ page_token: page.next_page_token })
+  const next = (paging: object) => {
+    const payload = { ...fields, page_size: PAGE_SIZE, ...paging } as Payload<M>
+    ask(cx, { timeoutMs: PAGE_TIMEOUT_MS, ...to }, list, payload, (page) => {
+      if (!page?.ok) return failed(page?.error ?? failure('NO_LEADER', { cluster: cx.cluster }))
+      const { next_page_token } = page.value as { readonly next_page_token?: string }
+      pages.push(page.value as object)
+      if (next_page_token === undefined) then(joinPages(pages) as Reply<M>)
+      else next({ page_token: next_page_token })
     })
   }
-  ask({})
+  next({})
+}
+
+/** All agents, from the master. The scheduler gets offers only while it has something to launch. */
+export function askAgents(
+  cx: Context,
+  then: (agents: Result<readonly AgentState[], Failure>) => void,
+): void {
+  const failed = (error: Failure) => then(err(error))
+  readList(cx, GetAgents, failed, ({ get_agents }) => then(ok(get_agents.agents)))
+}
+
+/** Calls `then` with undefined if the agent does not answer. */
+export function askAgent(cx: Context, agent: string, then: (info?: AgentInfo) => void): void {
+  ask(cx, { agent }, GetAgent, {}, (answer) =>
+    then(answer?.ok ? answer.value.get_agent.agent_info : undefined),
+  )
+}
+
+export function masterAcls(cx: Context): MasterAcls {
+  const noLeader = fail('NO_LEADER', { cluster: cx.cluster })
+  return new MasterAcls(
+    (then) => ask(cx, { timeoutMs: aclsTimeoutMs }, GetAcls, {}, (acls) => then(acls ?? noLeader)),
+    () => cx.monotonic(),
+  )
+}
+
+export type Respond = (outcome: Result<object, Failure>) => void
+
+export interface Incoming {
+  readonly value: unknown
+  readonly format: Format
+  readonly respond: Respond
+  readonly message: Parameters<Parameters<Context['subscribe']>[1]>[0]
+}
+
+/** Handles the requests on a subject until the scheduler's actor ends. */
+export function serve(cx: Context, subject: string, handle: (request: Incoming) => void): void {
+  cx.subscribe(subject, (message) => {
+    const { data, reply } = message
+    const format = formatOf(data)
+    const respond: Respond = (outcome) => {
+      const body = outcome.ok ? outcome.value : errorReply(outcome.error)
+      if (reply !== undefined) cx.publish(reply, encodeAnswer(body, format, cx))
+    }
+    const decoded = decode(data)
+    if (decoded.ok) handle({ value: decoded.value.value, format, respond, message })
+    else respond(err(invalid(decoded.error)))
+  })
+}
+
+export function publishEvent(
+  { cx }: { readonly cx: Context },
+  event: WorkEvent | ScalingEvent,
+): void {
+  cx.publish(subjects(cx.cluster).workEvent, encode(event))
 }

@@ -48,7 +48,7 @@ export interface VariableVersion {
 }
 
 /** The value of a part's variable. */
-export interface Part {
+export interface StoredPart {
   readonly record: string
   readonly set: string
   readonly key: number
@@ -58,7 +58,7 @@ export interface Part {
   readonly content: object
 }
 
-export interface LoadedPart extends Part, VariableVersion {}
+export interface LoadedPart extends StoredPart, VariableVersion {}
 
 /** In a head: the last complete write of each writer. */
 export type Commits = Readonly<Record<string, number>>
@@ -123,7 +123,10 @@ export class Parts {
         const before = entryOf(this.#sets, set).get(key)
         const current = before?.spare ?? { name: partPrefix + newId(), version: '' }
         entryOf(this.#sets, set).set(key, { current, spare: before?.current })
-        parts.push([current, pack({ record, set, key, content, writer, commit } satisfies Part)])
+        parts.push([
+          current,
+          pack({ record, set, key, content, writer, commit } satisfies StoredPart),
+        ])
       }
     }
     if (parts.length > 0) {

@@ -20,11 +20,11 @@ import {
   fromPieces,
   inPieces,
   type LoadedPart,
-  type Part,
   Parts,
   partPrefix,
   type SplitDocument,
   type Splittable,
+  type StoredPart,
   split,
   type VariableVersion,
 } from './store-parts.ts'
@@ -53,6 +53,20 @@ export interface StoredRecord {
   readonly parts?: Parts
   /** As it is stored, if the record has parts. */
   readonly head?: Uint8Array
+}
+
+export function storedAs<T>(loaded: readonly StoredRecord[], record: string): T | undefined {
+  return loaded.find(({ name }) => name === record)?.document as T | undefined
+}
+
+/** The documents whose names have a prefix, with the rest of their names. */
+export function storedUnder<T>(
+  loaded: readonly StoredRecord[],
+  prefix: string,
+): Array<[string, T]> {
+  return loaded
+    .filter(({ name }) => name.startsWith(prefix))
+    .map(({ name, document }) => [name.slice(prefix.length), document as T])
 }
 
 export class RecordStore {
@@ -187,7 +201,7 @@ export function loadRecords(
         const byRecord = new Map(heads.map(({ name }) => [name, [] as LoadedPart[]]))
         const orphans: VariableVersion[] = []
         for (const { name, version, document } of variables) {
-          const part = { ...(document as Part), name, version }
+          const part = { ...(document as StoredPart), name, version }
           ;(byRecord.get(part.record) ?? orphans).push(part)
         }
         expungeAll(cx, state, orphans)

@@ -1,10 +1,10 @@
-/** What services and jobs have in common, as evaluation and placement see them. */
+/** What services and jobs have in common. */
 
+import type { NameEntry } from '../../../protocol/names.ts'
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
-import type { Reason } from '../../../protocol/work/index.ts'
-import type { Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
-import type { TaskGroup } from './groups.ts'
+import type { Reason, WorkChange } from '../../../protocol/work/index.ts'
+import type { Place, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import type { TaskGroup, VolumeBinding, VolumeBindings } from './groups.ts'
 import type { TaskRecord } from './task-records.ts'
 
 export interface IdempotencyRecord {
@@ -19,7 +19,7 @@ export interface HasIdempotencyRecords {
 }
 
 /** A document that may come from a backup (restore/documents.ts). */
-export interface Restorable {
+interface Restorable {
   /** Present for as long as it names the storage that it had in the backup. */
   from_backup?: {
     /** An operator has applied it since, so only a running task can put it in doubt. */
@@ -35,30 +35,34 @@ export interface EvaluationContext {
   readonly leaving: ReadonlySet<string>
 }
 
-/** A service or a job. */
-export interface Workload {
+export const servicePrefix = 'service/'
+export const jobPrefix = 'job/'
+
+/** A service or a job, as the parts below them see it. */
+export interface Workload extends HasData, HasNames {
   /** Name of its variable in the state. */
   readonly record: string
-  readonly document: HasIdempotencyRecords &
-    Restorable & {
-      readonly name: string
-      readonly owner?: string | undefined
-      readonly created_ms: number
-    }
+  readonly document: WorkloadRecord
+  /** Its tasks run until they are stopped. */
+  readonly isLasting: boolean
+  /** Priority of its class; the highest goes first. */
+  readonly rank: number
   /** Updates the document for the current time. Returns whether it changed. */
   settle(nowMs: number): boolean
   decide(context: EvaluationContext): Plan
+  /** Its plan kills these, for its own reasons or for those of another part. */
+  willKill?(tasks: readonly TaskRecord[]): void
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void
   /** The master is going to kill the task for another role. It may end the task sooner. */
   giveBack(task: TaskRecord, nowMs: number, deadlineMs: number): void
   /** The master no longer wants the task back. */
   keep?(task: TaskRecord, nowMs: number): void
   members(): Iterable<TaskRecord>
-  /** Priority of its class; the highest goes first. */
-  readonly rank: number
   templateOf(task: TaskRecord): Template
-  /** Records where a task keeps its data. */
-  onBound?(task: TaskRecord, binding: VolumeBinding): void
+  /** The names of the secrets that it may still need, without their role. */
+  secrets(): string[]
+  /** The addresses of the sent files that it may still need. */
+  sentFiles(): string[]
   /** How long a task that gets no new requests may finish the current ones, ms. */
   drainMs?(task: TaskRecord): number
   /** Seconds between SIGTERM and SIGKILL, if they replace those of the task's launch. */
@@ -67,6 +71,73 @@ export interface Workload {
   deadlineMs?(task: TaskRecord): number | undefined
   /** Its work that waits for something other than resources, for the queue. */
   held?(nowMs: number): readonly HeldWork[]
+}
+
+/** The stored fields that other parts read. */
+export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
+  readonly name: string
+  readonly created_ms: number
+  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  readonly owner?: string
+  /** Where its instances keep their data. */
+  homes?: VolumeBindings
+  /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
+  addresses?: readonly number[]
+}
+
+/** What data/ asks. Only a workload with instances has the optional ones. */
+interface HasData {
+  /** What its document wants, and then what its active runs do. `document`: one that is not applied yet. */
+  wanted(document?: WorkloadRecord): readonly [Wanted, ...Wanted[]]
+  /** The template that a missing task would get now. */
+  templateToLaunch(): Template
+  /** Those of its tasks, or also those that it may launch without a new document. */
+  templates(which: 'running' | 'all'): Template[]
+  /** @param hasOtherData the instance's failures may have been those of its former volumes */
+  bind?(index: number, binding: VolumeBinding, hasOtherData?: boolean): void
+  rollout?(): Rollout
+}
+
+export interface Wanted {
+  readonly template: Template
+  readonly place: Place
+  /** How many of its tasks need room at once. */
+  readonly count: number
+}
+
+/** How far the instances are from those that it wants. */
+export interface Rollout {
+  /** A version has worked, and no update is under way. */
+  readonly isSteady: boolean
+  /** It has all its instances. */
+  readonly isComplete: boolean
+  /** The tasks of other versions, and those that stop because it wants none. */
+  outgoing(): TaskRecord[]
+  isStopping(task: TaskRecord): boolean
+  /** Whether it is to be replaced, even if the update stays as it is. */
+  isOutdated(task: TaskRecord): boolean
+  /** The records of the workloads that it waits for. */
+  awaited(): string[]
+}
+
+/** What names/ asks. Only a workload with instances has the optional ones. */
+interface HasNames {
+  hasPrivatePort(): boolean
+  /** Whether hosts need the table of names for it. */
+  isNamed(): boolean
+  namedInstances?(): number
+  nameEntries?(): NameEntry[]
+  /** Whether the task can serve requests. */
+  isReady?(task: TaskRecord): boolean
+}
+
+/** What a document does to one service or job. */
+export interface Change {
+  readonly summary: WorkChange
+  readonly warnings: readonly Reason[]
+  readonly workload: Workload
+  readonly document: WorkloadRecord
+  readonly apply: () => void
 }
 
 export interface HeldWork {
@@ -94,4 +165,10 @@ export function eachDocument({ service, job }: WorkloadDocuments) {
     })),
     ...Object.entries(job).map(([name, document]) => ({ kind: 'job' as const, name, document })),
   ]
+}
+
+const ranks = { spare: 0, normal: 1, preferred: 2 } as const
+
+export function priorityOf(document: { readonly class?: keyof typeof ranks | undefined }): number {
+  return ranks[document.class ?? 'normal']
 }

@@ -1,17 +1,16 @@
 /** What documents mean for named storage, and for the groups that must be on one host. */
-import type { Finding, Reason, ReasonCode } from '../../../protocol/work/index.ts'
+import type { Finding } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
-import type { Change } from '../api/change.ts'
 import { because, refusalAbout } from '../core/reasons.ts'
-import { eachDocument } from '../core/workload.ts'
-import { missingStorage } from '../placement/colocated-host.ts'
-import { FRESH_MS } from '../placement/survey.ts'
-import { unfitIn } from '../placement/unfit-groups.ts'
-import type { SchedulerState } from '../state.ts'
-import { Colocations, isSameHolder, memberOf, membersIn, splitText } from './colocation.ts'
-import { isJob, type NamedStorage, namedPrefix, saveNamed, storageOf } from './named.ts'
+import { type Change, eachDocument } from '../core/workload.ts'
+import { Colocations, memberOf, membersIn } from './colocation.ts'
+import { missingStorage, splitText } from './explain.ts'
+import { type NamedStorage, namedPrefix, storageOf } from './mounts.ts'
+import { saveNamed } from './named.ts'
+import type { DataState } from './state.ts'
+import { isSameHolder } from './subjects.ts'
 import { NAMED_FOLDER } from './volumes/named.ts'
 
 const SERVICES_MAX = 100
@@ -24,7 +23,7 @@ export function mountsIn(documents: WorkloadDocuments) {
 }
 
 export function* storageRefusals(
-  state: SchedulerState,
+  state: DataState,
   documents: WorkloadDocuments,
   changes: readonly Change[],
 ): Iterable<Finding> {
@@ -59,15 +58,15 @@ export function* storageRefusals(
 }
 
 /** Undefined if none of the changed services and jobs is tied to a host. */
-function colocationsAfter(
-  state: SchedulerState,
+export function colocationsAfter(
+  state: DataState,
   changes: readonly Change[],
 ): Colocations | undefined {
   const changed = changes.flatMap(({ workload, document }) => {
-    const retained = isJob(document) ? undefined : state.retainedVolumes.get(document.name)
+    const retained = workload.isLasting ? state.retainedVolumes.get(document.name) : undefined
     const isNew = !state.workloads.has(workload.record)
     const whole = isNew && retained ? { ...document, homes: retained } : document
-    return memberOf(workload.record, whole) ?? []
+    return memberOf(workload, whole) ?? []
   })
   if (changed.length === 0) return undefined
   const records = new Set(changes.map(({ workload }) => workload.record))
@@ -81,37 +80,20 @@ export function hasTies(documents: WorkloadDocuments): boolean {
   return all.some(({ place }) => place.same_host !== undefined) || mountsIn(documents).length > 0
 }
 
-/** By record. */
-export function storageWarnings(
-  state: SchedulerState,
-  documents: WorkloadDocuments,
-  changes: readonly Change[],
-): Map<string, Reason[]> {
-  const warnings = new Map<string, Reason[]>()
-  const warn = (record: string, code: ReasonCode, message: string) =>
-    warnings.set(record, [...(warnings.get(record) ?? []), because(code, message)])
-  for (const { kind, user, name, size = 0 } of mountsIn(documents)) {
-    const binding = state.namedStorage.get(name)?.binding
+/** About storage that stays smaller than a document asks for. */
+export function sizeWarnings({ namedStorage }: DataState, documents: WorkloadDocuments): Finding[] {
+  return mountsIn(documents).flatMap(({ kind, user, name: storage, size = 0 }) => {
+    const binding = namedStorage.get(storage)?.binding
     const present = binding?.used ? binding.volumes[NAMED_FOLDER] : undefined
-    if (present !== undefined && size > present)
-      warn(
-        `${kind}/${user}`,
-        'STORAGE_KEPT',
-        `asks for ${size} MB of the storage ${shortName(name)}, which keeps its ${present} MB until it is moved`,
-      )
-  }
-  const after = state.surveyor.isFresh(FRESH_MS) ? colocationsAfter(state, changes) : undefined
-  if (after === undefined) return warnings
-  const sized = { ...state, namedStorage: withSizesOf(state, documents) }
-  for (const colocation of new Set(changes.map(({ workload }) => after.get(workload.record))))
-    if (colocation !== undefined)
-      for (const [{ record }, text] of unfitIn(sized, colocation)) warn(record, 'GROUP_UNFIT', text)
-  return warnings
+    if (present === undefined || size <= present) return []
+    const message = `asks for ${size} MB of the storage ${shortName(storage)}, which keeps its ${present} MB until it is moved`
+    return { code: 'STORAGE_KEPT', message, kind, name: user, storage }
+  })
 }
 
 /** The named storage as it will be once the documents are applied. */
-function withSizesOf(
-  { namedStorage }: SchedulerState,
+export function withSizesOf(
+  { namedStorage }: DataState,
   documents: WorkloadDocuments,
 ): Map<string, NamedStorage> {
   const all = new Map(namedStorage)
@@ -134,7 +116,7 @@ function sizeAfter(
 
 /** Creates or updates the records of the storage that documents name. Returns their names. */
 export function declareStorage(
-  state: SchedulerState,
+  state: DataState,
   documents: WorkloadDocuments,
   owner: string | undefined,
 ): string[] {

@@ -1,11 +1,11 @@
 /**
  * A save, restore or move of the storage of an instance, with the named storage that goes with it. Its
- * record says what to delete afterwards. A new leader gives up a transfer that has not begun to switch.
+ * record says what to delete afterwards. The folder transfers/ carries it out.
  */
 
 import type { WorkTransfer } from '../../../protocol/work/index.ts'
-import { type Holder, isSameHolder } from './colocation.ts'
-import type { VolumeBinding } from './volumes/bindings.ts'
+import type { VolumeBinding } from '../core/groups.ts'
+import { type Holder, isSameHolder } from './subjects.ts'
 
 export const transferPrefix = 'transfer/'
 
@@ -61,48 +61,6 @@ export interface Transfer {
   readonly listeners: Set<() => void>
 }
 
-export interface Transfers {
-  /** By id. */
-  readonly all: Map<string, Transfer>
-  /** Of tasks that do not name one. */
-  defaultUser: string
-  /** By id of a binding: why its waiting instance cannot have it (waiting.ts). */
-  obstacles: ReadonlyMap<string, Obstacle>
-  /** By the same ids: other volumes of that instance. */
-  unrecorded: ReadonlyMap<string, readonly VolumeBinding[]>
-  isWatching: boolean
-  /** Only after a backup was restored. */
-  choices?: VolumeChoices
-}
-
-/** Knows which volumes may be newer than the restored records (restore/volumes.ts). */
-export interface VolumeChoices {
-  /** An operator wants its present volumes, and no others. Calls `then` when that is written. */
-  choose(holder: Holder, then: () => void): void
-  /** These hold no data that the scheduler is unaware of. */
-  settle(bindings: ReadonlyArray<VolumeBinding | undefined>): void
-  /** Why its recorded volumes may be outdated, and how to choose. Undefined if they are not in doubt. */
-  doubtOf(holder: Holder): string | undefined
-  /** Undefined unless the data of this service or run is in doubt. */
-  explain(group: string): string | undefined
-}
-
-export type Obstacle = 'silent' | 'replaced' | 'deleted' | 'inactive'
-
-export function noTransfers(): Transfers {
-  return {
-    all: new Map(),
-    defaultUser: '',
-    obstacles: new Map(),
-    unrecorded: new Map(),
-    isWatching: false,
-  }
-}
-
-export function newTransfer(record: TransferRecord, heardMs: number): Transfer {
-  return { record, bytes: 0, total: 0, heardMs, piece: 0, listeners: new Set() }
-}
-
 /** The subject first. */
 export function partsOf(record: TransferRecord): Part[] {
   return [...(record.of_storage ? [] : [record]), ...(record.others ?? [])]
@@ -117,43 +75,11 @@ export function isInPlace(record: TransferRecord): boolean {
   return partsOf(record).every(({ source, target }) => target?.id === source?.id)
 }
 
-export function transfersWith({ all }: Transfers, holders: readonly Holder[]): Transfer[] {
+export function transfersWith(
+  all: ReadonlyMap<string, Transfer>,
+  holders: readonly Holder[],
+): Transfer[] {
   return [...all.values()].filter(({ record }) =>
     partsOf(record).some((part) => holders.some((holder) => isSameHolder(part, holder))),
   )
-}
-
-/** Those whose tasks must not run now, each with the kind of its transfer. */
-export function heldParts({ all }: Transfers): Array<readonly [Holder, TransferRecord['kind']]> {
-  return [...all.values()].flatMap(({ heldMs, record }) =>
-    heldMs === undefined ? [] : partsOf(record).map((part) => [part, record.kind] as const),
-  )
-}
-
-export function heldIndexes(transfers: Transfers, service: string): number[] {
-  return heldParts(transfers).flatMap(([part]) =>
-    'service' in part && part.service === service ? part.index : [],
-  )
-}
-
-export function heldStorage(transfers: Transfers): string[] {
-  return heldParts(transfers).flatMap(([part]) => ('storage' in part ? part.storage : []))
-}
-
-export function notify({ listeners }: Transfer): void {
-  const all = [...listeners]
-  listeners.clear()
-  for (const listener of all) listener()
-}
-
-export function transferState({ record, bytes, total }: Transfer): WorkTransfer {
-  const { id, index, phase, failure, stopped_seconds, notes } = record
-  const { source, target } = partsOf(record).find((part) => part.source ?? part.target) ?? {}
-  return {
-    ...{ id, index, phase, bytes, total, notes },
-    ...(source && { from: source.host }),
-    ...(target && { to: target.host }),
-    ...(failure && { failure }),
-    ...(stopped_seconds !== undefined && { stopped_seconds }),
-  }
 }

@@ -5,13 +5,15 @@
  */
 
 import { createHash } from 'node:crypto'
-import { decode, encode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
-import { ok, type Result } from '../../../protocol/result.ts'
+import type { Failure } from '../../../protocol/errors.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import {
   CHUNK_BYTES,
+  type GetFile,
   SENT_FILE_BYTES_MAX,
+  type SendFile,
   sentFileOf,
   validateFileCall,
 } from '../../../protocol/work/files.ts'
@@ -22,14 +24,12 @@ import { COUNT_MAX } from '../../../src/workloads/job-spec.ts'
 import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
-import type { Handlers } from '../api/handlers.ts'
 import { conflict, invalid, maybe, notFound, refusalAbout } from '../core/reasons.ts'
+import { serve } from '../core/requests.ts'
+import type { Core } from '../core/state.ts'
 import type { StoredRecord } from '../core/store.ts'
 import { type Splittable, split } from '../core/store-parts.ts'
-import { eachDocument, type Workload } from '../core/workload.ts'
-import type { Job } from '../jobs/job.ts'
-import { ServiceWorkload } from '../services/workload.ts'
-import type { SchedulerState, SentFile } from '../state.ts'
+import { eachDocument } from '../core/workload.ts'
 
 const filePrefix = 'file/'
 const CHUNKS = 'chunks'
@@ -37,6 +37,20 @@ const CHUNKS = 'chunks'
 export const STORED_BYTES_MAX = 256 * mebibyte
 /** How long a file that nothing needs is kept, so that its sender can apply the document. */
 const UNUSED_MS = 60_000
+
+interface SentFile {
+  readonly size: number
+  /** Those received so far. */
+  readonly chunks: Uint8Array[]
+  /** When it was last sent or loaded (monotonic). */
+  touchedMs: number
+  lines?: readonly string[]
+}
+
+export interface FilesState extends Core {
+  /** By `ROLE/SHA-256`; the default role has no prefix. */
+  readonly files: Map<string, SentFile>
+}
 
 function received({ size, chunks }: SentFile): number {
   return Math.min(size, chunks.length * CHUNK_BYTES)
@@ -47,85 +61,86 @@ function keyOf(job: string, sha256 = ''): string {
   return qualifyName(sha256, roleOfName(job))
 }
 
-function completeFile({ files }: SchedulerState, key: string): SentFile | undefined {
+function completeFile({ files }: FilesState, key: string): SentFile | undefined {
   const file = files.get(key)
   return file !== undefined && received(file) === file.size ? file : undefined
 }
 
 /** Loads the stored files, and answers agents until the scheduler's actor ends. */
-export function serveFiles(state: SchedulerState, loaded: readonly StoredRecord[]): void {
-  const { cx, files } = state
+export function serveFiles(core: Core, loaded: readonly StoredRecord[]): FilesState {
+  const { cx } = core
+  const state: FilesState = { ...core, files: new Map() }
   for (const { name, document, parts } of loaded) {
     if (!name.startsWith(filePrefix)) continue
     const chunks: Uint8Array[] = []
     for (const [key, chunk] of parts?.take(CHUNKS) ?? []) chunks[key] = chunk as Uint8Array
     const { size } = document as Pick<SentFile, 'size'>
-    files.set(name.slice(filePrefix.length), { size, chunks, touchedMs: cx.monotonic() })
+    state.files.set(name.slice(filePrefix.length), { size, chunks, touchedMs: cx.monotonic() })
   }
   sweepLater(state)
-  cx.subscribe(subjects(cx.cluster).workFile, ({ data, reply }) => {
-    if (reply === undefined) return
-    const answer = chunkFor(state, data)
-    cx.publish(reply, encode(answer.ok ? answer.value : errorReply(answer.error), formatOf(data)))
+  serve(cx, subjects(cx.cluster).workFile, ({ value, respond }) => {
+    const call = validateFileCall(value)
+    if (!call.ok) return respond(call)
+    const { role, sha256, chunk } = call.value.get_sent_file
+    const isDefault = role === state.roles.main || role === state.roles.storage
+    const file =
+      completeFile(state, qualifyName(sha256, role)) ??
+      (isDefault ? completeFile(state, sha256) : undefined)
+    const found = chunkIn(file, sha256, chunk)
+    respond(found.ok ? ok({ type: call.value.type, get_sent_file: found.value }) : found)
   })
+  return state
 }
 
-function chunkFor(state: SchedulerState, request: Uint8Array): Result<object, Failure> {
-  const decoded = decode(request)
-  if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
-  const call = validateFileCall(decoded.value.value)
-  if (!call.ok) return call
-  const { role, sha256, chunk } = call.value.get_sent_file
-  const isDefault = role === state.roles.main || role === state.roles.storage
-  const file =
-    completeFile(state, qualifyName(sha256, role)) ??
-    (isDefault ? completeFile(state, sha256) : undefined)
-  const data = file?.chunks[chunk]
-  if (file === undefined || data === undefined)
-    return fail('NOT_FOUND', { kind: 'sent file', id: sha256 })
-  return ok({ type: call.value.type, get_sent_file: { size: file.size, data } })
-}
-
-export const fileCalls: Handlers<'SEND_FILE' | 'GET_FILE'> = {
-  GET_FILE(state, { get_file: { name, sha256, chunk } }, answer) {
-    const hasIt = (workload: Workload) =>
+/** A chunk of a file that a service or job of this name uses. */
+export function chunkOf(
+  state: FilesState,
+  { name, sha256, chunk }: Payload<typeof GetFile>['get_file'],
+) {
+  const isUsed = [...state.workloads.values()].some(
+    (workload) =>
       workload.document.name === name &&
-      addressesOf(workload).some((each) => sentFileOf(each) === sha256)
-    const file = completeFile(state, keyOf(name, sha256))
-    const data = file?.chunks[chunk]
-    if (file === undefined || data === undefined || ![...state.workloads.values()].some(hasIt))
-      answer.refused(notFound('sent file', sha256))
-    else answer.done({ get_file: { size: file.size, data } })
-  },
-
-  SEND_FILE(state, { send_file: { name, sha256, size, offset, data } }, answer) {
-    const { files, records, cx } = state
-
-    const key = keyOf(name, sha256)
-    const present = files.get(key)
-    const refusal = present?.size === size ? undefined : refusalOfFile(state, key, size)
-    if (refusal !== undefined) return answer.refused(refusal)
-    const file: SentFile = present?.size === size ? present : { size, chunks: [], touchedMs: 0 }
-    file.touchedMs = cx.monotonic()
-    files.set(key, file)
-    sweepLater(state)
-    const done = () => answer.done({ send_file: { received: received(file) } })
-    if (received(file) === size) return records.whenWritten(filePrefix + key, done)
-    // A repeated chunk, or one that was meant for the last leader.
-    if (offset !== received(file)) return done()
-    const length = Math.min(CHUNK_BYTES, size - offset)
-    if (data.length !== length)
-      return answer.refused(invalid(`send_file.data must have ${length} bytes`))
-    // A copy, because the data is a view into a buffer of the connection.
-    file.chunks.push(new Uint8Array(data))
-    if (received(file) < size) return done()
-    if (hashOf(file) === sha256) return records.put(filePrefix + key, recordOf(file), done)
-    files.delete(key)
-    answer.refused(invalid('send_file.sha256 is not that of the data'))
-  },
+      workload.sentFiles().some((each) => sentFileOf(each) === sha256),
+  )
+  return chunkIn(isUsed ? completeFile(state, keyOf(name, sha256)) : undefined, sha256, chunk)
 }
 
-function refusalOfFile(state: SchedulerState, key: string, size: number): Failure | undefined {
+function chunkIn(file: SentFile | undefined, sha256: string, chunk: number) {
+  const data = file?.chunks[chunk]
+  return file && data ? ok({ size: file.size, data }) : err(notFound('sent file', sha256))
+}
+
+/** Calls `then` with the number of bytes that it has. If that is all, the file is written. */
+export function receiveChunk(
+  state: FilesState,
+  { name, sha256, size, offset, data }: Payload<typeof SendFile>['send_file'],
+  then: (received: Result<{ readonly received: number }, Failure>) => void,
+): void {
+  const { files, records, cx } = state
+  const key = keyOf(name, sha256)
+  const present = files.get(key)
+  const refusal = present?.size === size ? undefined : refusalOfFile(state, key, size)
+  if (refusal !== undefined) return void then(err(refusal))
+  const file: SentFile = present?.size === size ? present : { size, chunks: [], touchedMs: 0 }
+  file.touchedMs = cx.monotonic()
+  files.set(key, file)
+  sweepLater(state)
+  const done = () => then(ok({ received: received(file) }))
+  if (received(file) === size) return void records.whenWritten(filePrefix + key, done)
+  // A repeated chunk, or one that was meant for the last leader.
+  if (offset !== received(file)) return void done()
+  const length = Math.min(CHUNK_BYTES, size - offset)
+  if (data.length !== length)
+    return void then(err(invalid(`send_file.data must have ${length} bytes`)))
+  // A copy, because the data is a view into a buffer of the connection.
+  file.chunks.push(new Uint8Array(data))
+  if (received(file) < size) return void done()
+  if (hashOf(file) === sha256) return void records.put(filePrefix + key, recordOf(file), done)
+  files.delete(key)
+  then(err(invalid('send_file.sha256 is not that of the data')))
+}
+
+function refusalOfFile(state: FilesState, key: string, size: number): Failure | undefined {
   if (size === 0 || size > SENT_FILE_BYTES_MAX || completeFile(state, key) !== undefined) {
     const problem = `send_file.size must be that of the file, from 1 to ${SENT_FILE_BYTES_MAX} bytes`
     return invalid(problem)
@@ -139,7 +154,7 @@ function refusalOfFile(state: SchedulerState, key: string, size: number): Failur
 
 /** False for the further chunks of a file, and for one that its role has already. */
 export function addsFile(
-  { files }: SchedulerState,
+  { files }: FilesState,
   { name, sha256, size }: { readonly name: string; readonly sha256: string; readonly size: number },
 ): boolean {
   return files.get(keyOf(name, sha256))?.size !== size
@@ -156,7 +171,7 @@ function recordOf({ size, chunks }: SentFile): Splittable {
   }
 }
 
-function sweepLater(state: SchedulerState): void {
+function sweepLater(state: FilesState): void {
   if (state.files.size === 0) return
   state.cx.after('sweep files', UNUSED_MS, () => {
     removeUnusedFiles(state)
@@ -164,10 +179,10 @@ function sweepLater(state: SchedulerState): void {
   })
 }
 
-export function removeUnusedFiles({ workloads, files, records, cx }: SchedulerState): void {
+export function removeUnusedFiles({ workloads, files, records, cx }: FilesState): void {
   const needed = new Set<string>()
   for (const workload of workloads.values()) {
-    for (const address of addressesOf(workload))
+    for (const address of workload.sentFiles())
       needed.add(keyOf(workload.document.name, sentFileOf(address)))
   }
   for (const [key, { touchedMs }] of files) {
@@ -177,25 +192,14 @@ export function removeUnusedFiles({ workloads, files, records, cx }: SchedulerSt
   }
 }
 
-/** Of all versions of a service, because a revert may return to any. */
-function addressesOf(workload: Workload): string[] {
-  if (workload instanceof ServiceWorkload)
-    return workload.document.versions.flatMap(({ template }) => sentAddresses(template))
-  const { document, runs } = workload.document as Job
-  const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
-  // A finished run is not retried, but still shows the lines of its list.
-  const lists = runs.flatMap((run) => run.document.each ?? [])
-  return [...lists, ...[...new Set([document, ...open])].flatMap(sentAddresses)]
-}
-
-function sentAddresses(document: Template | JobDocument): string[] {
+export function sentAddresses(document: Template | JobDocument): string[] {
   const { fetch = [], each = '' } = document as JobDocument
   return [...fetch, each, ...sourcesIn(document)].filter((address) => !isLocal(address))
 }
 
 /** The lines of a document's list. */
 export function linesOf(
-  state: SchedulerState,
+  state: FilesState,
   job: string,
   { each = '' }: JobDocument,
 ): readonly string[] | undefined {
@@ -214,7 +218,7 @@ export function linesOf(
  * @param isComing whether a file may be missing: a plan changes nothing, so its files are not sent
  */
 export function sourceRefusals(
-  state: SchedulerState,
+  state: FilesState,
   documents: WorkloadDocuments,
   isComing: (sha256: string) => boolean,
 ): Finding[] {
@@ -225,7 +229,7 @@ export function sourceRefusals(
 }
 
 function problemOfSource(
-  state: SchedulerState,
+  state: FilesState,
   name: string,
   document: Template | JobDocument,
   isComing = (_sha256: string) => false,
@@ -247,16 +251,16 @@ function problemOfSource(
 
 /** What is wrong with the sent files of a run's document: the end of a sentence. */
 export function problemOfFiles(
-  state: SchedulerState,
+  state: FilesState,
   job: string,
   document: JobDocument,
 ): string | undefined {
   return problemOfSource(state, job, document) ?? problemOfInputs(state, job, document)
 }
 
-/** The same for the files of `--send` and `--each` alone. */
+/** What is wrong with the files of `--send` and `--each`: the end of a sentence. */
 export function problemOfInputs(
-  state: SchedulerState,
+  state: FilesState,
   job: string,
   document: JobDocument,
 ): string | undefined {

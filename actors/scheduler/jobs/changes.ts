@@ -1,32 +1,33 @@
 /** What documents change about jobs, and which documents are refused. */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
+import { differences } from '../../../src/workloads/differences.ts'
 import {
   type JobDocument,
   job as jobField,
   type WorkloadDocuments,
 } from '../../../src/workloads/spec.ts'
-import type { Change } from '../api/change.ts'
 import { because, maybe, refusalAbout } from '../core/reasons.ts'
+import { addWorkload, type Core, saveWorkload } from '../core/state.ts'
+import type { Change } from '../core/workload.ts'
 import { problemOfInputs } from '../files/sent-files.ts'
-import { differences } from '../services/updates/updates.ts'
-import { addWorkload, type SchedulerState, saveWorkload } from '../state.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
 import type { Job, Run } from './job.ts'
 import { storable } from './records.ts'
 import { followThrottle } from './settings.ts'
+import type { JobsState } from './state.ts'
 import { JobWorkload, jobOf, nextDueTimes, scheduleOf } from './workload.ts'
 
 type JobDocuments = WorkloadDocuments['job']
 
-export function jobRefusals(state: SchedulerState, jobs: JobDocuments): Finding[] {
+export function jobRefusals(state: JobsState, jobs: JobDocuments): Finding[] {
   const cycle = findCycle(Object.keys(jobs), (name) =>
     Object.hasOwn(jobs, name) ? jobs[name] : jobOf(state, name)?.document.document,
   )
   const ofInputs = Object.entries(jobs).flatMap(([name, document]) =>
     refusalAbout(
       { kind: 'job', name },
-      maybe('FILE_MISSING', problemOfInputs(state, name, document)),
+      maybe('FILE_MISSING', problemOfInputs(state.files, name, document)),
     ),
   )
   if (cycle === undefined) return ofInputs
@@ -40,7 +41,7 @@ export function jobRefusals(state: SchedulerState, jobs: JobDocuments): Finding[
 const NEXT_SHOWN = 5
 
 export function jobChanges(
-  state: SchedulerState,
+  state: JobsState,
   jobs: JobDocuments,
   owned: Pick<Job, 'owner'>,
 ): Change[] {
@@ -149,7 +150,7 @@ export function sharedDocument(
 }
 
 /** The document whose tasks a call would launch, unless it is that of the job. */
-export function otherDocumentOf(state: SchedulerState, call: WorkCall): JobDocument | undefined {
+export function otherDocumentOf(state: Core, call: WorkCall): JobDocument | undefined {
   if (call.type !== 'START_JOB' && call.type !== 'RETRY_RUN' && call.type !== 'UPDATE_RUN')
     return undefined
   const wanted: { readonly name: string; readonly run?: number } =

@@ -6,6 +6,7 @@
  * The child records what it has seen, so that a result and the run that it causes are one write.
  */
 import type { JobDocument } from '../../../src/workloads/spec.ts'
+import { cycleAmong } from '../core/cycles.ts'
 import { isStopping, type Job, type ParentResult, type Round, type Run } from './job.ts'
 import { requestRun } from './runs.ts'
 
@@ -183,30 +184,10 @@ function agree(a: Round | undefined, b: Round | undefined, counts: (job: string)
   return Object.keys({ ...a, ...b }).every((job) => a[job] === b[job] || !counts(job))
 }
 
-/** Jobs that would follow each other for ever, as `a, b, a`. */
+/** Jobs that would follow each other for ever. */
 export function findCycle(
   names: Iterable<string>,
   documentOf: (name: string) => JobDocument | undefined,
 ): string | undefined {
-  const done = new Set<string>()
-  for (const start of names) {
-    // With the parents that are still to visit. A long chain would overflow the call stack.
-    const path = new Map<string, string[]>()
-    const stack: string[] = []
-    const enter = (name: string) => {
-      path.set(name, documentOf(name)?.after.map(({ job }) => job) ?? [])
-      stack.push(name)
-    }
-    enter(start)
-    for (let name = stack.at(-1); name !== undefined; name = stack.at(-1)) {
-      const parent = path.get(name)?.pop()
-      if (parent === undefined) {
-        done.add(name)
-        path.delete(name)
-        stack.pop()
-      } else if (path.has(parent)) return [...stack.slice(stack.indexOf(parent)), parent].join(', ')
-      else if (!done.has(parent)) enter(parent)
-    }
-  }
-  return undefined
+  return cycleAmong(names, (name) => documentOf(name)?.after.map(({ job }) => job) ?? [])
 }

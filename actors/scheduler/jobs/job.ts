@@ -2,7 +2,7 @@
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { Preemptions } from '../core/preemptions.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { HasIdempotencyRecords, Restorable } from '../core/workload.ts'
+import type { WorkloadRecord } from '../core/workload.ts'
 import type { Elements } from './elements.ts'
 
 /** The runs that began a round of a graph, by their job. */
@@ -74,11 +74,7 @@ export interface Link {
   seen: string[]
 }
 
-export interface Job extends HasIdempotencyRecords, Restorable {
-  readonly name: string
-  readonly created_ms: number
-  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
-  readonly owner?: string
+export interface Job extends WorkloadRecord {
   document: JobDocument
   /** Where a schedule begins that does not say so itself. */
   anchor_ms: number

@@ -1,9 +1,9 @@
 /** The settings of a run that can be changed after its submission. */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { type RunSettings, runSettingNames } from '../../../protocol/work/index.ts'
+import { differences } from '../../../src/workloads/differences.ts'
 import { type JobDocument, job as jobField } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { differences } from '../services/updates/updates.ts'
 import { isActive, type Job, type Run } from './job.ts'
 
 /** The document of the run with these settings. The error is a sentence. */

@@ -10,7 +10,7 @@ import type { HeldWork } from '../core/workload.ts'
 import { explainPlacementFailure, explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { Shares } from '../placement/order.ts'
-import type { SchedulerState } from '../state.ts'
+import type { PlacementState } from '../placement/state.ts'
 import { awaitedParents } from './awaiting.ts'
 import type { JobLookup } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
@@ -40,13 +40,13 @@ export function preemptionsOf({ preemptions }: Run): string | undefined {
 
 /** Describes the runs of one answer. Those that come first get their tasks listed. */
 export class RunDescriber {
-  readonly #state: SchedulerState
+  readonly #state: PlacementState
   readonly #sees: SeesFramework | undefined
   #room: number
   #shares: Shares | undefined
   readonly #queueReasons = new Map<Job, Reason[]>()
 
-  constructor(state: SchedulerState, sees?: SeesFramework, room = TASKS_MAX) {
+  constructor(state: PlacementState, sees?: SeesFramework, room = TASKS_MAX) {
     this.#sees = sees
     this.#state = state
     this.#room = room

@@ -2,41 +2,51 @@
 
 import { type TaskStatus, unknownExitMessage } from '../../../protocol/v1/status.ts'
 import { exitStatusOf } from '../../../src/client/task.ts'
+import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import { taskTimeLimitOf } from '../../../src/workloads/time-limit.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { isPreempted } from '../core/preemptions.ts'
+import type { Core } from '../core/state.ts'
 import { causeOfFailure, type TaskRecord } from '../core/task-records.ts'
-import type { EvaluationContext, HeldWork, Plan, Workload } from '../core/workload.ts'
-import { linesOf } from '../files/sent-files.ts'
-import { priorityOf } from '../placement/victims.ts'
-import type { SchedulerState } from '../state.ts'
+import {
+  type EvaluationContext,
+  type HeldWork,
+  jobPrefix,
+  type Plan,
+  priorityOf,
+  type Wanted,
+  type Workload,
+  type WorkloadRecord,
+} from '../core/workload.ts'
+import { linesOf, sentAddresses } from '../files/sent-files.ts'
+import { secretsIn } from '../secrets/uses.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
 import { markRestored, type RestoreTimes } from './restore.ts'
 import { preemptRun, type TaskEnd, taskEnded, timesPreempted } from './runs.ts'
 import { documentOfTask } from './settings.ts'
+import type { JobsState } from './state.ts'
 import { groupName, heldWork, preemptionsOf, progressOf } from './status.ts'
 import { storedUsage } from './task-usage.ts'
-
-export const jobPrefix = 'job/'
 
 /** How long a run stays listed after somebody has asked for it. */
 const WATCHED_MS = 60_000
 
 export class JobWorkload implements Workload {
   readonly record: string
+  readonly isLasting = false
   document: Job
-  readonly #state: SchedulerState
+  readonly #state: JobsState
   /** Parsed once for each document. */
   #schedule: { readonly of: JobDocument; readonly schedule: Schedule | undefined } | undefined
   readonly #watchedMs = new WeakMap<Run, number>()
   /** The run of each live task, found once. */
   readonly #runs = new WeakMap<TaskRecord, Run>()
 
-  constructor(job: Job, state: SchedulerState) {
+  constructor(job: Job, state: JobsState) {
     this.record = jobPrefix + job.name
     this.document = job
     this.#state = state
@@ -82,7 +92,7 @@ export class JobWorkload implements Workload {
       nowMs,
       schedule: this.schedule,
       job: lookUpIn(this.#state),
-      fitsNowhere: (run) => this.#state.feasibility.reasons.has(groupName(job, run)),
+      fitsNowhere: (run) => this.#state.placement.feasibility.reasons.has(groupName(job, run)),
       isNeeded: (run) => {
         unseen ??= new Set(this.#children().flatMap((each) => unseenResults(each.document, job)))
         return unseen.has(run) || nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
@@ -106,8 +116,51 @@ export class JobWorkload implements Workload {
 
   templateOf(task: TaskRecord): Template {
     const run = this.#runOf(task)
-    const document = run === undefined ? this.document.document : documentOfTask(run, task)
-    return { ...document, state_replicas: undefined }
+    return asTemplate(run === undefined ? this.document.document : documentOfTask(run, task))
+  }
+
+  templateToLaunch(): Template {
+    return asTemplate(this.document.document)
+  }
+
+  wanted(record: WorkloadRecord = this.document): [Wanted, ...Wanted[]] {
+    const { document, runs } = record as Job
+    const others = new Set(
+      runs.flatMap((run) => (isActive(run) && run.document !== document ? run.document : [])),
+    )
+    return [wantedBy(document), ...[...others].map(wantedBy)]
+  }
+
+  templates(which: 'running' | 'all'): Template[] {
+    const isAll = which === 'all'
+    const runs = this.document.runs.filter(
+      (run) => run.members.length > 0 || (isAll && isActive(run)),
+    )
+    return [...(isAll ? [this.document] : []), ...runs].map(({ document }) => asTemplate(document))
+  }
+
+  secrets(): string[] {
+    return this.#retriable().flatMap(secretsIn)
+  }
+
+  sentFiles(): string[] {
+    // A finished run is not retried, but still shows the lines of its list.
+    const lists = this.document.runs.flatMap((run) => run.document.each ?? [])
+    return [...lists, ...this.#retriable().flatMap(sentAddresses)]
+  }
+
+  /** Its document, and those of the runs that have not finished. */
+  #retriable(): JobDocument[] {
+    const open = this.document.runs.filter(({ state }) => state !== 'finished')
+    return [...new Set([this.document, ...open].map(({ document }) => document))]
+  }
+
+  hasPrivatePort(): boolean {
+    return hasPrivatePort(this.document.document)
+  }
+
+  isNamed(): boolean {
+    return this.wanted().some(({ template }) => template.all_ports === true)
   }
 
   deadlineMs(task: TaskRecord): number | undefined {
@@ -152,11 +205,9 @@ export class JobWorkload implements Workload {
   }
 
   #children(): JobWorkload[] {
-    return [...this.#state.workloads.values()]
-      .filter((workload) => workload instanceof JobWorkload)
-      .filter(({ document }) =>
-        document.document.after.some(({ job }) => job === this.document.name),
-      )
+    return jobWorkloads(this.#state).filter(({ document }) =>
+      document.document.after.some(({ job }) => job === this.document.name),
+    )
   }
 
   #runOf(task: TaskRecord): Run | undefined {
@@ -169,16 +220,12 @@ export class JobWorkload implements Workload {
   #group(run: Run, pending: readonly PendingTask[]): TaskGroup {
     const { name, owner } = this.document
     const { document } = run
-    const template = {
-      ...document,
-      state_replicas: undefined,
-      env: { ...document.env, ...run.env },
-    }
+    const template = { ...asTemplate(document), env: { ...document.env, ...run.env } }
     const timeLimit = Math.min(
       document.time_limit ?? Number.POSITIVE_INFINITY,
       ownLimitOf(document),
     )
-    const lines = linesOf(this.#state, name, document)
+    const lines = linesOf(this.#state.files, name, document)
     return {
       record: this.record,
       name: groupName(this.document, run),
@@ -208,6 +255,16 @@ export class JobWorkload implements Workload {
       }),
     }
   }
+}
+
+/** A job has all fields of a template, except those that only services can set. */
+function asTemplate(document: JobDocument): Template {
+  return document as JobDocument & Pick<Template, 'state_replicas'>
+}
+
+function wantedBy(document: JobDocument): Wanted {
+  const { place, together, count } = document
+  return { template: asTemplate(document), place, count: together ? count : 1 }
 }
 
 /** The longest that a task lasts by its own limit, s. That does not cover its init tasks. */
@@ -256,12 +313,15 @@ function outcomeOf(task: TaskRecord, status: TaskStatus): TaskEnd['outcome'] {
   return state === 'TASK_UNKNOWN' || isUnknown || hasNoExitStatus ? 'lost' : 'failed'
 }
 
-export function jobOf(state: SchedulerState, name: string): JobWorkload | undefined {
-  const workload = state.workloads.get(jobPrefix + name)
-  return workload instanceof JobWorkload ? workload : undefined
+export function jobOf({ workloads }: Core, name: string): JobWorkload | undefined {
+  return workloads.get(jobPrefix + name) as JobWorkload | undefined
 }
 
-export function lookUpIn(state: SchedulerState): JobLookup {
+export function jobWorkloads({ workloads }: Core): JobWorkload[] {
+  return [...workloads.values()].filter((each) => each instanceof JobWorkload)
+}
+
+export function lookUpIn(state: Core): JobLookup {
   return (name) => jobOf(state, name)?.document
 }
 

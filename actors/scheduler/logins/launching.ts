@@ -14,13 +14,14 @@ import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
 import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { loginLabel } from '../core/labels.ts'
-import { because, refusalAbout } from '../core/reasons.ts'
+import type { GroupTask, LaunchHook } from '../core/launch-hook.ts'
+import { because, maybe, refusalAbout } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
+import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { allowanceOf, type Capacity, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
 import { eachDocument } from '../core/workload.ts'
-import type { Launch } from '../placement/launch/placed.ts'
-import type { SchedulerState } from '../state.ts'
+import type { Logins } from './list.ts'
 
 /** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */
 const ROLE_LOGINS_MAX = 1000
@@ -31,6 +32,28 @@ const limit = `the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
 const unavailable =
   'only the servers of "meseta init" issue logins to tasks: store one as a secret, and name its file in the variable MESETA_NATS_CREDENTIALS'
 
+type LoginsState = Core & { readonly logins: Logins }
+
+export function loginsHook(state: LoginsState): LaunchHook {
+  return {
+    obstacleOf: (group) => maybe('AWAITS_LOGIN', missingLoginOf(state, group)),
+    select: (placed) => withinLoginLimit(state, placed),
+    addTo: (info, group, task) => withLogin(state, group, task, info),
+    // Many clients give up if their first login is refused.
+    whenUsable(tasks, refuse, then) {
+      const own = tasks.filter(({ login }) => login !== undefined)
+      if (own.length === 0) return then()
+      state.logins.whenAccepted((isAccepted) => {
+        if (!isAccepted) {
+          state.cx.log('warn', 'no broker has loaded the logins of new tasks')
+          refuse(own)
+        }
+        then()
+      })
+    },
+  }
+}
+
 type Asking = Pick<Template, 'login' | 'env' | 'secrets'>
 
 /** A document may bring a login of its own, or the address of other brokers. */
@@ -40,7 +63,7 @@ function needsCredentials(document: Asking): boolean {
   return !('MESETA_NATS_CREDENTIALS' in given || 'MESETA_NATS_URL' in given)
 }
 
-export function loginRefusals({ logins }: SchedulerState, documents: WorkloadDocuments): Finding[] {
+export function loginRefusals({ logins }: LoginsState, documents: WorkloadDocuments): Finding[] {
   const asking = eachDocument(documents).filter(({ document }) => needsCredentials(document))
   const refusal = (each: (typeof asking)[number], problem: string) =>
     refusalAbout(each, because('LOGIN_UNAVAILABLE', problem), 'login')
@@ -55,7 +78,7 @@ export function loginRefusals({ logins }: SchedulerState, documents: WorkloadDoc
 
 /** Why the pending tasks cannot get their logins now; undefined if they can, or need none. */
 export function missingLoginOf(
-  state: SchedulerState,
+  state: LoginsState,
   { name, pending, template, together }: TaskGroup,
 ): string | undefined {
   const { logins, roles } = state
@@ -72,7 +95,7 @@ export function missingLoginOf(
 
 /** The limit that keeps a role from getting so many more logins; undefined if none does. */
 function limitReached(
-  { rules: { known: teams } }: SchedulerState,
+  { rules: { known: teams } }: LoginsState,
   counts: ReadonlyMap<string, number>,
   role: string,
   wanted: number,
@@ -85,7 +108,10 @@ function limitReached(
 }
 
 /** Leaves out the launches that cannot get a login now. A gang cannot be split. */
-export function withinLoginLimit(state: SchedulerState, launches: readonly Launch[]): Launch[] {
+export function withinLoginLimit<T extends GroupTask>(
+  state: LoginsState,
+  launches: readonly T[],
+): T[] {
   const { logins, roles } = state
   const counts = new Map(logins.countByRole)
   const gangs = new Map<TaskGroup, boolean>()
@@ -106,8 +132,8 @@ export function withinLoginLimit(state: SchedulerState, launches: readonly Launc
 }
 
 /** Also records the login in `task`. Init tasks and sidecars get none. */
-export function withLogin(
-  { cx, logins, roles }: SchedulerState,
+function withLogin(
+  { cx, logins, roles, defaultUser }: LoginsState,
   group: TaskGroup,
   task: TaskRecord,
   info: TaskInfo,
@@ -117,7 +143,7 @@ export function withLogin(
   if (kinds.length === 0 || info.task_id.value !== task.task_id) return info
   const role = rolesOfName(roles, group.name).main
   // An image can give any id to any name, so its author had to be allowed root.
-  const user = template.image_user === true ? 'root' : template.user || logins.defaultUser
+  const user = template.image_user === true ? 'root' : template.user || defaultUser
   const bringsLogin = logins.mode !== 'none' && !needsCredentials(template)
   const framework = kinds.includes('framework')
     ? frameworkIdOf(group, task, user, bringsLogin)

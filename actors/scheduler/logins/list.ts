@@ -53,8 +53,7 @@ export function loginsState(tasks: readonly TaskRecord[]): { readonly logins?: n
 
 export class Logins {
   readonly mode: LoginMode
-  /** The user of tasks that do not name one. */
-  readonly defaultUser: string
+
   /** Undefined until a server has asked. */
   issuer: Issuer | undefined
   /** Masters before 0.4 would take a task for an operator. */
@@ -68,11 +67,10 @@ export class Logins {
   #launches: Launch[] = []
   #revision = 0
 
-  constructor(cx: Context, mode: LoginMode, defaultUser: string) {
+  constructor(cx: Context, mode: LoginMode) {
     this.#cx = cx
     this.#leader = mode === 'issued' ? cx.newId() : ''
     this.mode = mode
-    this.defaultUser = defaultUser
   }
 
   get countByRole(): ReadonlyMap<string, number> {

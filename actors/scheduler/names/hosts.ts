@@ -7,11 +7,8 @@ import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isIpAddress } from '../../../src/input/ip-address.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { hasPrivatePort } from '../../../src/workloads/network.ts'
-import { readMasterList } from '../core/requests.ts'
+import { readList } from '../core/requests.ts'
 import type { Workload } from '../core/workload.ts'
-import { JobWorkload } from '../jobs/workload.ts'
-import { ServiceWorkload } from '../services/workload.ts'
 
 /** Events announce new agents at once, but may be lost. */
 const READ_MS = 30_000
@@ -44,7 +41,7 @@ export class ClusterHosts {
   }
 
   update(workload: Workload): void {
-    if (this.#users.has(workload.record) || !usesPrivatePorts(workload)) return
+    if (this.#users.has(workload.record) || !workload.hasPrivatePort()) return
     this.#users.add(workload.record)
     if (this.#users.size > 1) return
     if (!this.#isSubscribed)
@@ -74,7 +71,7 @@ export class ClusterHosts {
       if (this.#users.size > 0) cx.after('cluster hosts', delayMs, () => this.#read())
     }
     const failed = () => again(READ_AGAIN_MS)
-    readMasterList(cx, GetAgents, failed, ({ get_agents: { agents, recovered_agents = [] } }) => {
+    readList(cx, GetAgents, failed, ({ get_agents: { agents, recovered_agents = [] } }) => {
       if (this.#users.size === 0) return
       const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
       this.#agents = new Set(infos.flatMap(addressesOf))
@@ -103,10 +100,4 @@ export class ClusterHosts {
 
 function addressesOf({ ip = '' }: AgentInfo): string[] {
   return isIpAddress(ip) ? [ip] : []
-}
-
-function usesPrivatePorts(workload: Workload): boolean {
-  if (workload instanceof ServiceWorkload)
-    return workload.document.versions.some(({ template }) => hasPrivatePort(template))
-  return workload instanceof JobWorkload && hasPrivatePort(workload.document.document)
 }

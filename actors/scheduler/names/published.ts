@@ -1,18 +1,12 @@
 /** The entries that agents should have, and the answers to those that read them. */
-import { decode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
+import { type Failure, failure } from '../../../protocol/errors.ts'
 import { NAME_BUCKETS, type NameEntry, validateNamesCall } from '../../../protocol/names.ts'
-import { err, type Result } from '../../../protocol/result.ts'
+import { err } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { bucketOf, digestOf, toggleDigest } from '../../../src/names/digests.ts'
-import {
-  answerList,
-  continueList,
-  encodeAnswer,
-  entries,
-  noLists,
-} from '../../../src/paging/index.ts'
+import { answerList, continueList, entries, noLists } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { serve } from '../core/requests.ts'
 
 /** What agents may read together. It leaves most of the scheduler's time, and of its link, to its other work. */
 const ENTRIES_PER_SECOND = 200_000
@@ -64,16 +58,8 @@ export class PublishedNames {
     const lists = noLists()
     /** When the readers so far will have used up their share (monotonic). */
     let spentMs = 0
-    cx.subscribe(subjects(cx.cluster).workNames, ({ data, reply }) => {
-      if (reply === undefined) return
-      const format = formatOf(data)
-      const respond = (outcome: Result<object, Failure>) => {
-        const body = outcome.ok ? outcome.value : errorReply(outcome.error)
-        cx.publish(reply, encodeAnswer(body, format, cx))
-      }
-      const decoded = decode(data)
-      if (!decoded.ok) return respond(fail('INVALID_MESSAGE', { problem: decoded.error }))
-      const call = validateNamesCall(decoded.value.value)
+    serve(cx, subjects(cx.cluster).workNames, ({ value, format, respond }) => {
+      const call = validateNamesCall(value)
       if (!call.ok) return respond(call)
       if ('page_token' in call.value) return respond(continueList(lists, call.value, format, cx))
       if (spentMs > cx.monotonic() + BURST_MS) return respond(err(busy))

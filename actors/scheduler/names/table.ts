@@ -5,15 +5,11 @@ import { subjects } from '../../../protocol/subjects.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { MasterAcls } from '../../../src/security/acl/index.ts'
+import type { Core } from '../core/state.ts'
 import type { RecordStore } from '../core/store.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { allowanceOf, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
 import type { Workload } from '../core/workload.ts'
-import { isActive } from '../jobs/job.ts'
-import { JobWorkload } from '../jobs/workload.ts'
-import { isReady } from '../services/service.ts'
-import { entriesOf, hasNamedPort, namedInstances } from '../services/traffic/name-entries.ts'
-import { ServiceWorkload } from '../services/workload.ts'
 import { addresses, assignAddresses } from './addresses.ts'
 import { ClusterHosts } from './hosts.ts'
 import { PublishedNames } from './published.ts'
@@ -29,7 +25,7 @@ const PAUSE_MS_MAX = 500
 
 /** Stands for the hosts among the records of services. */
 const HOSTS = '@'
-/** Likewise for the jobs with `all_ports`. Their hosts know their names, but need a table to serve any. */
+/** Stands for the jobs with `all_ports`. Their hosts know their names, but need a table to serve any. */
 const JOBS = '@jobs'
 
 export class Names {
@@ -39,7 +35,7 @@ export class Names {
   readonly #rules: MasterAcls
   readonly #defaultRole: string
   /** By record, like the sets below. */
-  readonly #services = new Map<string, ServiceWorkload>()
+  readonly #services = new Map<string, Workload>()
   /** Services with a port that clients reach by name. Without any, hosts are left alone. */
   readonly #named = new Set<string>()
   /** Jobs with `all_ports`. */
@@ -58,18 +54,13 @@ export class Names {
   /** When changes may next be published (monotonic). */
   #nextMs = 0
 
-  constructor(
-    cx: Context,
-    records: RecordStore,
-    rules: MasterAcls,
-    defaultRoles: readonly [string, ...string[]],
-  ) {
+  constructor({ cx, records, rules, roles }: Core) {
     this.#cx = cx
     this.#records = records
     this.#rules = rules
-    this.#defaultRole = defaultRoles[0]
+    this.#defaultRole = roles.main
     this.hosts = new ClusterHosts(cx, () => this.#publishSoon(HOSTS))
-    this.#published = new PublishedNames(defaultRoles)
+    this.#published = new PublishedNames([roles.main, roles.storage])
   }
 
   /** Begins with the stored services, and answers agents until the scheduler's actor ends. */
@@ -88,10 +79,10 @@ export class Names {
   /** Call this when a service or one of its tasks may have changed. */
   update(workload: Workload): void {
     this.hosts.update(workload)
-    if (workload instanceof JobWorkload) this.#jobChanged(workload.record, hasAllPorts(workload))
-    if (!(workload instanceof ServiceWorkload)) return
+    if (workload.nameEntries === undefined)
+      return void this.#jobChanged(workload.record, workload.isNamed())
     this.#services.set(workload.record, workload)
-    this.#changed(workload.record, hasNamedPort(workload.document))
+    this.#changed(workload.record, workload.isNamed())
   }
 
   remove(record: string): void {
@@ -108,10 +99,10 @@ export class Names {
 
   /** How long tasks that are to end must still accept connections, ms. */
   drainMs(record: string, ending: readonly TaskRecord[]): number {
-    const service = this.#named.has(record) && this.#services.get(record)?.document
+    const service = this.#named.has(record) && this.#services.get(record)
     if (!service || ending.length === 0) return 0
-    const ready = service.members.filter((task) => isReady(service, task))
-    const leaving = ending.filter((task) => isReady(service, task)).length
+    const ready = [...service.members()].filter((task) => service.isReady?.(task))
+    const leaving = ending.filter((task) => service.isReady?.(task)).length
     // If no other instance can take over, waiting would only prolong the outage.
     return leaving > 0 && leaving < ready.length ? DRAIN_MS : 0
   }
@@ -158,7 +149,7 @@ export class Names {
       const service = this.#named.size === 0 ? undefined : this.#services.get(record)
       if (service !== undefined && !this.#hasStoredAddresses(service)) continue
       const keys = new Set<string>()
-      for (const entry of service ? entriesOf(service.document) : this.#otherEntries(record)) {
+      for (const entry of service?.nameEntries?.() ?? this.#otherEntries(record)) {
         const key = keyOfEntry(entry)
         keys.add(key)
         if (published.set(key, entry)) {
@@ -184,10 +175,11 @@ export class Names {
   }
 
   /** Clients remember addresses, so nobody learns one that the next leader might not know. */
-  #hasStoredAddresses({ record, document: service }: ServiceWorkload): boolean {
+  #hasStoredAddresses(workload: Workload): boolean {
+    const { record, document: service } = workload
     const { name, addresses: present = [] } = service
     if (this.#writing.has(record)) return false
-    const instances = namedInstances(service)
+    const instances = workload.namedInstances?.() ?? 0
     const room = present.length <= instances ? this.#roomOf(name) : 0
     const assigned = assignAddresses(name, present, instances, this.#taken, room)
     if (assigned.length <= instances) this.#lacking.add(record)
@@ -230,9 +222,4 @@ export class Names {
   #beat(): void {
     if (this.#published.size > 0) this.#publish(this.#published.revision, [], [])
   }
-}
-
-/** A run keeps the document that the job had when it was requested. */
-function hasAllPorts({ document: job }: JobWorkload): boolean {
-  return [job, ...job.runs.filter(isActive)].some(({ document }) => document.all_ports === true)
 }

@@ -12,31 +12,22 @@ import { idPrefixOf } from '../../../protocol/work/names.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import { type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
+import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from '../core/groups.ts'
 import type { Misfit } from '../core/misfit.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { teamOf } from '../core/team-shares.ts'
-import { barredAgents } from '../data/removed-tasks.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
-import { isRoutedPort } from '../services/traffic/routing.ts'
-import type { SchedulerState } from '../state.ts'
-import { FirstHosts, storageNeeds, tieOf } from './colocated-host.ts'
+import { barredAgents, storageNeeds, tieOf } from '../data/ties.ts'
+import { FirstHosts } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
-import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
+import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
+import type { Launch } from './launch/placed.ts'
 import { levelsOf, Shares, topRoleOf } from './order.ts'
 import { OfferPool, OfferSearch, placeAll, placeOn } from './search.ts'
 import { FIRST_HOST_PATIENCE_MS, patienceOf, UnofferedAgents } from './spread.ts'
+import type { PlacementState } from './state.ts'
 import type { Waiter } from './waiting.ts'
-
-export interface Launch {
-  readonly group: TaskGroup
-  readonly pendingTask: PendingTask
-  readonly placed: Placement
-  /** For a task of a gang: variables with the addresses of all of its tasks. */
-  readonly peers?: Readonly<Record<string, string>>
-}
 
 /** While roles compete, a group grows by at most this fraction at once, or by a task per offer. */
 const GROWTH = 1 / 32
@@ -76,7 +67,7 @@ export class Assignment {
   readonly spreading = new Map<Waiter, number>()
   /** There are more tasks than it has tried, and they may fit. */
   isIncomplete = false
-  readonly #state: SchedulerState
+  readonly #state: PlacementState
   readonly #unoffered: UnofferedAgents
   readonly #firstHosts: FirstHosts
   #candidates: readonly RemainingOffer[]
@@ -84,7 +75,7 @@ export class Assignment {
   readonly #vacated: readonly RemainingOffer[]
   /** Shared by the groups that may use the same offers, while `#poolsHold` lasts. */
   readonly #pools = new Map<string, OfferPool>()
-  #poolsHold: SchedulerState['hold']
+  #poolsHold: PlacementState['hold']
   readonly #turns = new Map<Waiter, Turn>()
   /** Groups that found no place, in the order of the queue. */
   readonly #unplaced: Waiter[] = []
@@ -95,14 +86,14 @@ export class Assignment {
   #headrooms: Headrooms | undefined
 
   constructor(
-    state: SchedulerState,
+    state: PlacementState,
     candidates: readonly RemainingOffer[],
     vacated: readonly RemainingOffer[] = [],
   ) {
     this.#state = state
     this.#vacated = vacated
     this.#unoffered = new UnofferedAgents(state)
-    this.#firstHosts = new FirstHosts(state)
+    this.#firstHosts = new FirstHosts(state.data)
     this.#candidates = candidates
   }
 
@@ -119,7 +110,7 @@ export class Assignment {
     const served = new Set<Waiter>()
     let line = inOrder(state, shares, [...waiters]).reverse()
     for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
-      const { group, workload, role, isService, wait } = waiter
+      const { group, workload, role, isLasting, wait } = waiter
       const room = LAUNCHES_MAX - this.launches.length
       if (room <= 0) {
         this.isIncomplete = true
@@ -128,7 +119,7 @@ export class Assignment {
         break
       }
       // A job takes one task at a time, since each changes its share.
-      const most = isService || line.length === 0 ? room : 1
+      const most = isLasting || line.length === 0 ? room : 1
       const before = this.#turns.get(waiter)?.placed ?? 0
       const { launches, mayGoOn } = group.together
         ? this.#placeGang(waiter)
@@ -149,7 +140,7 @@ export class Assignment {
       if (isDone) this.isIncomplete ||= (group.waiting ?? 0) > group.pending.length
       else if (mayGoOn) line.push(waiter)
       else this.#wanting.push(waiter)
-      if (launches.length > 0 && !isService) line = inOrder(state, shares, line.reverse()).reverse()
+      if (launches.length > 0 && !isLasting) line = inOrder(state, shares, line.reverse()).reverse()
     }
     notePassing(state, served, this.#unplaced)
     if (served.size > 0) for (const { wait } of waiters) wait.deferrals = 0
@@ -190,7 +181,7 @@ export class Assignment {
     const patienceMs = patienceOf(waiter, nowMs)
     for (const pendingTask of group.pending.slice(turn.placed, turn.placed + most)) {
       // The versions of a service may need different roles.
-      const open = waiter.isService ? this.#usableFor(waiter, pendingTask) : all
+      const open = waiter.isLasting ? this.#usableFor(waiter, pendingTask) : all
       const tied = this.#onItsHost(waiter, pendingTask, open)
       if (tied === undefined) return { launches, mayGoOn: false }
       const isDriver = headroomOf(group.template(pendingTask.version)) !== undefined
@@ -243,7 +234,7 @@ export class Assignment {
   /** Leaves only the offers of its agent, if it must be on one host with others. Undefined: it waits. */
   #onItsHost(waiter: Waiter, pendingTask: PendingTask, pool: OfferPool): OfferPool | undefined {
     const { group, wait } = waiter
-    const tie = tieOf(this.#state, group, pendingTask)
+    const tie = tieOf(this.#state.data, group, pendingTask)
     if (tie === undefined) return pool
     if (tie.problem !== undefined) return undefined
     const known = this.#firstHosts.known(group, tie)
@@ -366,7 +357,7 @@ export class Assignment {
   #turnOf(waiter: Waiter): Turn {
     const { group } = waiter
     const turn = this.#turns.get(waiter) ?? {
-      constraints: new Constraints(group.place, this.#state.region),
+      constraints: new Constraints(group.place, this.#state.master.region),
       counts: SpreadCounts.ofTasks(siblingsOf(group)),
       placed: 0,
     }
@@ -385,19 +376,19 @@ export class Assignment {
   ): PlacementRequest {
     const { cx } = this.#state
     const template = group.template(pendingTask.version)
-    const tie = tieOf(this.#state, group, pendingTask)
+    const tie = tieOf(this.#state.data, group, pendingTask)
     return {
       template,
       features: featuresOf(template),
       constraints,
       counts,
-      barred: barredAgents(this.#state, group.record, template),
+      barred: barredAgents(this.#state.data, group.record, template),
       binding: bindingFor(group, pendingTask),
       agentId:
         tie === undefined ? pendingTask.agentId : this.#firstHosts.known(group, tie)?.agent_id,
-      ...(tie && { storage: storageNeeds(this.#state, group.name, template) }),
+      ...(tie && { storage: storageNeeds(this.#state.data, group.name, template) }),
       random: cx.random.next(),
-      isRouted: (port) => isRoutedPort(this.#state, port),
+      isRouted: this.#state.isRouted,
       isSpare: workload.rank === 0,
       owner: group.owner,
       newBindingId:
@@ -458,7 +449,7 @@ function kindOf({ record, name, place }: TaskGroup, request: PlacementRequest): 
 
 /** The queue. The group that holds resources stays at its head, whatever the shares do meanwhile. */
 export function inOrder(
-  { hold }: SchedulerState,
+  { hold }: PlacementState,
   shares: Shares | undefined,
   waiters: Waiter[],
 ): Waiter[] {

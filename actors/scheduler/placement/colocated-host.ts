@@ -1,86 +1,18 @@
 /** The agent for a task that must be on one host with others (colocation.ts). */
-import type { Reason } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
-import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
-import type { Template } from '../../../src/workloads/spec.ts'
-import type { PendingTask, TaskGroup } from '../core/groups.ts'
+import type { TaskGroup } from '../core/groups.ts'
 import type { Misfit } from '../core/misfit.ts'
-import { because } from '../core/reasons.ts'
-import {
-  type Colocation,
-  type Data,
-  type Host,
-  type Member,
-  onlyHostOf,
-  splitText,
-} from '../data/colocation.ts'
-import { storageOf } from '../data/named.ts'
-import { problemOfHandover } from '../data/removed-tasks.ts'
-import type { StorageNeed } from '../data/volumes/named.ts'
-import type { SchedulerState } from '../state.ts'
+import type { Colocation, Member } from '../data/colocation.ts'
+import type { DataState } from '../data/state.ts'
+import type { Host } from '../data/subjects.ts'
+import { storageNeeds, type Tie } from '../data/ties.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 
 /** Of one member in a trial. */
 const TRIED_MAX = 100
-
-export interface Tie {
-  readonly colocation: Colocation | undefined
-  /** What decides its host, if any data does. */
-  readonly data: readonly Data[]
-  /** Undefined if it has not been chosen. */
-  readonly host?: Host | undefined
-  /** Why it cannot run anywhere. */
-  readonly problem?: Reason
-}
-
-/** Undefined if the task can run anywhere. */
-export function tieOf(
-  { colocations, namedStorage, formerUsers }: SchedulerState,
-  group: TaskGroup,
-  { version, index, binding }: PendingTask,
-): Tie | undefined {
-  const colocation = colocations.get(group.record)
-  const names = storageOf(group.name, group.template(version)).map(([name]) => name)
-  if (colocation === undefined && names.length === 0) return undefined
-  const missing = names.find((name) => !namedStorage.has(name))
-  const problem =
-    missing === undefined
-      ? problemOfHandover(formerUsers, group.record, names)
-      : missingStorage(missing)
-  if (problem !== undefined) return { colocation, data: [], problem }
-  // Its own data first, so that it can run while that of the others is elsewhere.
-  const own = colocations.dataIn(names)
-  if (binding?.used) own.push({ holder: { service: group.name, index }, binding })
-  const data = own.length > 0 ? own : (colocation?.data ?? [])
-  if (data.length === 0) return { colocation, data, host: colocation?.host }
-  const host = onlyHostOf(data)
-  return {
-    colocation,
-    data,
-    ...(host === undefined ? { problem: because('DATA_SPLIT', splitText(data)) } : { host }),
-  }
-}
-
-export function missingStorage(storage: string, alternative = ''): Reason {
-  const message = `mounts the storage ${storage}, which does not exist: create it with "meseta storage create ${storage} --size 1GB"${alternative}`
-  return because('STORAGE_MISSING', message, { storage })
-}
-
-/** @param user the full name of a service, a job or a run */
-export function storageNeeds(
-  { colocations, namedStorage, cx }: SchedulerState,
-  user: string,
-  template: Template,
-): StorageNeed[] {
-  return storageOf(user, template).map(([name, given = 1]) => {
-    const { size = given, owner } = namedStorage.get(name) ?? {}
-    const newId = namedStoragePrefix(name) + cx.newId().slice(0, 8)
-    return { name, size, owner, newId, binding: colocations.bindingOf(name) }
-  })
-}
 
 /**
  * Places the tasks of the members on an offer, and returns why some do not fit. Those that are on its
@@ -88,7 +20,7 @@ export function storageNeeds(
  * @param isPlaced leaves out further instances, and says that the named storage has its room
  */
 export function tryMembers(
-  state: SchedulerState,
+  state: DataState,
   members: readonly Member[],
   room: RemainingOffer,
   isPlaced?: (member: Member, index: number) => boolean,
@@ -102,7 +34,7 @@ export function tryMembers(
     const request: PlacementRequest = {
       template,
       features: featuresOf(template),
-      constraints: new Constraints(place, state.region),
+      constraints: new Constraints(place, state.master.region),
       counts: new SpreadCounts(there),
       storage: needs.filter(({ binding }) => binding?.used !== true),
       isTrial: true,
@@ -124,10 +56,10 @@ export function tryMembers(
 
 /** Chooses the hosts of groups that have none, in one assignment. */
 export class FirstHosts {
-  readonly #state: SchedulerState
+  readonly #state: DataState
   readonly #chosen = new Map<Colocation | string, Host>()
 
-  constructor(state: SchedulerState) {
+  constructor(state: DataState) {
     this.#state = state
   }
 
@@ -179,9 +111,9 @@ export class FirstHosts {
     for (const other of this.#state.colocations.all) {
       const host = other.host ?? this.#chosen.get(other)
       if (host?.agent_id !== room.offer.agent_id.value) continue
-      for (const { isService, template, count, tasks, homes } of other.members) {
+      for (const { isLasting, template, count, tasks, homes } of other.members) {
         const present = Math.max(tasks.length, Object.keys(homes).length)
-        for (let left = isService ? Math.min(count, TRIED_MAX) - present : 0; left > 0; left--)
+        for (let left = isLasting ? Math.min(count, TRIED_MAX) - present : 0; left > 0; left--)
           room.occupy(lastingAmounts(template), [])
       }
     }

@@ -7,29 +7,30 @@
 import type { Need } from '../../../src/framework/index.ts'
 import { literalPattern } from '../../../src/input/regex.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import { siblingsOf, type TaskGroup } from '../core/groups.ts'
+import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { teamOf } from '../core/team-shares.ts'
-import { storageOf } from '../data/named.ts'
-import type { SchedulerState } from '../state.ts'
-import { tieOf } from './colocated-host.ts'
+import { storageOf } from '../data/mounts.ts'
+import { tieOf } from '../data/ties.ts'
 import { SpreadCounts } from './constraints.ts'
 import { NEEDS_MAX, needOf } from './needs.ts'
 import { topRoleOf } from './order.ts'
+import type { PlacementState } from './state.ts'
 import type { Waiter } from './waiting.ts'
 
-export function stateDemand(state: SchedulerState, waiters: readonly Waiter[]): void {
-  const { driver, offers, isMasterPreempting } = state
+export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
+  const { driver, offers } = state
+  const { isPreempting } = state.master
   const exact = needsOfHolder(state)
   const isExact = exact.length > 0
-  if (!isExact && !isMasterPreempting && state.demand === undefined) return
-  const waiting = isMasterPreempting ? waiters.flatMap((each) => needsOf(state, each)) : []
+  if (!isExact && !isPreempting && state.demand === undefined) return
+  const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : []
   const needs = isExact ? exact : inTurns(state, joined(waiting)).slice(0, NEEDS_MAX)
   const demand = JSON.stringify([isExact, needs])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
-  driver.request(needs, { wholeOffers: !isExact && isMasterPreempting })
+  driver.request(needs, { wholeOffers: !isExact && isPreempting })
   if (!isExact) return
   const held = [...offers.values()].filter((each) => each.allocation_info?.role === exact[0]?.role)
   for (const { id } of held) offers.delete(id.value)
@@ -40,19 +41,19 @@ export function stateDemand(state: SchedulerState, waiters: readonly Waiter[]): 
  * Held offers count towards a quota. Whole ones can use it up before a gang has all its agents, so
  * a gang that has room asks for exactly that room.
  */
-function needsOfHolder({ hold, surveyor }: SchedulerState): Need[] {
+function needsOfHolder({ hold, surveyor }: PlacementState): Need[] {
   const places = hold?.forecast.places
   if (hold === undefined || places === undefined || places.size > NEEDS_MAX) return []
   const { group, role, workload } = hold.waiter
   // The class "spare" must not make the master preempt.
   if (!group.together || workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role)))
     return []
-  const need = needOf(group.template(group.pending[0]?.version ?? 0), group.place, role)
+  const need = needOf(nextTemplateOf(group), group.place, role)
   return [...places].map(([agentId, count]) => ({ ...need, agentId, count }))
 }
 
-function needsOf(state: SchedulerState, { group, workload, wait }: Waiter): Need[] {
-  const { roles, namedStorage } = state
+function needsOf(state: PlacementState, { group, workload, wait }: Waiter): Need[] {
+  const { roles, data } = state
   // The class "spare" takes only what nobody wants, and work behind a gang must not start.
   if (workload.rank === 0 || wait.isBehind || !canDescribePlace(group)) return []
   const { main, storage } = rolesOfName(roles, group.name)
@@ -62,7 +63,7 @@ function needsOf(state: SchedulerState, { group, workload, wait }: Waiter): Need
   const isLimited = Object.keys(group.place.max_per).length > 0
   const kinds = new Map<string, Need & { count: number }>()
   for (const task of isLimited ? pending.slice(0, 1) : pending) {
-    const tie = tieOf(state, group, task)
+    const tie = tieOf(state.data, group, task)
     if (tie?.problem !== undefined) continue
     const { version, agentId = tie?.host?.agent_id } = task
     const key = `${version} ${agentId}`
@@ -75,7 +76,7 @@ function needsOf(state: SchedulerState, { group, workload, wait }: Waiter): Need
     const role = usesStorage(template) ? storage : main
     const need = needOf(template, group.place, role)
     const unplaced = storageOf(group.name, template).flatMap(([name]) => {
-      const { binding, size = 0 } = namedStorage.get(name) ?? {}
+      const { binding, size = 0 } = data.namedStorage.get(name) ?? {}
       return binding === undefined ? size : []
     })
     const sizes = [...Object.values(ownStorage(template) ?? {}), ...unplaced]
@@ -124,7 +125,7 @@ function joined(needs: readonly Need[]): Need[] {
 }
 
 /** The first need of each team or other role, then the second, so that none fills the whole request. */
-function inTurns({ rules }: SchedulerState, needs: readonly Need[]): Need[] {
+function inTurns({ rules }: PlacementState, needs: readonly Need[]): Need[] {
   const counts = new Map<string | undefined, number>()
   const numbered = needs.map((need) => {
     const party = teamOf(rules.known, need.role ?? '') ?? need.role

@@ -6,18 +6,19 @@ import { roleOfName } from '../../../protocol/work/names.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { TaskGroup } from '../core/groups.ts'
-import { because, maybe } from '../core/reasons.ts'
+import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
+import { because } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { storageOf } from '../data/named.ts'
-import { explainTie } from '../data/watch.ts'
-import { missingLoginOf } from '../logins/launching.ts'
-import { lockedSecretOf } from '../secrets/launching.ts'
-import type { SchedulerState } from '../state.ts'
+import { storageOf } from '../data/mounts.ts'
+import type { DataState } from '../data/state.ts'
+import { holderText } from '../data/subjects.ts'
+import { type Tie, tieOf } from '../data/ties.ts'
+import { explainObstacle } from '../data/watch.ts'
 import { AMOUNT_NAMES, addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { REASONS_MAX } from './search.ts'
+import type { PlacementState } from './state.ts'
 import { OUTDATED_MS } from './survey.ts'
 import type { Hold } from './waiting.ts'
 
@@ -25,7 +26,7 @@ const LISTED_MAX = 5
 
 /** Empty if no placement has failed, and no framework holds the offers. */
 export function explainPlacementFailure(
-  state: SchedulerState,
+  state: PlacementState,
   group: string,
   sees: SeesFramework = () => false,
 ): Reason[] {
@@ -34,7 +35,7 @@ export function explainPlacementFailure(
   if (refusal !== undefined)
     return [because('ROLE_REFUSED', `the masters refuse its role: ${refusal}`)]
   const only =
-    obstacleOf(state, group) ??
+    state.excluded.get(group) ??
     waits.get(group)?.lack ??
     explainTie(state, group) ??
     explainInfeasible(state, group)
@@ -47,7 +48,7 @@ export function explainPlacementFailure(
 
 /** Its quota, or else why its placement has failed. */
 export function explainWait(
-  state: SchedulerState,
+  state: PlacementState,
   group: TaskGroup,
   sees?: SeesFramework,
   shares?: Shares,
@@ -56,7 +57,7 @@ export function explainWait(
   return quota ? [quota] : explainPlacementFailure(state, group.name, sees)
 }
 
-function explainInfeasible(state: SchedulerState, group: string): Reason | undefined {
+function explainInfeasible(state: PlacementState, group: string): Reason | undefined {
   const never = state.feasibility.reasons.get(group)
   if (never === undefined) return undefined
   // `never` already says which amounts are lacking.
@@ -66,7 +67,7 @@ function explainInfeasible(state: SchedulerState, group: string): Reason | undef
   return because('FITS_NOWHERE', `fits nowhere: ${never}${listed}`)
 }
 
-function lackOfRoom(state: SchedulerState, group: string): Reason | undefined {
+function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
   const { placementFailures, hold, waits } = state
   if (hold?.waiter.group.name === group) return because('HOLDS_RESOURCES', holdText(hold))
   if (hold !== undefined && waits.get(group)?.isBehind)
@@ -83,16 +84,13 @@ function lackOfRoom(state: SchedulerState, group: string): Reason | undefined {
 
 /** Masters cut offers down for quotas. Undefined unless a host has what its offer lacks. */
 function causeOfSmallOffers(
-  { placementFailures, waits, surveyor, roles }: SchedulerState,
+  { placementFailures, waits, surveyor, roles }: PlacementState,
   name: string,
 ): string | undefined {
   const { group } = waits.get(name) ?? {}
   const survey = surveyor.isFresh(OUTDATED_MS) ? surveyor.last : undefined
   if (group === undefined || survey === undefined) return undefined
-  const wanted = addAmounts(
-    noAmounts(),
-    launchAmounts(group.template(group.pending[0]?.version ?? 0)),
-  )
+  const wanted = addAmounts(noAmounts(), launchAmounts(nextTemplateOf(group)))
   const unreserved = (all: readonly Resource[] = []) =>
     amountsIn(all.filter(({ reservations = [] }) => reservations.length === 0))
   const withheld = new Set(
@@ -119,20 +117,9 @@ function causeOfSmallOffers(
   return undefined
 }
 
-/** What keeps a group out of the queue: the key to a secret, or a login. */
-function obstacleOf(state: SchedulerState, name: string): Reason | undefined {
-  const mayLack = state.secrets.stored.size > 0 || state.logins.mode !== 'none'
-  if (!mayLack || state.waits.has(name)) return undefined
-  const groups = [...state.plans.values()].flatMap((plan) => plan.groups)
-  const group = groups.find((each) => each.name === name)
-  return (
-    group && (lockedSecretOf(state, group) ?? maybe('AWAITS_LOGIN', missingLoginOf(state, group)))
-  )
-}
-
 /** Undefined unless its next task would exceed the limit of its role. */
 export function explainQuota(
-  state: SchedulerState,
+  state: PlacementState,
   group: TaskGroup,
   shares?: Shares,
 ): Reason | undefined {
@@ -141,8 +128,8 @@ export function explainQuota(
   const limits = surveyor.isFresh(OUTDATED_MS) ? surveyor.last?.limits.get(top) : undefined
   if (limits === undefined || feasibility.reasons.has(group.name)) return undefined
   const used = { ...(shares ?? new Shares(state)).usedBy(top) }
-  const template = group.template(group.pending[0]?.version ?? 0)
-  const storage = newStorageOf(state, group, template)
+  const template = nextTemplateOf(group)
+  const storage = newStorageOf(state.data, group, template)
   // Shares leave out the volumes that exist.
   if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
   const wanted = addAmounts(used, template, group.together ? group.pending.length : 1)
@@ -165,7 +152,7 @@ export function explainQuota(
 
 /** The size of the volumes that its next task must create, MB. */
 function newStorageOf(
-  { colocations, namedStorage }: SchedulerState,
+  { colocations, namedStorage }: DataState,
   group: TaskGroup,
   template: Template,
 ): number {
@@ -194,4 +181,31 @@ function behindText({ waiter: { group, workload }, forecast }: Hold, name: strin
       ? ''
       : '; a job passes only if its time_limit ends before that work can start'
   return `waits behind ${holder}${way}`
+}
+
+/** Undefined unless the next task of a group waits for the one host that it can have. */
+function explainTie(state: PlacementState, name: string): Reason | undefined {
+  const doubt = state.data.doubts?.explain(name)
+  if (doubt !== undefined) return doubt
+  const group = state.waits.get(name)?.group
+  const tie = group && tieOf(state.data, group, group.pending[0] as PendingTask)
+  if (group === undefined || tie?.host === undefined) return tie?.problem
+  for (const data of tie.data) {
+    const reason = explainObstacle(state.data, data, holderText(data.holder))
+    if (reason !== undefined) return reason
+  }
+  const { host } = tie.host
+  const why = state.placementFailures.get(name)?.get(host)?.text ?? 'has offered no resources'
+  return because('TIED_TO_HOST', `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`, {
+    host,
+  })
+}
+
+function causeOf({ data: [first], colocation, host }: Tie, { record }: TaskGroup): string {
+  if (first !== undefined) return `with ${holderText(first.holder)}`
+  const other = colocation?.members.find(
+    (member) =>
+      member.record !== record && member.tasks.some((task) => task.agent_id === host?.agent_id),
+  )
+  return `with ${other?.name ?? 'its other tasks'}`
 }

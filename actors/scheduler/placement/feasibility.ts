@@ -8,8 +8,10 @@ import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import type { SchedulerState } from '../state.ts'
+import { groupsOf } from '../core/state.ts'
 import { NEEDS_MAX, needOf } from './needs.ts'
+import type { PlacementState } from './state.ts'
+import type { Waiter } from './waiting.ts'
 
 interface GroupNeed extends Need {
   readonly group: string
@@ -19,8 +21,8 @@ const AGAIN_MS = 10_000
 
 /** @param isNew something is wanted that was not wanted before */
 export function checkFeasibility(
-  state: SchedulerState,
-  groups: readonly TaskGroup[],
+  state: PlacementState,
+  waiters: readonly Waiter[],
   isNew: boolean,
 ): void {
   const { feasibility, driver, cx } = state
@@ -29,22 +31,23 @@ export function checkFeasibility(
   if (!isNew && (feasibility.reasons.size === 0 || nowMs < feasibility.nextCheckMs)) return
   feasibility.nextCheckMs = nowMs + AGAIN_MS
   feasibility.reasons.clear()
-  const needs = groups.flatMap((group) => needsOf(state, group))
+  const needs = waiters.flatMap(({ group }) => needsOf(state, group))
   for (let at = 0; at < needs.length; at += NEEDS_MAX) {
     driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
   }
 }
 
 /** A later group may have the same name: that of a job that is made again, or of a retried run. */
-function forgetEndedGroups({ feasibility, placementFailures, plans }: SchedulerState): void {
+function forgetEndedGroups(state: PlacementState): void {
+  const { feasibility, placementFailures } = state
   if (feasibility.reasons.size + placementFailures.size === 0) return
-  const names = new Set([...plans.values()].flatMap(({ groups }) => groups.map(({ name }) => name)))
+  const names = new Set(groupsOf(state).map(({ name }) => name))
   for (const reasons of [feasibility.reasons, placementFailures])
     for (const name of reasons.keys()) if (!names.has(name)) reasons.delete(name)
 }
 
 export function onUnsatisfiable(
-  { feasibility }: SchedulerState,
+  { feasibility }: PlacementState,
   all: readonly Unsatisfiable[],
 ): void {
   // The needs of demand.ts belong to no single group.
@@ -53,7 +56,7 @@ export function onUnsatisfiable(
 }
 
 /** One for each wanted version. Storage is left out, because it ties a task to one agent. */
-function needsOf({ roles, workloads }: SchedulerState, group: TaskGroup): GroupNeed[] {
+function needsOf({ roles, workloads }: PlacementState, group: TaskGroup): GroupNeed[] {
   const role = rolesOfName(roles, group.name).main
   if (!roles.has(role)) return []
   const versions = [...new Set(group.pending.map(({ version }) => version))]

@@ -12,13 +12,9 @@ import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts, partsOf } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { lackOf, type Misfit } from '../core/misfit.ts'
-import {
-  bindingFailure,
-  bindingIdOf,
-  bindVolumes,
-  type VolumeBinding,
-} from '../data/volumes/bindings.ts'
+import { bindingFailure, bindingIdOf, bindVolumes } from '../data/volumes/bindings.ts'
 import { type ClaimedStorage, NamedVolumes, type StorageNeed } from '../data/volumes/named.ts'
 import { type Amounts, amountsIn, type SomeAmounts } from './amounts.ts'
 import type { Constraints, SpreadCounts } from './constraints.ts'

@@ -13,11 +13,12 @@ import { ownStorage } from '../../../src/workloads/storage.ts'
 import { siblingsOf, type TaskGroup } from '../core/groups.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { bindingIdOf, isVolume } from '../data/volumes/bindings.ts'
-import type { SchedulerState } from '../state.ts'
+import { idOf } from '../data/volumes/on-agents.ts'
 import { AMOUNT_NAMES, addAmounts, amountsIn, noAmounts } from './amounts.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
 import { placeAll } from './search.ts'
+import type { PlacementState } from './state.ts'
 import type { Survey } from './survey.ts'
 import type { Forecast } from './waiting.ts'
 
@@ -104,7 +105,7 @@ type Placed = Pick<Occupant, 'task' | 'template'>
 
 /** What a role could get now on each agent of the last survey that is not to be vacated. */
 export function unusedAgents(
-  { surveyor, tasks, maintenance }: SchedulerState,
+  { surveyor, tasks, maintenance }: PlacementState,
   role: string,
 ): RemainingOffer[] {
   if (surveyor.last === undefined) return []
@@ -143,10 +144,6 @@ function occupied(agents: Agents, occupants: readonly Placed[]): Agents {
 /** Revocable resources, and those that are reserved with storage, serve nobody else. */
 export function takesSharedRoom({ borrowed }: TaskRecord, template: Template): boolean {
   return borrowed !== true && ownStorage(template) === undefined
-}
-
-function idOf({ agent_info }: AgentState): string {
-  return agent_info.id?.value ?? ''
 }
 
 export function usableBy(role: string, resources: readonly Resource[] = []): Resource[] {

@@ -15,10 +15,10 @@ import type { Reason } from '../../../protocol/work/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { Headroom } from '../../../src/workloads/headroom.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
+import { nextTemplateOf } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { servicePrefix } from '../services/workload.ts'
-import { type SchedulerState, scheduleEvaluation, VACATE_MS } from '../state.ts'
+import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -32,6 +32,7 @@ import { RemainingOffer } from './fit.ts'
 import { takesSharedRoom, usableBy, wholeOffer } from './forecast.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { atLeastNothing, type Claim, holds, placesBeside, type Space } from './packing.ts'
+import type { PlacementState } from './state.ts'
 import { FRESH_MS, parentTaskOf, type Survey } from './survey.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -62,13 +63,13 @@ export function headroomOf(template: Shape): Headroom | undefined {
 }
 
 function driverOf({ group, role }: Waiter): Driver | undefined {
-  const template = group.template(group.pending[0]?.version ?? 0)
+  const template = nextTemplateOf(group)
   const headroom = headroomOf(template)
   return headroom && { role, size: addAmounts(noAmounts(), template), headroom, place: group.place }
 }
 
 /** Leaves out the drivers that may not start now, and notes why. */
-export function withHeadroom(state: SchedulerState, waiters: readonly Waiter[]): readonly Waiter[] {
+export function withHeadroom(state: PlacementState, waiters: readonly Waiter[]): readonly Waiter[] {
   const { cx, surveyor } = state
   const drivers = waiters.filter((each) => driverOf(each) !== undefined)
   surveyor.readsFrameworks = drivers.length > 0
@@ -95,12 +96,12 @@ export function withHeadroom(state: SchedulerState, waiters: readonly Waiter[]):
     const obstacle = verdict && (verdict.obstacle ?? (queued.has(role) ? 'queue' : undefined))
     if (obstacle === 'drivers') queued.add(role)
     if (verdict === undefined || obstacle !== undefined) barred.add(waiter)
-    wait.lack = obstacle && explainObstacle(obstacle, driverOf(waiter) as Driver)
+    wait.lack = obstacle && explainVerdict(obstacle, driverOf(waiter) as Driver)
   }
   return waiters.filter((each) => !barred.has(each))
 }
 
-function explainObstacle(
+function explainVerdict(
   obstacle: NonNullable<Verdict['obstacle']> | 'queue',
   { headroom, size: own }: Driver,
 ): Reason {
@@ -119,7 +120,7 @@ function textOf({ cpus, mem, gpus = 0 }: SomeAmounts): string {
 
 /** The services and drivers of one moment. */
 export class Headrooms {
-  readonly #state: SchedulerState
+  readonly #state: PlacementState
   readonly #services: Occupant[] = []
   readonly #drivers: Array<Driver & Occupant> = []
   /** By kind of driver. */
@@ -127,13 +128,13 @@ export class Headrooms {
   /** By `place`. */
   readonly #agents = new Map<string, ReadonlySet<string>>()
 
-  constructor(state: SchedulerState) {
+  constructor(state: PlacementState) {
     this.#state = state
     for (const { workload, task } of state.tasks.values()) {
       if (task.ending === true || task.state === 'unreachable' || task.borrowed) continue
       const template: Shape = workload.templateOf(task)
       const { headroom, place } = template
-      if (headroom === undefined && !workload.record.startsWith(servicePrefix)) continue
+      if (headroom === undefined && !workload.isLasting) continue
       const occupant = {
         role: rolesOfName(state.roles, workload.document.name).main,
         // What is reserved with storage counts only towards the quota.
@@ -162,14 +163,14 @@ export class Headrooms {
 
   #judge(driver: Driver, survey: Survey): Verdict {
     const { role } = driver
-    const { isMasterPreempting } = this.#state
+    const { isPreempting } = this.#state.master
     const isOwn = (each: Pick<Occupant, 'role'>) => topRoleOf(each.role) === topRoleOf(role)
     const task = this.#taskOf(driver, survey)
     const nowhere = () => false
     if (!holds({ ...spaceOf(survey, role, []), limit: unlimited() }, [task]))
       return { allows: nowhere, obstacle: 'size' }
     // The master may end services of other roles for it, and a lone driver blocks no other.
-    const mayPreempt = isMasterPreempting && this.#drivers.length === 0
+    const mayPreempt = isPreempting && this.#drivers.length === 0
     const services = mayPreempt ? this.#services.filter(isOwn) : this.#services
     const alone = spaceOf(survey, role, services)
     const own = this.#claimOf(driver, alone, survey)
@@ -185,7 +186,7 @@ export class Headrooms {
       .map(({ claim, number }) => ({ ...claim, count: claim.count * number }))
     // Nothing tells whether other frameworks will end, so they keep out only further drivers. A
     // master that preempts takes a role's share back from them.
-    const isFurther = (isMasterPreempting ? together : kinds).length > 0
+    const isFurther = (isPreempting ? together : kinds).length > 0
     const left = this.#leftByOthers(isFurther ? survey : { ...survey, frameworks: [] }, role, space)
     const limit = kinds.length > 0 ? least(space.limit, left) : space.limit
     const open = { ...space, limit: unlimited() }
@@ -211,11 +212,11 @@ export class Headrooms {
   }
 
   #taskOf({ size, place }: Driver, survey: Survey): Claim {
-    const { cx, region, maintenance } = this.#state
+    const { cx, master, maintenance } = this.#state
     const key = JSON.stringify(place)
     let agents = this.#agents.get(key)
     if (agents === undefined) {
-      const [constraints, counts] = [new Constraints(place, region), new SpreadCounts([])]
+      const [constraints, counts] = [new Constraints(place, master.region), new SpreadCounts([])]
       const ids = survey.agents
         .map((agent) => new RemainingOffer(wholeOffer(agent, '*')))
         .filter((each) => constraints.broken(each, counts) === undefined)

@@ -10,12 +10,13 @@
 
 import { backoff } from '../../../src/base/time.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
+import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { servicePrefix } from '../services/workload.ts'
-import { type SchedulerState, scheduleEvaluation } from '../state.ts'
+import { type Core, scheduleEvaluation } from '../core/state.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
 import { forecast, type Occupant, takesSharedRoom } from './forecast.ts'
 import { topRoleOf } from './order.ts'
+import type { PlacementState } from './state.ts'
 import type { Survey } from './survey.ts'
 import type { Forecast, Hold, Waiter } from './waiting.ts'
 
@@ -30,7 +31,7 @@ const PATIENCE_MS = 60_000
 export const FORECAST_MS = 2000
 
 /** What the tasks of the scheduler use, by agent id. */
-export function usageByAgent({ tasks }: SchedulerState): Survey['own'] {
+export function usageByAgent({ tasks }: Core): Survey['own'] {
   const usage = new Map<string, Amounts>()
   for (const { workload, task } of tasks.values()) {
     const template = workload.templateOf(task)
@@ -41,7 +42,7 @@ export function usageByAgent({ tasks }: SchedulerState): Survey['own'] {
 }
 
 /** Updates the present hold, or ends it. */
-export function reviewHold(state: SchedulerState, waiters: readonly Waiter[]): void {
+export function reviewHold(state: PlacementState, waiters: readonly Waiter[]): void {
   const { hold, cx } = state
   if (hold === undefined) return
   state.hold = undefined
@@ -67,7 +68,7 @@ export function reviewHold(state: SchedulerState, waiters: readonly Waiter[]): v
  * goes on, or one that needs more than its role's share would never start.
  * @param waiters in the order of their shares
  */
-export function isHoldUnfair(state: SchedulerState, waiters: readonly Waiter[]): boolean {
+export function isHoldUnfair(state: PlacementState, waiters: readonly Waiter[]): boolean {
   const holder = state.hold?.waiter
   if (holder === undefined || holder.group.together) return false
   const ahead = waiters.slice(
@@ -90,7 +91,7 @@ export function wantsHold({ group, wait }: Waiter, nowMs: number): boolean {
  * @param wanting all before it that want more than they got
  */
 export function considerHold(
-  state: SchedulerState,
+  state: PlacementState,
   waiter: Waiter,
   ahead: readonly Waiter[],
   wanting: readonly Waiter[],
@@ -121,12 +122,11 @@ export function considerHold(
 
 /** Notes which of the groups that found no place have larger tasks than those that did. */
 export function notePassing(
-  state: SchedulerState,
+  state: PlacementState,
   placed: Iterable<Waiter>,
   unplaced: readonly Waiter[],
 ): void {
-  const sizeOf = ({ group }: Waiter) =>
-    addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
+  const sizeOf = ({ group }: Waiter) => addAmounts(noAmounts(), nextTemplateOf(group))
   const smallest = new Map<string, Amounts>()
   for (const waiter of placed) {
     const size = sizeOf(waiter)
@@ -148,12 +148,12 @@ export function notePassing(
 export function outranks(waiter: Waiter, holder: Waiter): boolean {
   const lead = waiter.workload.rank - holder.workload.rank
   if (waiter.role === holder.role && lead > 0) return true
-  return waiter.isService && !holder.isService && (lead >= 0 || waiter.role !== holder.role)
+  return waiter.isLasting && !holder.isLasting && (lead >= 0 || waiter.role !== holder.role)
 }
 
 /** Whether the hold keeps the group away from an agent. */
 export function barrierFor(
-  state: SchedulerState,
+  state: PlacementState,
   waiter: Waiter,
 ): ((agentId: string) => boolean) | undefined {
   const { hold, cx, surveyor } = state
@@ -166,12 +166,12 @@ export function barrierFor(
 }
 
 /** A gang may wait for ever for the jobs of its own role, and must not void a guarantee meanwhile. */
-function isWithinGuarantee({ surveyor }: SchedulerState, { group, role }: Waiter): boolean {
+function isWithinGuarantee({ surveyor }: PlacementState, { group, role }: Waiter): boolean {
   const top = topRoleOf(role)
   const guarantee = surveyor.last?.guarantees.get(top)
   if (guarantee === undefined) return false
   const used = addAmounts(noAmounts(), surveyor.last?.consumed.get(top) ?? {})
-  const template = group.template(group.pending[0]?.version ?? 0)
+  const template = nextTemplateOf(group)
   const wanted = addAmounts(used, template, group.together ? group.pending.length : 1)
   return excessOf(wanted, guarantee) === undefined
 }
@@ -186,7 +186,7 @@ function mayPass(waiter: Waiter, { waiter: holder, forecast }: Hold, nowMs: numb
 }
 
 /** Undefined: holding resources would not help it. */
-function forecastOf(state: SchedulerState, waiter: Waiter): Forecast | undefined {
+function forecastOf(state: PlacementState, waiter: Waiter): Forecast | undefined {
   const { group, wait } = waiter
   if (state.feasibility.reasons.has(group.name) || !state.roles.has(waiter.role)) return undefined
   state.surveyor.keepFresh()
@@ -196,13 +196,13 @@ function forecastOf(state: SchedulerState, waiter: Waiter): Forecast | undefined
   return wait.forecast.value
 }
 
-function predict(state: SchedulerState, { group, role }: Waiter): Forecast | undefined {
-  const { surveyor, tasks, region, roles, maintenance } = state
-  const template = group.template(group.pending[0]?.version ?? 0)
+function predict(state: PlacementState, { group, role }: Waiter): Forecast | undefined {
+  const { surveyor, tasks, master, roles, maintenance } = state
+  const template = nextTemplateOf(group)
   // An instance with storage waits for its own reservation.
   if (surveyor.last === undefined || usesStorage(template)) return undefined
   // It would hold the agents that its group cannot use.
-  if (state.colocations.get(group.record) !== undefined) return undefined
+  if (state.data.colocations.get(group.record) !== undefined) return undefined
   const agents = surveyor.last.agents.filter(
     ({ agent_info }) => !maintenance.has(agent_info.id?.value ?? ''),
   )
@@ -212,7 +212,7 @@ function predict(state: SchedulerState, { group, role }: Waiter): Forecast | und
   const present = { ...lasting }
   const occupants = [...tasks.values()].map(({ workload, task }): Occupant => {
     const own = workload.templateOf(task)
-    const stays = workload.record.startsWith(servicePrefix) && task.ending !== true
+    const stays = workload.isLasting && task.ending !== true
     if (!task.borrowed && topRoleOf(rolesOfName(roles, workload.document.name).main) === top)
       for (const sum of stays ? [lasting, present] : [present]) addAmounts(sum, own)
     const endMs = task.ending ? 0 : (workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY)
@@ -220,7 +220,7 @@ function predict(state: SchedulerState, { group, role }: Waiter): Forecast | und
   })
   const limits = survey.limits.get(top) ?? {}
   if (excessOf(lasting, limits) !== undefined) return undefined
-  const predicted = forecast(group, { survey, occupants, role, region })
+  const predicted = forecast(group, { survey, occupants, role, region: master.region })
   // Until its role is below its limit, free resources are of no use to it.
   const awaitsQuota = predicted !== undefined && excessOf(present, limits) !== undefined
   return awaitsQuota ? { agents: new Set(), awaitsJobs: true } : predicted

@@ -7,9 +7,9 @@ import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.t
 import type { Reason } from '../../../protocol/work/index.ts'
 import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import type { TaskGroup } from '../core/groups.ts'
+import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
-import { readMasterList } from '../core/requests.ts'
+import { readList } from '../core/requests.ts'
 import { addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 
 /** Whether the reader of a reason may know of a framework. */
@@ -42,7 +42,7 @@ export class Holders {
       this.#readMs = this.#cx.monotonic()
       for (const reader of this.#readers.splice(0)) reader()
     }
-    readMasterList(
+    readList(
       this.#cx,
       GetFrameworks,
       () => end([]),
@@ -53,7 +53,7 @@ export class Holders {
   /** Undefined unless a framework holds enough for a task of the group. */
   explain(group: TaskGroup, sees: SeesFramework): Reason | undefined {
     if (this.#cx.monotonic() - this.#readMs > OUTDATED_MS) return undefined
-    const wanted = addAmounts(noAmounts(), group.template(group.pending[0]?.version ?? 0))
+    const wanted = addAmounts(noAmounts(), nextTemplateOf(group))
     const holder = this.#found.find(
       ({ offered_resources = [] }) => excessOf(wanted, amountsIn(offered_resources)) === undefined,
     )

@@ -3,7 +3,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { allowanceOf, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
-import type { SchedulerState } from '../state.ts'
+import type { PlacementState } from './state.ts'
 
 const RESERVED_PART = 1 / 4
 
@@ -11,7 +11,7 @@ const RESERVED_PART = 1 / 4
 export type PortsToLeave = (offer: Offer, free: number) => number
 
 /** For one assignment. Undefined unless there are several teams. */
-export function portsToLeave({ rules, roles, tasks }: SchedulerState): PortsToLeave | undefined {
+export function portsToLeave({ rules, roles, tasks }: PlacementState): PortsToLeave | undefined {
   const teams = rules.known
   if (!hasSeveralTeams(teams)) return undefined
   const group = () => groupBy(tasks.values(), ({ task }) => task.agent_id)

@@ -6,50 +6,50 @@
 
 import { ancestorsOf } from '../../../src/resources/index.ts'
 import { rolesOfName } from '../core/roles.ts'
+import { groupsOf } from '../core/state.ts'
 import type { Workload } from '../core/workload.ts'
-import { missingLoginOf } from '../logins/launching.ts'
-import { lockedSecretOf } from '../secrets/launching.ts'
-import { servicePrefix } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts, type SomeAmounts } from './amounts.ts'
+import type { PlacementState } from './state.ts'
 import type { Waiter } from './waiting.ts'
 
 /** The groups that want tasks, in no order. Forgets those that no longer do. */
-export function waitersOf(state: SchedulerState): Waiter[] {
+export function waitersOf(state: PlacementState): Waiter[] {
   const waiters: Waiter[] = []
   const before = state.waits
   state.waits = new Map()
-  for (const [record, { groups }] of state.plans) {
-    for (const group of groups) {
-      if (group.pending.length === 0 || lockedSecretOf(state, group) !== undefined) continue
-      if (missingLoginOf(state, group) !== undefined) continue
-      const workload = state.workloads.get(record) as Workload
-      const wait = before.get(group.name) ?? {
-        group,
-        submittedMs: group.submittedMs ?? state.cx.now(),
-        tries: 0,
-        againMs: 0,
-        isBehind: false,
-        deferrals: 0,
-        running: 0,
-      }
-      wait.group = group
-      state.waits.set(group.name, wait)
-      const role = rolesOfName(state.roles, group.name).main
-      waiters.push({ group, workload, role, isService: record.startsWith(servicePrefix), wait })
+  state.excluded.clear()
+  for (const group of groupsOf(state).filter(({ pending }) => pending.length > 0)) {
+    const [obstacle] = state.hooks.flatMap((hook) => hook.obstacleOf(group) ?? [])
+    if (obstacle !== undefined) {
+      state.excluded.set(group.name, obstacle)
+      continue
     }
+    const workload = state.workloads.get(group.record) as Workload
+    const wait = before.get(group.name) ?? {
+      group,
+      submittedMs: group.submittedMs ?? state.cx.now(),
+      tries: 0,
+      againMs: 0,
+      isBehind: false,
+      deferrals: 0,
+      running: 0,
+    }
+    wait.group = group
+    state.waits.set(group.name, wait)
+    const role = rolesOfName(state.roles, group.name).main
+    waiters.push({ group, workload, role, isLasting: workload.isLasting, wait })
   }
   return waiters
 }
 
 /** Counts the tasks of this scheduler. The masters also count those of other frameworks. */
 export class Shares {
-  readonly #state: SchedulerState
+  readonly #state: PlacementState
   readonly #used = new Map<string, Amounts>()
   readonly #shares = new Map<string, number>()
   readonly #total: Amounts
 
-  constructor(state: SchedulerState) {
+  constructor(state: PlacementState) {
     this.#state = state
     const byWorkload = new Map<Workload, Amounts>()
     for (const { workload, task } of state.tasks.values()) {
@@ -94,8 +94,8 @@ export class Shares {
       (a, b) =>
         places.get(a.role)! - places.get(b.role)! ||
         b.workload.rank - a.workload.rank ||
-        Number(b.isService) - Number(a.isService) ||
-        (a.isService ? 0 : this.#compareJobs(a, b)) ||
+        Number(b.isLasting) - Number(a.isLasting) ||
+        (a.isLasting ? 0 : this.#compareJobs(a, b)) ||
         a.wait.submittedMs - b.wait.submittedMs,
     )
   }

@@ -7,10 +7,9 @@ import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { teamOfName } from '../core/team-shares.ts'
-import { barredAgents } from '../data/removed-tasks.ts'
-import type { SchedulerState } from '../state.ts'
-import { tieOf } from './colocated-host.ts'
+import { barredAgents, tieOf } from '../data/ties.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
+import type { PlacementState } from './state.ts'
 import { victimsFor } from './victims.ts'
 
 /** How long a task waits for a free place first. */
@@ -26,7 +25,7 @@ const FRESH_MS = 15_000
 /**
  * For a group whose tasks did not fit into the current offers. Returns when to call this again, ms.
  */
-export function preempt(state: SchedulerState, group: TaskGroup, rank: number): number {
+export function preempt(state: PlacementState, group: TaskGroup, rank: number): number {
   const { waiting, cx } = state
   const nowMs = cx.monotonic()
   const sinceMs = waiting.get(group.name) ?? nowMs
@@ -36,7 +35,7 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
   waiting.set(group.name, nowMs - PREEMPT_AFTER_MS + AGAIN_MS)
   const [pendingTask] = group.pending
   if (pendingTask === undefined) return AGAIN_MS
-  const tie = tieOf(state, group, pendingTask)
+  const tie = tieOf(state.data, group, pendingTask)
   if (tie?.problem !== undefined) return AGAIN_MS
   const lower = [...state.tasks.values()].flatMap(({ workload, task }) => {
     const template = workload.templateOf(task)
@@ -53,9 +52,9 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
   const request = {
     template,
     features: featuresOf(template),
-    constraints: new Constraints(group.place, state.region),
+    constraints: new Constraints(group.place, state.master.region),
     counts: new SpreadCounts(group.members.filter(({ ending }) => ending !== true)),
-    barred: barredAgents(state, group.record, template),
+    barred: barredAgents(state.data, group.record, template),
     random: 0,
     binding: pendingTask.binding,
     agentId: tie?.host?.agent_id,
@@ -87,7 +86,7 @@ export function preempt(state: SchedulerState, group: TaskGroup, rank: number): 
 }
 
 /** The current offers, with an empty one for each agent that is full. */
-function agentsNow({ agents, tasks, cx }: SchedulerState): Offer[] {
+function agentsNow({ agents, tasks, cx }: PlacementState): Offer[] {
   const all = new Map<string, Offer>()
   for (const { task } of tasks.values()) {
     const { agent_id: id, host: hostname } = task

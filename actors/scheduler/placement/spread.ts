@@ -5,11 +5,11 @@
  */
 import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { SchedulerState } from '../state.ts'
 import { countedAttributes } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 import { unusedAgents } from './forecast.ts'
 import { OfferPool, SpreadWalk, siblingsOn } from './search.ts'
+import type { PlacementState } from './state.ts'
 import type { Survey } from './survey.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -21,9 +21,9 @@ const STORAGE_PATIENCE_MS = 10_000
 export const FIRST_HOST_PATIENCE_MS = 10_000
 
 /** How much longer a group may wait for better offers, ms. */
-export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): number {
+export function patienceOf({ group, isLasting, wait }: Waiter, nowMs: number): number {
   const { members, pending } = group
-  if (!isService || pending[0]?.agentId !== undefined || members.length + pending.length < 2)
+  if (!isLasting || pending[0]?.agentId !== undefined || members.length + pending.length < 2)
     return 0
   const getsStorage = pending.some(
     ({ version, binding }) =>
@@ -34,8 +34,8 @@ export function patienceOf({ group, isService, wait }: Waiter, nowMs: number): n
 }
 
 /** Whether `place` names attributes that it did not name when some of the instances were launched. */
-export function lacksPlaces({ group, isService }: Waiter): boolean {
-  if (!isService) return false
+export function lacksPlaces({ group, isLasting }: Waiter): boolean {
+  if (!isLasting) return false
   const names = countedAttributes(group.place)
   return group.members.some(({ places }) => names.some((name) => !Object.hasOwn(places, name)))
 }
@@ -52,11 +52,11 @@ export function refreshPlaces({ group }: Waiter, { agents }: Survey): void {
 
 /** Looks beyond the offers of one assignment. */
 export class UnofferedAgents {
-  readonly #state: SchedulerState
+  readonly #state: PlacementState
   /** By role. */
   readonly #free = new Map<string, OfferPool>()
 
-  constructor(state: SchedulerState) {
+  constructor(state: PlacementState) {
     this.#state = state
   }
 

@@ -7,7 +7,7 @@ import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protoco
 import type { AgentState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { PARENT_TASK_LABEL } from '../../../src/workloads/headroom.ts'
-import { readMasterList } from '../core/requests.ts'
+import { readList } from '../core/requests.ts'
 import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from './amounts.ts'
 
 export interface Survey {
@@ -72,9 +72,9 @@ export class Surveyor {
       for (const reader of this.#readers.splice(0)) reader()
       this.#onEnded()
     }
-    readMasterList(this.#cx, GetWeights, end, ({ get_weights }) =>
-      readMasterList(this.#cx, GetQuota, end, ({ get_quota }) =>
-        readMasterList(this.#cx, GetAgents, end, ({ get_agents }) => {
+    readList(this.#cx, GetWeights, end, ({ get_weights }) =>
+      readList(this.#cx, GetQuota, end, ({ get_quota }) =>
+        readList(this.#cx, GetAgents, end, ({ get_agents }) => {
           const agents = get_agents.agents.filter(({ active }) => active)
           const quotas = (kind: 'limits' | 'guarantees' | 'consumed') =>
             get_quota.status.configs.flatMap(({ role, [kind]: amounts = {} }) => {
@@ -109,7 +109,7 @@ export class Surveyor {
             end()
           }
           if (!this.readsFrameworks) return keep()
-          readMasterList(
+          readList(
             this.#cx,
             GetFrameworks,
             () => keep(),

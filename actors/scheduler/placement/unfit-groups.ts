@@ -1,30 +1,57 @@
 /** Tells a plan which members of a group have no room on its host, and what would help. */
+import type { Finding } from '../../../protocol/work/index.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
+import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Misfit } from '../core/misfit.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { type Colocation, commandFor, type Member } from '../data/colocation.ts'
-import type { SchedulerState } from '../state.ts'
+import type { Change } from '../core/workload.ts'
+import type { Colocation, Member } from '../data/colocation.ts'
+import { colocationsAfter, withSizesOf } from '../data/documents.ts'
+import { commandFor } from '../data/subjects.ts'
+import { storageNeeds } from '../data/ties.ts'
 import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts } from './amounts.ts'
-import { storageNeeds, tryMembers } from './colocated-host.ts'
+import { tryMembers } from './colocated-host.ts'
 import { Constraints, SpreadCounts } from './constraints.ts'
 import { unusedAgents } from './forecast.ts'
+import type { PlacementState } from './state.ts'
+import { FRESH_MS } from './survey.ts'
 
-/** On the host of the group, or on the agent where most of it fits. */
-export function unfitIn(
-  state: SchedulerState,
+/** Warnings for the documents of a plan. They need a recent survey. */
+export function groupWarnings(
+  state: PlacementState,
+  documents: WorkloadDocuments,
+  changes: readonly Change[],
+): Finding[] {
+  const after = state.surveyor.isFresh(FRESH_MS) ? colocationsAfter(state.data, changes) : undefined
+  if (after === undefined) return []
+  const data = { ...state.data, namedStorage: withSizesOf(state.data, documents) }
+  const groups = new Set(changes.flatMap(({ workload }) => after.get(workload.record) ?? []))
+  const texts = new Map([...groups].flatMap((each) => unfitIn({ ...state, data }, each)))
+  return changes.flatMap(({ workload, summary: { kind, name } }) => {
+    const message = texts.get(workload.record)
+    return message === undefined ? [] : { code: 'GROUP_UNFIT', message, kind, name }
+  })
+}
+
+/** By record: why it does not fit on the host of the group, or on the agent where most of it fits. */
+function unfitIn(
+  state: PlacementState,
   { members, host, data }: Colocation,
-): Array<readonly [Member, string]> {
+): Array<readonly [record: string, text: string]> {
   const role = rolesOfName(state.roles, members[0]?.name ?? '').storage
   const trials = []
   for (const room of unusedAgents(state, role)) {
     const { agent_id, hostname } = room.offer
     if (host !== undefined && host.agent_id !== agent_id.value) continue
     const free = room.amounts()
-    const unfit = tryMembers(state, members, room)
+    const unfit = tryMembers(state.data, members, room)
     // Instances that run there need no room, but their successors could not start.
     for (const member of data.length > 0 ? members : []) {
-      const broken = new Constraints(member.place, state.region).broken(room, new SpreadCounts([]))
+      const broken = new Constraints(member.place, state.master.region).broken(
+        room,
+        new SpreadCounts([]),
+      )
       if (broken !== undefined)
         unfit.set(member, {
           text: `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
@@ -41,14 +68,14 @@ export function unfitIn(
       : `must run with its group on ${host.host}`
   const needed = amountsToPlace(state, members, best.agentId)
   return [...best.unfit].map(([member, why]) => [
-    member,
+    member.record,
     `${where}: ${why.text}${shortageText(why, needed, best.free)}`,
   ])
 }
 
 /** What the members need beyond what they have on the agent. */
 function amountsToPlace(
-  state: SchedulerState,
+  state: PlacementState,
   members: readonly Member[],
   agentId: string,
 ): Amounts {
@@ -64,7 +91,7 @@ function amountsToPlace(
     const { cpus, mem, disk, gpus } = launchAmounts(template)
     addAmounts(sum, { cpus, mem, disk, gpus }, missing)
     for (const size of Object.values(ownStorage(template) ?? {})) sum.disk += missing * size
-    for (const need of storageNeeds(state, name, template))
+    for (const need of storageNeeds(state.data, name, template))
       if (need.binding?.used !== true) named.set(need.name, need.size)
   }
   for (const size of named.values()) sum.disk += size

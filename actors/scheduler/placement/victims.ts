@@ -8,16 +8,6 @@ import type { Template } from '../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
 
-const ranks = { spare: 0, normal: 1, preferred: 2 } as const
-
-export function priorityOf({
-  class: name = 'normal',
-}: {
-  readonly class?: keyof typeof ranks | undefined
-}): number {
-  return ranks[name]
-}
-
 export interface Victim {
   readonly task: TaskRecord
   readonly template: Template

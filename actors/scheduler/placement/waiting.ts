@@ -9,7 +9,7 @@ export interface Waiter {
   readonly workload: Workload
   /** Its namespace, or the default role. */
   readonly role: string
-  readonly isService: boolean
+  readonly isLasting: boolean
   readonly wait: Wait
 }
 

@@ -11,27 +11,30 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
-import type { Change } from '../api/change.ts'
 import { digestOf } from '../core/labels.ts'
-import type { Plan, Workload } from '../core/workload.ts'
-import { type Data, isSameHolder } from '../data/colocation.ts'
-import { bindingOf as recordedBindingOf, withoutHeldStorage } from '../data/holders.ts'
+import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
+import {
+  type Change,
+  jobPrefix,
+  type Plan,
+  servicePrefix,
+  type Workload,
+} from '../core/workload.ts'
+import { admit } from '../data/admit.ts'
+import { claimsOn } from '../data/claims.ts'
+import { doubtAbout } from '../data/explain.ts'
+import { bindingOf } from '../data/holders.ts'
 import { saveNamed } from '../data/named.ts'
-import { heldParts } from '../data/transfer.ts'
-import { JobWorkload, jobPrefix } from '../jobs/workload.ts'
+import { withAdmitted } from '../data/plans.ts'
+import { consult, type DataState } from '../data/state.ts'
+import { type Data, isSameHolder } from '../data/subjects.ts'
+import { JobWorkload } from '../jobs/workload.ts'
+import type { Logins } from '../logins/list.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
-import { ServiceWorkload, servicePrefix } from '../services/workload.ts'
-import {
-  type Adopter,
-  onStatusUpdate,
-  type SchedulerState,
-  saveWorkload,
-  scheduleEvaluation,
-  whenSaved,
-} from '../state.ts'
-import { applyAndConfirm, checkTask, checkVolumes, doubtAbout } from './documents.ts'
-import { bindingOf, dataOf, namedBindingsOf, recordOf, versionRunBy } from './instances.ts'
+import { ServiceWorkload, serviceWorkloads } from '../services/workload.ts'
+import { applyAndConfirm, checkTask, checkVolumes } from './documents.ts'
+import { dataOf, namedBindingsOf, ownBindingOf, recordOf, versionRunBy } from './instances.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
 import { RestoredVolumes } from './volumes.ts'
 
@@ -51,9 +54,10 @@ const DOUBTS_MAX = 50
 
 const idle: Plan = { groups: [], kills: [], nextEvaluationMs: Number.POSITIVE_INFINITY }
 
-export class Adoption implements Adopter {
+export class Adoption {
   readonly restoredMs: number
-  readonly #state: SchedulerState
+  readonly #state: DataState
+  readonly #logins: Logins
   readonly #volumes: RestoredVolumes
   #record: RestoreRecord
   /** Tasks from before the restore that have no record, by id. */
@@ -71,12 +75,14 @@ export class Adoption implements Adopter {
   #isHeld = true
   #next: 'none' | 'soon' | 'now' | 'again' = 'none'
 
-  constructor(state: SchedulerState, record: RestoreRecord) {
+  constructor(state: DataState, logins: Logins, record: RestoreRecord) {
     this.#state = state
-    this.restoredMs = record.restored_ms ?? Math.floor(state.cx.now())
+    this.#logins = logins
+    this.restoredMs = state.restoredMs as number
     this.#record = record
-    this.#volumes = new RestoredVolumes(state, this.restoredMs, () => this.#lookSoon())
-    state.transfers.choices = this.#volumes
+    const surveys = { isAwaited: () => this.#isHeld, request: () => this.#lookSoon() }
+    this.#volumes = new RestoredVolumes(state, this.restoredMs, surveys)
+    consult(state, this.#volumes)
     if (record.phase === 'written') this.#begin()
     else this.#look()
   }
@@ -98,10 +104,12 @@ export class Adoption implements Adopter {
     })
   }
 
+  /** Call this after each subscription: a new master does not report the tasks that it learns. */
   subscribed(): void {
     this.#lookSoon()
   }
 
+  /** Call this with every status. Returns whether it is about a task without a record. */
   onStatus({ task_id, agent_id, state }: TaskStatus): boolean {
     const id = task_id.value
     const isOver = isTerminal(state) || state === 'TASK_UNKNOWN'
@@ -117,24 +125,21 @@ export class Adoption implements Adopter {
     return !isRecorded
   }
 
-  get isHeld(): boolean {
-    return this.#isHeld
-  }
-
+  /** The plan for a workload, given the function that makes its usual one. */
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()
-    const wanted =
-      workload instanceof ServiceWorkload && doubtAbout(workload) !== undefined
-        ? withoutHeldStorage(this.#state, workload, workload.standStill(this.#state.cx.now()))
-        : decide()
-    const plan = this.#volumes.withoutDoubtful(workload, wanted)
+    const isInDoubt = workload instanceof ServiceWorkload && doubtAbout(workload) !== undefined
+    const wanted = isInDoubt ? workload.standStill(this.#state.cx.now()) : decide()
+    this.#volumes.review(workload, wanted)
+    const plan = withAdmitted(this.#state, workload, wanted)
     this.#reportDoubts()
     if (!(workload instanceof JobWorkload) || workload.document.document.overlap === 'allow')
       return plan
     return this.#orphansOf(workload).length > 0 ? { ...plan, groups: [] } : plan
   }
 
+  /** Applies a document of an operator, which takes the place of the backup's. */
   apply(change: Change): void {
     applyAndConfirm(this.#state, change, this.#isHeld || this.#last.awaited.size > 0)
     this.#checkTasks()
@@ -224,9 +229,7 @@ export class Adoption implements Adopter {
     checkVolumes(state, unchecked, (volume) => this.#volumes.hasSettled(volume))
     for (const { agent_info } of unchecked) this.#checked.add(agent_info.id?.value)
     for (const running of this.#orphans.values()) this.#adoptStorage(running)
-    const workloads = [...state.workloads.values()]
-    for (const workload of workloads) {
-      if (!(workload instanceof ServiceWorkload)) continue
+    for (const workload of serviceWorkloads(state)) {
       if (isFirst) this.#resume(workload)
       this.#adopt(workload)
     }
@@ -243,7 +246,10 @@ export class Adoption implements Adopter {
     const adopted = [...found.tasks].filter(
       ([id, { agent }]) => state.tasks.has(id) && hasReturned(agent.hostname),
     ).length
-    if (isFirst) whenSaved(state, workloads, () => this.#report({ phase: 'done', adopted }))
+    if (isFirst)
+      whenSaved(state, [...state.workloads.values()], () =>
+        this.#report({ phase: 'done', adopted }),
+      )
     else this.#report({ adopted: before + adopted })
   }
 
@@ -258,9 +264,8 @@ export class Adoption implements Adopter {
   /** Otherwise two volumes may have changes that the other lacks, and the task stays an orphan. */
   #hasCurrentData(running: RunningTask): boolean {
     return this.#dataOf(running).every(({ holder, binding }) => {
-      if (heldParts(this.#state.transfers).some(([held]) => isSameHolder(held, holder)))
-        return false
-      if (recordedBindingOf(this.#state, holder)?.id === binding.id) return true
+      if (admit(claimsOn(this.#state, [holder]), { to: 'run' })) return false
+      if (bindingOf(this.#state, holder)?.id === binding.id) return true
       const isContested = [...this.#orphans.values()]
         .flatMap((other) => this.#dataOf(other))
         .some((other) => isSameHolder(other.holder, holder) && other.binding.id !== binding.id)
@@ -332,7 +337,7 @@ export class Adoption implements Adopter {
     const { document: service } = workload
     const { task_id, agent_id, statuses = [] } = running.task
     const task = recordOf(service, running, state.cx.now())
-    const [former, binding] = [service.homes?.[task.index], bindingOf(running)]
+    const [former, binding] = [service.homes?.[task.index], ownBindingOf(running)]
     this.#adoptStorage(running)
     // Otherwise the task that it has replaced would count as the better one until its agent answers.
     for (const other of service.members) {
@@ -348,16 +353,16 @@ export class Adoption implements Adopter {
     }
     service.members.push(task)
     state.tasks.set(task.task_id, { workload, task })
-    state.logins.add(task)
+    this.#logins.add(task)
     if (binding !== undefined) {
-      workload.onBound(task, binding)
+      workload.bind(task.index, binding)
       this.#volumes.settle([former, binding])
     }
     this.#orphans.delete(task.task_id)
     if (versionRunBy(service, running) === undefined) this.#otherVersions.set(task.task_id, running)
     state.cx.log('info', 'adopted a task that started after the backup', { task: task.task_id })
     const last = statuses.at(-1)
-    if (last !== undefined && !isTerminal(last.state)) void onStatusUpdate(state, last)
+    if (last !== undefined && !isTerminal(last.state)) state.report(last)
     // It may have ended since the survey.
     const framework_id = { value: state.driver.frameworkId }
     const reconcile = { tasks: [{ task_id, agent_id }] }

@@ -7,31 +7,22 @@
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../src/resources/service-storage.ts'
 import { type InstanceWithStorage, ownStorage } from '../../../src/workloads/storage.ts'
-import type { Change } from '../api/change.ts'
 import { digestOf } from '../core/labels.ts'
-import type { Workload } from '../core/workload.ts'
-import { bindingOf, serviceOf } from '../data/holders.ts'
-import { isJob, storageOf, usersOfStorage } from '../data/named.ts'
+import { saveWorkload } from '../core/state.ts'
+import type { Change, Workload } from '../core/workload.ts'
+import { bindingOf } from '../data/holders.ts'
+import { storageOf, usersOfStorage } from '../data/mounts.ts'
+import type { DataState } from '../data/state.ts'
 import { partsOf, transfersWith } from '../data/transfer.ts'
+import { volumeIds } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
-import { type Service, versionOf } from '../services/service.ts'
-import { ServiceWorkload } from '../services/workload.ts'
-import { type SchedulerState, saveWorkload } from '../state.ts'
-import { volumeIds } from '../transfers/places.ts'
-import { namedBindingsOf, bindingOf as ownBindingOf } from './instances.ts'
+import type { Service } from '../services/service.ts'
+import { ServiceWorkload, serviceOf } from '../services/workload.ts'
+import { namedBindingsOf, ownBindingOf } from './instances.ts'
 import type { RunningTask, Survey } from './survey.ts'
 
-type Document = Workload['document']
-
-/** Why it waits, and what to do. Undefined if it does not wait. */
-export function doubtAbout({ document }: Workload): string | undefined {
-  const { name, from_backup } = document
-  if (from_backup?.hint === undefined) return undefined
-  return `the storage of ${name} may have changed after the backup: ${from_backup.hint}. Its tasks keep running, but none starts until you apply its current document. To keep the backup's storage, end any task on other storage with "meseta task kill", and apply the output of "meseta ${isJob(document) ? 'job' : 'service'} export ${name}"`
-}
-
 /** Call this with a task that the records do not describe. */
-export function checkTask(state: SchedulerState, workload: Workload, running: RunningTask): void {
+export function checkTask(state: DataState, workload: Workload, running: RunningTask): void {
   if (!(workload instanceof ServiceWorkload)) return
   const { name, versions, target, update, from_backup } = workload.document
   const mounts = listed(ownBindingOf(running)?.volumes, namedBindingsOf(running))
@@ -48,13 +39,13 @@ export function checkTask(state: SchedulerState, workload: Workload, running: Ru
  * @param isSettled whether a volume was used, chosen or given up since the restore
  */
 export function checkVolumes(
-  state: SchedulerState,
+  state: DataState,
   agents: Survey['agents'],
   isSettled: (volume: string) => boolean,
 ): void {
   const users = usersOfStorage(state, 'all')
   const withStorage = [...state.workloads.values()].filter(
-    (each) => isUnconfirmed(each) && wantedMounts(each.document) !== '',
+    (each) => isUnconfirmed(each) && wantedMounts(each) !== '',
   )
   const suspectsOf = (volume: string, agent: Survey['agents'][number]): Workload[] => {
     const storage = storageOfVolume(volume)
@@ -90,16 +81,12 @@ export function checkVolumes(
  * Applies an operator's document, which ends the doubt.
  * @param awaitsAgents whether a hint may be yet to come
  */
-export function applyAndConfirm(
-  state: SchedulerState,
-  change: Change,
-  awaitsAgents: boolean,
-): void {
+export function applyAndConfirm(state: DataState, change: Change, awaitsAgents: boolean): void {
   const { workload } = change
   const { from_backup } = workload.document
-  const isSame = wantedMounts(workload.document) === wantedMounts(change.document)
+  const isSame = wantedMounts(workload) === wantedMounts(workload, change.document)
   const isLeft = !isSame && from_backup && (from_backup.hint !== undefined || awaitsAgents)
-  if (isLeft && !isJob(change.document)) dropFallback(change.document as Service)
+  if (isLeft && workload instanceof ServiceWorkload) dropFallback(change.document as Service)
   change.apply()
   if (from_backup === undefined) return
   if (isSame) workload.document.from_backup = { applied: true }
@@ -116,7 +103,7 @@ function dropFallback(service: Service): void {
 }
 
 /** The hint is stored, because a task ends, and adoption records its volumes. */
-function doubt(state: SchedulerState, workload: Workload, hint: string): void {
+function doubt(state: DataState, workload: Workload, hint: string): void {
   const { from_backup } = workload.document
   if (from_backup === undefined || from_backup.hint !== undefined) return
   workload.document.from_backup = { ...from_backup, hint }
@@ -131,9 +118,8 @@ function isUnconfirmed({ document: { from_backup } }: Workload): boolean {
   return from_backup !== undefined && from_backup.applied !== true
 }
 
-function wantedMounts(document: Document): string {
-  const instance = isJob(document) ? document.document : versionOf(document as Service)?.template
-  return mountsOf(document.name, instance ?? {})
+function wantedMounts(workload: Workload, document = workload.document): string {
+  return mountsOf(document.name, workload.wanted(document)[0].template)
 }
 
 function mountsOf(name: string, instance: InstanceWithStorage): string {

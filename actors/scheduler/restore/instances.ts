@@ -2,10 +2,11 @@
 
 import { formatValue, isShared } from '../../../src/resources/index.ts'
 import { storageOfVolume } from '../../../src/resources/service-storage.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { digestOf } from '../core/labels.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { Data } from '../data/colocation.ts'
-import { bindingIdOf, isVolume, type VolumeBinding, volumeId } from '../data/volumes/bindings.ts'
+import type { Data } from '../data/subjects.ts'
+import { bindingIdOf, isVolume, volumeId } from '../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
 import type { Service } from '../services/service.ts'
 import type { RunningTask } from './survey.ts'
@@ -67,7 +68,7 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
 }
 
 /** Where a task keeps its data; undefined if it has none. */
-export function bindingOf({ task, agent }: RunningTask): VolumeBinding | undefined {
+export function ownBindingOf({ task, agent }: RunningTask): VolumeBinding | undefined {
   const volumes = (task.resources ?? []).filter((each) => isVolume(each) && !isShared(each))
   const [first] = volumes
   if (first === undefined) return undefined
@@ -91,7 +92,7 @@ export function dataOf(running: RunningTask, service: string | undefined): Data[
     holder: { storage },
     binding,
   }))
-  const binding = bindingOf(running)
+  const binding = ownBindingOf(running)
   if (binding === undefined || service === undefined) return named
   return [{ holder: { service, index: running.origin.index }, binding }, ...named]
 }

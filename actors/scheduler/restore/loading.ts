@@ -3,7 +3,7 @@ import { unpack } from '../../../protocol/codec.ts'
 import { type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import { FetchVariable } from '../../../protocol/state.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
-import { loadRecords, type StoredRecord } from '../core/store.ts'
+import { loadRecords, type StoredRecord, storedAs } from '../core/store.ts'
 
 /** Long enough for an election, and for reading the log. */
 const TIMEOUT_MS = 60_000
@@ -31,5 +31,5 @@ export function loadWhenComplete(
 }
 
 export function restoreIn(loaded: readonly StoredRecord[]): RestoreRecord | undefined {
-  return loaded.find(({ name }) => name === restoreRecord)?.document as RestoreRecord | undefined
+  return storedAs<RestoreRecord>(loaded, restoreRecord)
 }

@@ -5,20 +5,19 @@
  */
 
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
+import type { PendingTask, VolumeBinding } from '../core/groups.ts'
+import { maybe } from '../core/reasons.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Plan, Workload } from '../core/workload.ts'
-import { commandFor, type Data, type Holder, titleOf } from '../data/colocation.ts'
+import type { RestoreClaim } from '../data/admit.ts'
+import { doubtAbout } from '../data/explain.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
-import { storageOf } from '../data/named.ts'
-import type { VolumeChoices } from '../data/transfer.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
+import { holdersOfTask } from '../data/mounts.ts'
+import type { DataState, Doubts } from '../data/state.ts'
+import { commandFor, type Data, type Holder, titleOf } from '../data/subjects.ts'
+import { volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
-import { ServiceWorkload } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
-import { volumeIds, volumesOn } from '../transfers/places.ts'
-import { doubtAbout } from './documents.ts'
 import type { Survey } from './survey.ts'
 
 const RECORD = 'restored-volumes'
@@ -33,10 +32,16 @@ interface VolumesRecord {
   readonly absent: readonly string[]
 }
 
-export class RestoredVolumes implements VolumeChoices {
-  readonly #state: SchedulerState
+interface Surveys {
+  /** Whether the scheduler has yet to learn what the agents have. */
+  isAwaited(): boolean
+  request(): void
+}
+
+export class RestoredVolumes implements Doubts {
+  readonly #state: DataState
   readonly #restoredMs: number
-  readonly #look: () => void
+  readonly #surveys: Surveys
   readonly #settled: Set<string>
   /** Undefined until the first survey after the restore. */
   #absent: readonly string[] | undefined
@@ -48,13 +53,12 @@ export class RestoredVolumes implements VolumeChoices {
   /** By record, and by name of a group. */
   readonly #reasons = new Map<string, ReadonlyMap<string, string>>()
 
-  /** @param look asks for a survey */
-  constructor(state: SchedulerState, restoredMs: number, look: () => void) {
+  constructor(state: DataState, restoredMs: number, surveys: Surveys) {
     const stored = state.records.get(RECORD) as VolumesRecord | undefined
     const record = stored?.restored_ms === restoredMs ? stored : undefined
     this.#state = state
     this.#restoredMs = restoredMs
-    this.#look = look
+    this.#surveys = surveys
     this.#settled = new Set(record?.settled)
     this.#absent = record?.absent
   }
@@ -72,16 +76,15 @@ export class RestoredVolumes implements VolumeChoices {
     if (before !== undefined || isFirst) return
     // An earlier release has made the restore, and its services must go on as they are.
     for (const storage of this.#state.namedStorage.keys()) this.choose({ storage })
-    for (const workload of this.#state.workloads.values()) {
-      if (!(workload instanceof ServiceWorkload)) continue
-      const { name: service, homes = {} } = workload.document
+    for (const { document } of this.#state.workloads.values()) {
+      const { name: service, homes = {} } = document
       for (const index of Object.keys(homes)) this.choose({ service, index: Number(index) })
     }
   }
 
   /** Call this for a task that has run since the restore. */
   noteUse(workload: Workload, task: TaskRecord): void {
-    const holders = holdersOf(workload, workload.templateOf(task), task.index)
+    const holders = holdersOfTask(workload.document.name, workload.templateOf(task), task.index)
     this.settle(holders.map((holder) => bindingOf(this.#state, holder)))
   }
 
@@ -108,44 +111,43 @@ export class RestoredVolumes implements VolumeChoices {
     if (then !== undefined) this.#state.records.whenWritten(RECORD, then)
   }
 
-  /** The plan without the launches whose data is in doubt. Tasks that run stay as they are. */
-  withoutDoubtful(workload: Workload, plan: Plan): Plan {
+  /** Notes for the operator what is in doubt, and asks for the surveys that its pending tasks need. */
+  review(workload: Workload, { groups }: Plan): void {
     const reasons = new Map<string, string>()
+    const note = (name: string, doubt: string | undefined) => {
+      if (doubt !== undefined && !reasons.has(name)) reasons.set(name, doubt)
+    }
     const ofDocument = doubtAbout(workload)
-    if (ofDocument !== undefined) reasons.set(workload.record, ofDocument)
-    const groups = plan.groups.map((group) => {
-      if (ofDocument !== undefined) {
-        reasons.set(group.name, ofDocument)
-        return { ...group, pending: [] }
+    for (const name of [workload.record, ...groups.map(({ name }) => name)]) note(name, ofDocument)
+    for (const { name, template, pending, members } of ofDocument === undefined ? groups : []) {
+      const holdersOf = ({ version, index }: PendingTask) =>
+        holdersOfTask(workload.document.name, template(version), index)
+      for (const holder of pending.flatMap(holdersOf)) {
+        note(name, this.#doubtOf(holder))
+        if (!this.#awaitsSurvey(holder)) continue
+        this.#isSurveyed.set(titleOf(holder), false)
+        this.#surveys.request()
       }
-      const isClear = (
-        { index, version }: Pick<TaskRecord, 'index' | 'version'>,
-        isNew: boolean,
-      ) => {
-        const holders = holdersOf(workload, group.template(version), index)
-        const [doubt] = holders.flatMap(
-          (holder) => (isNew ? this.doubtOf(holder) : this.#rivalText(holder)) ?? [],
-        )
-        if (doubt !== undefined && !reasons.has(group.name)) reasons.set(group.name, doubt)
-        const awaitsSurvey = isNew && holders.filter((each) => this.#awaitsSurvey(each)).length > 0
-        return doubt === undefined && !awaitsSurvey
-      }
-      const pending = group.pending.filter((task) => isClear(task, true))
-      if (workload instanceof ServiceWorkload)
-        for (const task of group.members) isClear(task, false)
-      return pending.length === group.pending.length ? group : { ...group, pending }
-    })
+      for (const holder of workload.isLasting ? members.flatMap(holdersOf) : [])
+        note(name, this.#rivalText(holder))
+    }
     if (reasons.size > 0) this.#reasons.set(workload.record, reasons)
     else this.#reasons.delete(workload.record)
-    return { ...plan, groups }
   }
 
-  doubtOf(holder: Holder): string | undefined {
+  claimsOn(holder: Holder): RestoreClaim[] {
+    if (this.#surveys.isAwaited()) return [{ by: 'survey', isOfAll: true }]
+    const text = this.#doubtOf(holder)
+    if (text !== undefined) return [{ by: 'doubt', text }]
+    return this.#awaitsSurvey(holder) ? [{ by: 'survey', isOfAll: false }] : []
+  }
+
+  #doubtOf(holder: Holder): string | undefined {
     return this.#rivalText(holder) ?? this.#absenceText(holder)
   }
 
-  explain(group: string): string | undefined {
-    return this.#current().find(([name]) => name === group)?.[1]
+  explain(group: string): Reason | undefined {
+    return maybe('DATA_IN_DOUBT', this.#current().find(([name]) => name === group)?.[1])
   }
 
   doubts(): string[] {
@@ -169,11 +171,9 @@ export class RestoredVolumes implements VolumeChoices {
 
   /** An agent without tasks may have returned unnoticed. */
   #awaitsSurvey(holder: Holder): boolean {
-    const title = titleOf(holder)
-    if (this.#isSettled(bindingOf(this.#state, holder)) || this.#isSurveyed.get(title)) return false
-    this.#isSurveyed.set(title, false)
-    this.#look()
-    return true
+    return (
+      !this.#isSettled(bindingOf(this.#state, holder)) && !this.#isSurveyed.get(titleOf(holder))
+    )
   }
 
   #rivalText(holder: Holder): string | undefined {
@@ -212,11 +212,6 @@ export class RestoredVolumes implements VolumeChoices {
     }
     this.#state.records.put(RECORD, record)
   }
-}
-
-function holdersOf({ document: { name } }: Workload, template: Template, index: number): Holder[] {
-  const named = storageOf(name, template).map(([storage]) => ({ storage }))
-  return ownStorage(template) === undefined ? named : [{ service: name, index }, ...named]
 }
 
 function adoptLine(holder: Holder, binding: VolumeBinding): string {

@@ -7,27 +7,36 @@ import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Secret } from '../../../protocol/v1/resources.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
-import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { TaskGroup } from '../core/groups.ts'
+import type { LaunchHook } from '../core/launch-hook.ts'
 import { because } from '../core/reasons.ts'
-import type { Launch } from '../placement/launch/placed.ts'
-import { formerValueOf } from '../services/updates/secrets.ts'
-import { ServiceWorkload } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
-import { openSecret } from './store.ts'
+import { formerValueFor, openSecret, type SecretsState } from './store.ts'
 import { secretOf, secretsIn } from './uses.ts'
 
+export function secretsHook(state: SecretsState): LaunchHook {
+  return {
+    obstacleOf: (group) => lockedSecretOf(state, group),
+    bytesOf: ({ group, pendingTask }) =>
+      [...valuesFor(state, group, pendingTask.version).values()].reduce(
+        (sum, { data }) => sum + data.length,
+        0,
+      ),
+    addTo: (info, group, { version }) => withSecretValues(state, group, version, info),
+  }
+}
+
 /** By the name in the document. Those that the agent must have as files are left out. */
-function valuesFor(state: SchedulerState, group: TaskGroup, version: number) {
+function valuesFor(state: SecretsState, group: TaskGroup, version: number) {
   const values = new Map<string, Encrypted>()
-  if (state.secrets.stored.size === 0) return values
-  const workload = state.workloads.get(group.record)
+  if (state.stored.size === 0) return values
+  const { created_ms = 0 } = state.workloads.get(group.record)?.document ?? {}
+  const generation = group.generationOf?.(version)
   for (const name of secretsIn(group.template(version))) {
-    const secret = state.secrets.stored.get(secretOf(group.name, name))
+    const secret = state.stored.get(secretOf(group.name, name))
     const former =
-      workload instanceof ServiceWorkload
-        ? formerValueOf(secret, workload.document, version)
-        : undefined
+      generation === undefined
+        ? undefined
+        : formerValueFor(secret, { service: group.name, created_ms, generation })
     const value = (former ?? secret)?.value
     if (value !== undefined) values.set(name, value)
   }
@@ -35,8 +44,8 @@ function valuesFor(state: SchedulerState, group: TaskGroup, version: number) {
 }
 
 /** A secret of the pending tasks whose key is missing. They must wait, and not get an agent's file. */
-export function lockedSecretOf(state: SchedulerState, group: TaskGroup): Reason | undefined {
-  if (state.secrets.stored.size === 0) return undefined
+function lockedSecretOf(state: SecretsState, group: TaskGroup): Reason | undefined {
+  if (state.stored.size === 0) return undefined
   for (const version of new Set(group.pending.map((each) => each.version))) {
     for (const [name, value] of valuesFor(state, group, version)) {
       const secret = secretOf(group.name, name)
@@ -49,8 +58,8 @@ export function lockedSecretOf(state: SchedulerState, group: TaskGroup): Reason 
 }
 
 /** Replaces the references to secrets of the cluster. Checks keep theirs: they share the task's variables. */
-export function withSecretValues(
-  state: SchedulerState,
+function withSecretValues(
+  state: SecretsState,
   group: TaskGroup,
   version: number,
   task: TaskInfo,
@@ -75,32 +84,4 @@ export function withSecretValues(
     ...(variables && { command: { ...command, environment: { variables } } }),
     ...(container && volumes && { container: { ...container, volumes } }),
   }
-}
-
-/** An instance gets the names and addresses of up to 256 peers, and so does its health check. */
-const PEERS_MAX = 256
-const PEER_BYTES = 48
-
-/**
- * The launches on one offer that fit into one message of the broker, with their secrets, files and
- * peers. The others wait for the rest of the offer to come back. A gang cannot be split.
- */
-export function withinOneMessage(state: SchedulerState, launches: readonly Launch[]): Launch[] {
-  const limit = state.cx.maxPayload / 4
-  let bytes = 0
-  return launches.filter((launch, index) => {
-    if (bytes <= limit) bytes += bytesOf(state, launch, index)
-    if (index === 0 || launch.group.together || bytes <= limit) return true
-    state.dirty.add(launch.group.record)
-    return false
-  })
-}
-
-/** An estimate. `index`: the number of launches before it, which may be its peers. */
-function bytesOf(state: SchedulerState, { group, pendingTask }: Launch, index: number): number {
-  const template = group.template(pendingTask.version)
-  const peers = group.run === undefined ? Math.min(group.members.length + index, PEERS_MAX) : 0
-  const values = [...valuesFor(state, group, pendingTask.version).values()]
-  const each = values.reduce((sum, { data }) => sum + data.length, peers * PEER_BYTES)
-  return each * tasksOf(template).length + JSON.stringify(template).length
 }

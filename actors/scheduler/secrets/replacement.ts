@@ -3,8 +3,7 @@
  * all values with it, and drops every other key. The last two steps follow from the record, so a new
  * leader finishes them, and a key that returns with a scheduler or a backup is dropped again.
  */
-import { decode, encode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply } from '../../../protocol/errors.ts'
+import { err, ok } from '../../../protocol/result.ts'
 import {
   checkReplaceKey,
   type KeyReplaced,
@@ -14,9 +13,16 @@ import {
 } from '../../../protocol/secret-keys.ts'
 import { type Encrypted, encrypt } from '../../../src/security/secrets/index.ts'
 import { invalid } from '../core/reasons.ts'
-import type { StoredRecord } from '../core/store.ts'
-import type { SchedulerState } from '../state.ts'
-import { openSecret, type StoredSecret, secretPrefix, secretValue } from './store.ts'
+import { serve } from '../core/requests.ts'
+import { afterEach } from '../core/state.ts'
+import { type StoredRecord, storedAs } from '../core/store.ts'
+import {
+  openSecret,
+  type SecretsState,
+  type StoredSecret,
+  secretPrefix,
+  secretValue,
+} from './store.ts'
 
 interface KeyRecord {
   /** The id of the only key for new values. */
@@ -30,60 +36,54 @@ interface KeyRecord {
 const REQUESTS_MAX = 10
 const WRITES_MAX = 16
 
-export function serveKeyReplacement(state: SchedulerState, loaded: readonly StoredRecord[]): void {
-  const { cx } = state
-  const record = loaded.find(({ name }) => name === keyRecord)?.document as KeyRecord | undefined
-  const replacement = new Replacement(state, record)
-  cx.subscribe(replaceKeySubject(cx.cluster), ({ data, reply }) => {
-    if (reply === undefined) return
-    const decoded = decode(data)
-    const request = decoded.ok ? decoded.value.value : undefined
-    const problem = checkReplaceKey(request)
-    const answer =
-      problem === undefined
-        ? replacement.request(request as ReplaceKey)
-        : errorReply(invalid(problem))
-    cx.publish(reply, encode(answer, formatOf(data)))
+export function serveKeyReplacement(state: SecretsState, loaded: readonly StoredRecord[]): void {
+  const replacement = new Replacement(state, storedAs<KeyRecord>(loaded, keyRecord))
+  serve(state.cx, replaceKeySubject(state.cx.cluster), ({ value, respond, message }) => {
+    if (message.reply === undefined) return
+    const problem = checkReplaceKey(value)
+    respond(
+      problem === undefined ? ok(replacement.request(value as ReplaceKey)) : err(invalid(problem)),
+    )
   })
 }
 
 class Replacement {
-  readonly #state: SchedulerState
+  readonly #state: SecretsState
   /** As it is written. */
   #record: KeyRecord | undefined
   /** To be written when a quorum has its key. */
   #next: KeyRecord | undefined
   #isWriting = false
 
-  constructor(state: SchedulerState, record: KeyRecord | undefined) {
+  constructor(state: SecretsState, record: KeyRecord | undefined) {
     this.#state = state
     this.#record = record
-    state.secrets.keys.onExchange = () => this.#advance()
+    state.keys.onExchange = () => this.#advance()
     if (record === undefined) return
-    state.secrets.keys.useOnly(record.current)
-    state.secrets.keys.start()
+    state.keys.useOnly(record.current)
+    state.keys.start()
   }
 
   request({ id }: ReplaceKey): KeyReplaced {
-    const { cx, secrets } = this.#state
+    const { cx, keys, stored } = this.#state
     const { requests = [], current = '' } = this.#record ?? {}
     if (!requests.includes(id) && this.#next === undefined && !this.#isWriting) {
       cx.log('info', 'replaces the key of the secrets')
       this.#next = {
-        current: secrets.keys.make(),
+        current: keys.make(),
         requests: [id, ...requests].slice(0, REQUESTS_MAX),
       }
     }
-    const { answering, silent } = secrets.keys.holdersOfOthers(current)
+    const { answering, silent } = keys.holdersOfOthers(current)
     const done = requests.includes(id) && !this.#isWriting && answering.length === 0
-    const isOnly = secrets.keys.isStored(current) && secrets.keys.ids.length === 1
+    const isOnly = keys.isStored(current) && keys.ids.length === 1
     if (!done || !isOnly) return { done: false, silent: [], locked: [] }
-    const locked = [...secrets.stored.keys()].filter((name) => !secretValue(this.#state, name))
+    const locked = [...stored.keys()].filter((name) => !secretValue(this.#state, name))
     return { done, silent, locked }
   }
 
   #advance(): void {
-    const { keys } = this.#state.secrets
+    const { keys } = this.#state
     const record = this.#record
     if (this.#isWriting || !keys.hasQuorum) return
     // The key is lost. Secrets that are set again need another.
@@ -94,31 +94,31 @@ class Replacement {
   }
 
   #switchTo(next: KeyRecord): void {
-    const { records, secrets } = this.#state
-    if (!secrets.keys.isStored(next.current)) return
+    const { records, keys } = this.#state
+    if (!keys.isStored(next.current)) return
     this.#isWriting = true
     records.put(keyRecord, next, () => {
       this.#record = next
       this.#next = undefined
-      secrets.keys.useOnly(next.current)
+      keys.useOnly(next.current)
       this.#resume()
     })
   }
 
   #retireOthers(record: KeyRecord): void {
-    const { records, secrets } = this.#state
-    const dropped = secrets.keys.ids.filter((id) => id !== record.current)
+    const { records, keys, stored } = this.#state
+    const dropped = keys.ids.filter((id) => id !== record.current)
     if (dropped.length === 0) return
     this.#isWriting = true
     let writes = 0
-    for (const [name, secret] of secrets.stored) {
+    for (const [name, secret] of stored) {
       if (writes < WRITES_MAX && this.#encryptAgain(name, secret, record.current)) writes++
     }
     this.#whenSecretsWritten(() => {
       if (writes > 0) return this.#resume()
       // This write fails if a later leader has recorded a key, which this one must not drop.
       records.put(keyRecord, { ...record, dropped }, () => {
-        secrets.keys.drop(dropped)
+        keys.drop(dropped)
         this.#resume()
       })
     })
@@ -126,13 +126,13 @@ class Replacement {
 
   /** Returns whether the secret had a value under another key. */
   #encryptAgain(name: string, secret: StoredSecret, current: string): boolean {
-    const { cx, records, secrets } = this.#state
+    const { cx, records, keys } = this.#state
     let isChanged = false
     const again = (value: Encrypted) => {
       const plain = value.key === current ? undefined : openSecret(this.#state, name, value)
       if (plain === undefined) return value
       isChanged = true
-      return encrypt(name, plain, secrets.keys.get(current)!, cx.random)
+      return encrypt(name, plain, keys.get(current)!, cx.random)
     }
     secret.value = again(secret.value)
     secret.former = secret.former.map((each) =>
@@ -143,11 +143,8 @@ class Replacement {
   }
 
   #whenSecretsWritten(then: () => void): void {
-    const { records, secrets } = this.#state
-    let left = secrets.stored.size + 1
-    const written = () => --left === 0 && then()
-    for (const name of secrets.stored.keys()) records.whenWritten(secretPrefix + name, written)
-    written()
+    const { records, stored } = this.#state
+    afterEach(stored.keys(), (name, done) => records.whenWritten(secretPrefix + name, done), then)
   }
 
   #resume(): void {

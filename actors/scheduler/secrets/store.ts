@@ -1,6 +1,9 @@
 /** The secrets of the cluster: one record for each, whose values are encrypted. */
+import { isDeepStrictEqual } from 'node:util'
 import { decrypt, type Encrypted } from '../../../src/security/secrets/index.ts'
-import type { Keys } from './keys.ts'
+import { type Core, type PendingRemoval, removeRecord } from '../core/state.ts'
+import { type StoredRecord, storedUnder } from '../core/store.ts'
+import { Keys } from './keys.ts'
 
 /** The leader keeps them in memory. */
 export const TOTAL_BYTES_MAX = 64 * 1024 * 1024
@@ -21,43 +24,72 @@ export interface StoredSecret {
 export interface FormerValue {
   /** Absent: the secret did not exist, so they use the agents' file. */
   readonly value?: Encrypted
-  readonly holders: readonly Holder[]
+  readonly holders: readonly SecretHolder[]
 }
 
 /** The instances of one generation of a service (services/service.ts). */
-export interface Holder {
+export interface SecretHolder {
   readonly service: string
   /** Tells the service from a later one with its name. */
   readonly created_ms: number
   readonly generation: number
 }
 
-export interface Secrets {
+export interface SecretsState extends Core {
   /** By full name. */
   readonly stored: Map<string, StoredSecret>
   readonly keys: Keys
 }
 
-interface HasSecrets {
-  readonly secrets: Secrets
+/** @param onKeysAdded tasks and routes may have waited for them */
+export function loadSecrets(
+  core: Core,
+  loaded: readonly StoredRecord[],
+  onKeysAdded: () => void,
+): SecretsState {
+  const stored = new Map(storedUnder<StoredSecret>(loaded, secretPrefix))
+  const keys = new Keys(core.cx, onKeysAdded)
+  if (stored.size > 0) keys.start()
+  return { ...core, stored, keys }
 }
 
-export function hasSecret({ secrets }: HasSecrets, name: string): boolean {
-  return secrets.stored.has(name)
+export function saveSecret(
+  { stored, records }: SecretsState,
+  name: string,
+  secret: StoredSecret,
+  then?: () => void,
+): void {
+  stored.set(name, secret)
+  records.put(secretPrefix + name, secret, then)
+}
+
+export function removeSecret(state: SecretsState, name: string, removal: PendingRemoval): void {
+  state.stored.delete(name)
+  removeRecord(state, secretPrefix + name, () => state.stored.has(name), removal)
+}
+
+/** The former value that these instances hold; undefined if they get the current one. */
+export function formerValueFor(
+  secret: StoredSecret | undefined,
+  holder: SecretHolder,
+): FormerValue | undefined {
+  return secret?.former.find(({ holders }) =>
+    holders.some((each) => isDeepStrictEqual(each, holder)),
+  )
 }
 
 /** The current value. Undefined if there is no such secret, or while its key is missing. */
-export function secretValue(state: HasSecrets, name: string): Uint8Array | undefined {
-  const secret = state.secrets.stored.get(name)
+export function secretValue(state: SecretsState, name: string): Uint8Array | undefined {
+  const secret = state.stored.get(name)
   return secret && openSecret(state, name, secret.value)
 }
 
 /** Undefined while its key is missing. */
 export function openSecret(
-  { secrets }: HasSecrets,
+  { keys }: SecretsState,
   name: string,
   value: Encrypted,
 ): Uint8Array | undefined {
-  const key = secrets.keys.get(value.key)
+  const key = keys.get(value.key)
   return key && decrypt(name, value, key)
 }

@@ -1,12 +1,13 @@
-/** Which services and jobs use a secret. */
+/** Which secrets documents and workloads use. */
+import type { Reason } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
+import { missingSecretWarning } from '../../../protocol/work/secrets.ts'
 import { tasksOf, type WithParts } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
-import { routesOf } from '../../../src/workloads/traffic.ts'
+import { because } from '../core/reasons.ts'
+import type { Core } from '../core/state.ts'
 import type { Workload } from '../core/workload.ts'
-import type { Job } from '../jobs/job.ts'
-import { type Service, versionOf } from '../services/service.ts'
-import type { SchedulerState } from '../state.ts'
+import type { SecretsState } from './store.ts'
 
 /** Each evaluation asks for every document. */
 const knownSecrets = new WeakMap<object, readonly string[]>()
@@ -25,41 +26,23 @@ export function secretOf(workload: string, secret: string): string {
   return qualifyName(secret, roleOfName(workload))
 }
 
-/** The versions whose instances run, or may be launched without a further request. */
-export function activeVersions({ target, update, members }: Service): number[] {
-  return [...new Set([target, update?.from ?? target, ...members.map(({ version }) => version)])]
-}
-
-export function versionUses(service: Service, version: number, secret: string): boolean {
-  const template = versionOf(service, version)?.template
-  return (
-    template !== undefined &&
-    secretsIn(template).some((each) => secretOf(service.name, each) === secret)
-  )
-}
-
 /** By the full name of a secret, whether it is set or not. */
-export function usersOfSecrets({ workloads }: SchedulerState): Map<string, Workload[]> {
+export function usersOfSecrets({ workloads }: Core): Map<string, Workload[]> {
   const users = new Map<string, Workload[]>()
   for (const workload of workloads.values()) {
-    const { document } = workload
-    const names =
-      'runs' in document ? namesInJob(document as Job) : namesInService(document as Service)
-    for (const name of new Set(names.map((each) => secretOf(document.name, each))))
-      users.set(name, [...(users.get(name) ?? []), workload])
+    const names = workload.secrets().map((each) => secretOf(workload.document.name, each))
+    for (const name of new Set(names)) users.set(name, [...(users.get(name) ?? []), workload])
   }
   return users
 }
 
-function namesInService(service: Service): string[] {
-  const templates = activeVersions(service).flatMap(
-    (each) => versionOf(service, each)?.template ?? [],
-  )
-  const certificates = routesOf(service.document).flatMap(({ tls }) => tls ?? [])
-  return [...templates.flatMap(secretsIn), ...certificates]
-}
-
-function namesInJob({ document, runs }: Job): string[] {
-  const open = runs.filter(({ state }) => state !== 'finished').map((run) => run.document)
-  return [...new Set([document, ...open])].flatMap(secretsIn)
+export function secretWarnings(
+  { stored }: SecretsState,
+  name: string,
+  document: TaskDocument & WithParts,
+): Reason[] {
+  return secretsIn(document)
+    .map((secret) => secretOf(name, secret))
+    .filter((secret) => !stored.has(secret))
+    .map((secret) => because('SECRET_MISSING', missingSecretWarning(secret), { secret }))
 }

@@ -2,35 +2,22 @@
 import type { Finding } from '../../../protocol/work/index.ts'
 import { conditionOf, dependencyName, mayComplete } from '../../../src/workloads/lifecycle.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
-import type { SchedulerState } from '../state.ts'
-import { type ServiceWorkload, servicePrefix } from './workload.ts'
+import { cycleAmong } from '../core/cycles.ts'
+import { because } from '../core/reasons.ts'
+import type { Core } from '../core/state.ts'
+import { serviceOf } from './workload.ts'
 
-/** Services that would wait for each other for ever, as `a, b, a`. */
+/** Services that would wait for each other for ever, once these documents are applied. */
 export function findDependencyCycle(
-  state: SchedulerState,
-  { service }: Pick<WorkloadDocuments, 'service'>,
+  state: Core,
+  given: WorkloadDocuments['service'],
 ): string | undefined {
-  const after = (name: string): readonly string[] => {
-    const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
-    return (service[name] ?? present?.document.document)?.after.map(dependencyName) ?? []
-  }
-  const done = new Set<string>()
-  const walk = (name: string, path: readonly string[]): string | undefined => {
-    const from = path.indexOf(name)
-    if (from >= 0) return [...path.slice(from), name].join(', ')
-    if (done.has(name)) return undefined
-    done.add(name)
-    for (const other of after(name)) {
-      const cycle = walk(other, [...path, name])
-      if (cycle !== undefined) return cycle
-    }
-    return undefined
-  }
-  for (const name of Object.keys(service)) {
-    const cycle = walk(name, [])
-    if (cycle !== undefined) return cycle
-  }
-  return undefined
+  return cycleAmong(Object.keys(given), (name) => {
+    const document =
+      (Object.hasOwn(given, name) ? given[name] : undefined) ??
+      serviceOf(state, name)?.document.document
+    return document?.after.map(dependencyName).reverse() ?? []
+  })
 }
 
 /** Why a service would wait for ever for another to complete, once the documents are applied. */
@@ -51,4 +38,10 @@ export function* conditionRefusals(
       yield { code: 'INVALID_FIELD', message, kind: 'service', name, field: 'after' }
     }
   }
+}
+
+export function cycleRefusals(state: Core, given: WorkloadDocuments['service']): Finding[] {
+  const cycle = findDependencyCycle(state, given)
+  if (cycle === undefined) return []
+  return [because('DEPENDENCY_CYCLE', `each of these services waits for the next one: ${cycle}`)]
 }

@@ -1,6 +1,4 @@
 /** Runs a command inside a running instance, as `meseta task exec` does (protocol/sessions.ts). */
-import { decode, encode } from '../../../protocol/codec.ts'
-import type { Failure } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import {
@@ -9,11 +7,10 @@ import {
   WriteSession,
   writeSessionBytesMax,
 } from '../../../protocol/sessions.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
-import { subjects } from '../../../protocol/subjects.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { ask } from '../core/requests.ts'
 
 export interface Exec {
   readonly agentId: string
@@ -37,7 +34,7 @@ export function exec(cx: Context, given: Exec, then: (output: Result<string>) =>
   const { agentId, container, principal, command, input, timeoutMs } = given
   const container_id = { value: cx.newId(), parent: container }
   const name = `exec ${container_id.value}`
-  const subject = subjects(cx.cluster).agentCall(agentId)
+  const to = { agent: agentId, principal, timeoutMs: REQUEST_MS }
   let isOver = false
 
   const finish = (output: Result<string>) => {
@@ -46,29 +43,26 @@ export function exec(cx: Context, given: Exec, then: (output: Result<string>) =>
     then(output)
   }
   const abort = (problem: string) => {
-    ask(WriteSession, { write_session: { container_id, end: true } }, () => {})
+    call(WriteSession, { write_session: { container_id, end: true } }, () => {})
     finish(err(problem))
   }
-  function ask<M extends Message>(
+  function call<M extends Message>(
     message: M,
     payload: Omit<Payload<M>, 'type'>,
     next: (reply: Reply<M>) => void,
   ) {
-    const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, principal))
-    cx.request(subject, call, { timeoutMs: REQUEST_MS }, (outcome) => {
+    ask(cx, to, message, payload, (answer) => {
       if (isOver) return
-      const decoded = outcome.ok ? decode(outcome.value) : undefined
-      if (!decoded?.ok) return abort('could not run: the agent does not answer')
-      const { error } = decoded.value.value as { readonly error?: Failure }
-      if (error === undefined) next(decoded.value.value as Reply<M>)
-      else finish(err(`could not run: ${error.message}`))
+      if (answer === undefined) abort('could not run: the agent does not answer')
+      else if (answer.ok) next(answer.value)
+      else finish(err(`could not run: ${answer.error.message}`))
     })
   }
 
   const write = (rest: Uint8Array): void => {
     const data = rest.subarray(0, writeSessionBytesMax)
     const piece = data.length > 0 ? { data } : { close: true }
-    ask(WriteSession, { write_session: { container_id, ...piece } }, ({ write_session }) => {
+    call(WriteSession, { write_session: { container_id, ...piece } }, ({ write_session }) => {
       if (!write_session.taken) cx.after(`${name} input`, PAUSE_MS, () => isOver || write(rest))
       else if (data.length > 0) write(rest.subarray(data.length))
       else read(Buffer.alloc(0), Buffer.alloc(0))
@@ -79,7 +73,7 @@ export function exec(cx: Context, given: Exec, then: (output: Result<string>) =>
     const request = { container_id, ...offsets, wait_ms: WAIT_MS, forget: true }
     if (stdout.length + stderr.length > OUTPUT_BYTES_MAX) abort('printed more than 2 MB')
     else
-      ask(ReadSession, { read_session: request }, ({ read_session: more }) => {
+      call(ReadSession, { read_session: request }, ({ read_session: more }) => {
         if (more.exit_code === undefined)
           read(Buffer.concat([stdout, more.stdout]), Buffer.concat([stderr, more.stderr]))
         else if (more.exit_code === 0) finish(ok(stdout.toString()))
@@ -91,7 +85,7 @@ export function exec(cx: Context, given: Exec, then: (output: Result<string>) =>
   }
 
   cx.after(name, timeoutMs, () => abort(`did not end within ${timeoutMs / 1000} s`))
-  ask(OpenSession, { open_session: { container_id, command } }, () => write(Buffer.from(input)))
+  call(OpenSession, { open_session: { container_id, command } }, () => write(Buffer.from(input)))
 }
 
 /** Output that is short and harmless enough for a log or a terminal. */

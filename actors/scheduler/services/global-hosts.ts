@@ -16,7 +16,6 @@ import { Constraints, SpreadCounts } from '../placement/constraints.ts'
 import type { RemainingOffer } from '../placement/fit.ts'
 import { freeAgents } from '../placement/forecast.ts'
 import { FRESH_MS, type Survey } from '../placement/survey.ts'
-import type { SchedulerState } from '../state.ts'
 import { isGlobal } from './global.ts'
 import {
   type GlobalHost,
@@ -25,6 +24,7 @@ import {
   versionOf,
   versionToLaunch,
 } from './service.ts'
+import type { ServicesState } from './state.ts'
 
 /** Between two surveys of a small cluster. */
 const QUICK_MS = 2000
@@ -42,9 +42,9 @@ interface Match {
 const inputs = new WeakMap<Service, readonly unknown[]>()
 
 /** Brings the hosts and the count up to date. Returns whether they changed. */
-export function followHosts(state: SchedulerState, service: Service, record: string): boolean {
+export function followHosts(state: ServicesState, service: Service, record: string): boolean {
   if (!isGlobal(service)) return service.hosts !== undefined && delete service.hosts
-  const { surveyor, cx } = state
+  const { surveyor, cx } = state.placement
   const survey = surveyor.last
   const pauseMs = (survey?.agents.length ?? 0) <= QUICK_AGENTS_MAX ? QUICK_MS : FRESH_MS
   if (!surveyor.isFresh(pauseMs)) {
@@ -67,11 +67,11 @@ export function followHosts(state: SchedulerState, service: Service, record: str
 }
 
 /** By agent id. */
-function matchesOf(state: SchedulerState, service: Service, survey: Survey): Map<string, Match> {
+function matchesOf(state: ServicesState, service: Service, survey: Survey): Map<string, Match> {
   const { name, document, members, homes = {} } = service
   const { template } = versionOf(service, versionToLaunch(service)) as Version
   const roles = rolesOfName(state.roles, name)
-  const constraints = new Constraints(document.place, state.region)
+  const constraints = new Constraints(document.place, state.master.region)
   const features = featuresOf(template)
   const own = new Map(members.map((task) => [task.agent_id, task]))
   const others = [...state.tasks.values()]
@@ -153,7 +153,7 @@ function indexesOf(
   }
   const bindings = Object.entries(homes).map(([index, each]) => ({ ...each, index: Number(index) }))
   for (const claim of [...members, ...bindings, ...hosts]) give(claim)
-  // The agent has returned with a new id (moved-volumes.ts).
+  // The agent has returned with a new id (data/volumes/moved.ts).
   const byHost = new Map([...matches].map(([id, { host }]) => [host, id]))
   for (const { agent_id, host, index } of bindings)
     if (!active.has(agent_id)) give({ agent_id: byHost.get(host) ?? '', index })

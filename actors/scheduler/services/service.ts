@@ -6,8 +6,7 @@ import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Preemptions } from '../core/preemptions.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { HasIdempotencyRecords, Restorable } from '../core/workload.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
+import type { WorkloadRecord } from '../core/workload.ts'
 
 /** The fields of a document that change without a restart. */
 export type Settings = Omit<ServiceDocument, keyof Template>
@@ -79,11 +78,7 @@ export interface GlobalHost {
   }
 }
 
-export interface Service extends HasIdempotencyRecords, Restorable {
-  readonly name: string
-  readonly created_ms: number
-  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
-  readonly owner?: string
+export interface Service extends WorkloadRecord {
   /** The last login that applied a document with `scale.demand`. The commands run with its rights. */
   scaled_by?: string
   /** That login was in a team. The masters may forget this, and take the name for an operator's. */
@@ -120,12 +115,10 @@ export interface Service extends HasIdempotencyRecords, Restorable {
   /** Instances that end or have ended for another role, until they are replaced (preemption.ts). */
   preempted?: readonly PreemptedInstance[]
   preemptions?: Preemptions
-  /** Where its instances keep their data. */
-  homes?: Record<string, VolumeBinding>
+
   /** How many of its first instances may be members of its replicated state (state-replicas.ts). */
   state_holders?: number
-  /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
-  addresses?: readonly number[]
+
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
   shares?: Readonly<Record<string, number>>
   /** When it claimed each part of its route (route-claims.ts). Default: `created_ms`. */
@@ -216,4 +209,14 @@ export function hasWantedVersion(service: Service, { version }: TaskRecord): boo
 
 export function failureText([index, { count, reason }]: [string, Failures]): string {
   return `instance ${index} failed ${count === 1 ? 'once' : `${count} times`}: ${reason}`
+}
+
+/** The versions whose instances run, or may be launched without a further request. */
+export function activeVersions({ target, update, members }: Service): number[] {
+  return [...new Set([target, update?.from ?? target, ...members.map(({ version }) => version)])]
+}
+
+/** The template that a missing instance would get now. */
+export function templateToLaunch(service: Service): Template {
+  return (versionOf(service, versionToLaunch(service)) as Version).template
 }

@@ -3,8 +3,8 @@
  * gives up, which takes more than a minute. Only what operators are shown depends on this.
  */
 import { GetAgentHealth } from '../../../protocol/operator/index.ts'
-import { readMasterList } from '../core/requests.ts'
-import type { SchedulerState } from '../state.ts'
+import { readList } from '../core/requests.ts'
+import type { Core } from '../core/state.ts'
 
 const FRESH_MS = 2000
 /** Answers must also come while no master leads. */
@@ -12,40 +12,32 @@ const WAIT_MS = 500
 /** Agents need a moment to find a new leader. */
 const ELECTION_MS = 10_000
 
-interface Known {
-  silent: ReadonlySet<string>
-  askedMs: number
-  /** Set while an answer is awaited. */
-  waiting?: Array<(silent: ReadonlySet<string>) => void> | undefined
-}
+export class SilentAgents {
+  /** The last known ones, if the master does not tell. */
+  ids: ReadonlySet<string> = new Set()
+  readonly #core: Core
+  readonly #readers: Array<() => void> = []
+  #askedMs = Number.NEGATIVE_INFINITY
 
-const known = new WeakMap<SchedulerState, Known>()
+  constructor(core: Core) {
+    this.#core = core
+  }
 
-/** Calls `then` with their ids, or with the last known ones if the master does not tell. */
-export function withSilentAgents(
-  state: SchedulerState,
-  then: (silent: ReadonlySet<string>) => void,
-): void {
-  const { cx } = state
-  const own = known.get(state) ?? { silent: new Set(), askedMs: Number.NEGATIVE_INFINITY }
-  known.set(state, own)
-  if (own.waiting !== undefined) return void own.waiting.push(then)
-  if (state.tasks.size === 0 || cx.monotonic() - own.askedMs < FRESH_MS) {
-    then(own.silent)
-    return
+  whenFresh(then: () => void): void {
+    const { cx, tasks } = this.#core
+    const isFresh = tasks.size === 0 || cx.monotonic() - this.#askedMs < FRESH_MS
+    if (isFresh && this.#readers.length === 0) return void then()
+    if (this.#readers.push(then) > 1) return
+    this.#askedMs = cx.monotonic()
+    const end = () => {
+      for (const reader of this.#readers.splice(0)) reader()
+    }
+    cx.after('silent agents', WAIT_MS, end)
+    readList(cx, GetAgentHealth, end, ({ get_agent_health: { agents, leading_ms } }) => {
+      const isSilent = (state: string) =>
+        state === 'disconnected' || (state === 'awaited' && leading_ms > ELECTION_MS)
+      this.ids = new Set(agents.filter(({ state }) => isSilent(state)).map(({ id }) => id))
+      end()
+    })
   }
-  own.askedMs = cx.monotonic()
-  own.waiting = [then]
-  const end = () => {
-    const { waiting = [] } = own
-    own.waiting = undefined
-    for (const each of waiting) each(own.silent)
-  }
-  cx.after('silent agents', WAIT_MS, end)
-  readMasterList(cx, GetAgentHealth, end, ({ get_agent_health: { agents, leading_ms } }) => {
-    const isSilent = (state: string) =>
-      state === 'disconnected' || (state === 'awaited' && leading_ms > ELECTION_MS)
-    own.silent = new Set(agents.filter(({ state }) => isSilent(state)).map(({ id }) => id))
-    end()
-  })
 }

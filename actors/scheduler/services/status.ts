@@ -16,12 +16,11 @@ import type { Preemptions } from '../core/preemptions.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { explainStorage } from '../data/watch.ts'
 import { loginsState } from '../logins/list.ts'
 import { explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
-import type { SchedulerState } from '../state.ts'
 import { completedIn, completedInstances } from './completions.ts'
+import { explainStorage } from './data-status.ts'
 import { explainHosts, hasNeededInstances, isGlobal, neededCount } from './global.ts'
 import { explainPreempted } from './preemption.ts'
 import {
@@ -35,16 +34,16 @@ import {
   type Service,
   type Version,
 } from './service.ts'
+import type { ServicesState } from './state.ts'
 import { explainUnserved } from './traffic/unserved.ts'
 import { awaitsPromotion } from './updates/updates.ts'
 import { documentOfVersion } from './updates/versions.ts'
 import { checkText, PROVEN_MS, type ServiceWorkload } from './workload.ts'
 
 export function serviceState(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   sees: SeesFramework,
-  silentAgents: ReadonlySet<string>,
 ): ServiceState {
   const nowMs = state.cx.now()
   const service = workload.document
@@ -52,7 +51,7 @@ export function serviceState(
   const demand = document.scale?.demand === undefined ? undefined : workload.demand
   const repeated = repeatedFailureOf(service, nowMs)
   const doubtful = members.filter(
-    (task) => silentAgents.has(task.agent_id) && isAvailable(service, task, nowMs),
+    (task) => state.silentAgents.ids.has(task.agent_id) && isAvailable(service, task, nowMs),
   )
   const direct = reasonsOf(state, workload, sees)
   const other =
@@ -117,12 +116,12 @@ function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {
 }
 
 /** What only the answer about one service has. */
-export function serviceDetails(state: SchedulerState, service: Service): ServiceDetails {
+export function serviceDetails(state: ServicesState, service: Service): ServiceDetails {
   const { name, created_ms, failures, target, deployments = [] } = service
   const [, failure] = failureOf(failures, target, state.cx.now()) ?? []
   const roles = rolesOfName(state.roles, name)
   const unfit: Record<string, number> = {}
-  for (const cause of state.placementFailures.get(name)?.values() ?? []) {
+  for (const cause of state.placement.placementFailures.get(name)?.values() ?? []) {
     const kind = cause.lacks?.[0] ?? (cause.isAboutPorts ? 'ports' : 'place')
     unfit[kind] = (unfit[kind] ?? 0) + 1
   }
@@ -151,14 +150,14 @@ function isCompleted(service: Service): boolean {
 
 /** Why the service is not running as it should. The most direct cause wins. */
 function reasonsOf(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   sees: SeesFramework,
 ): Array<Reason | undefined> {
   const { failures, target, update } = workload.document
   const failure = failureOf(failures, target, state.cx.now())
   const first =
-    explainStorage(state, workload) ??
+    explainStorage(state.data, workload) ??
     maybe('UPDATE_PAUSED', update?.paused) ??
     explainAwaited(workload) ??
     (failure && explainFailure(failure))
@@ -167,7 +166,7 @@ function reasonsOf(
   const wanted = state.plans.get(workload.record)?.groups.find(({ pending }) => pending.length > 0)
   if (hosts || !wanted)
     return [uncheckedOf(workload) ?? hosts ?? maybe('MOVING', movesOf(workload.document))]
-  const placement = explainWait(state, wanted, sees)
+  const placement = explainWait(state.placement, wanted, sees)
   const [index] = workload.crowded(state.cx.now())
   if (index === undefined)
     return placement.length > 0 ? placement : [because('AWAITS_OFFER', 'waits for an offer')]

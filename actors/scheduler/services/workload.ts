@@ -3,15 +3,27 @@
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { exitStatusOf } from '../../../src/client/task.ts'
+import { dependencyName } from '../../../src/workloads/lifecycle.ts'
+import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
-import type { TaskGroup } from '../core/groups.ts'
+import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { isPreempted, withPreemption } from '../core/preemptions.ts'
+import type { Core } from '../core/state.ts'
 import { backoffMs, causeOfFailure, type TaskRecord } from '../core/task-records.ts'
-import type { EvaluationContext, Plan, Workload } from '../core/workload.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
-import { priorityOf } from '../placement/victims.ts'
+import {
+  type EvaluationContext,
+  type Plan,
+  priorityOf,
+  type Rollout,
+  servicePrefix,
+  type Wanted,
+  type Workload,
+  type WorkloadRecord,
+} from '../core/workload.ts'
+import { sentAddresses } from '../files/sent-files.ts'
+import { secretsIn } from '../secrets/uses.ts'
 import { completes, recordCompletion } from './completions.ts'
 import type { Awaited } from './conditions.ts'
 import { isGlobal } from './global.ts'
@@ -24,11 +36,22 @@ import {
 } from './preemption.ts'
 import { decide, settle } from './reconciler.ts'
 import type { Estimate } from './scaling/autoscale-policy.ts'
-import { hasStorage, isReady, type Service, type Version, versionOf } from './service.ts'
+import {
+  activeVersions,
+  hasStorage,
+  hasWantedVersion,
+  isReady,
+  type Service,
+  templateToLaunch,
+  type Version,
+  versionOf,
+} from './service.ts'
 import { stateVariables } from './state-replicas.ts'
+import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.ts'
+import { peerVariables } from './traffic/peers.ts'
 import { initDeployments, trackDeployments } from './updates/deployments.ts'
 import { abandonUpdate } from './updates/updates.ts'
-import { recoverOutcomes } from './updates/versions.ts'
+import { generationOf, recoverOutcomes } from './updates/versions.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
 export const PROVEN_MS = 600_000
@@ -39,8 +62,6 @@ const POLL_MS = 1000
 /** Enough to hear of a drain, and to change the routes. */
 const NOTICE_SECONDS = 5
 const FAILED_TASKS_MAX = 10
-
-export const servicePrefix = 'service/'
 
 /** What a service needs from the rest of the scheduler. */
 export interface ServiceContext {
@@ -56,10 +77,7 @@ export interface ServiceContext {
   followDemand(workload: ServiceWorkload): void
   /** Asks its engine to move the work off preempted instances. */
   retirePreempted(workload: ServiceWorkload): void
-  /** The instances that are stopped while their data is copied. */
-  heldIndexes(name: string): readonly number[]
-  /** Finds out why instances wait for their data. */
-  watchData(): void
+  find(name: string): Service | undefined
   /** Writes the record. Kills wait for that. */
   save(workload: ServiceWorkload): void
   /** A revert has replaced the document of the service. */
@@ -79,6 +97,7 @@ export interface Demand {
 
 export class ServiceWorkload implements Workload {
   readonly record: string
+  readonly isLasting = true
   document: Service
   demand: Demand | undefined
   readonly #context: ServiceContext
@@ -113,16 +132,7 @@ export class ServiceWorkload implements Workload {
     const isBlocked = this.#isBlocked()
     const crowded = new Set(this.crowded(nowMs))
     const decision = decide(this.document, { ...context, isBlocked, crowded })
-    const { replacing } = decision
-    const held = this.#context.heldIndexes(this.document.name)
-    const pending = decision.pending.filter(({ index }) => !held.includes(index))
-    const kills = [...new Set([...decision.kills, ...this.#stopped()])]
-    if (pending.some(({ binding }) => binding?.used)) this.#context.watchData()
-    if (kills.length > 0) {
-      const ending = [...this.document.members.filter((task) => task.ending), ...kills]
-      this.document.ending = ending.map(({ task_id }) => task_id)
-      this.#context.save(this)
-    }
+    const { pending, replacing, kills } = decision
     const waiting = isBlocked ? [] : replacing
     this.#waitingSinceMs = new Map(
       waiting.map((index) => [index, this.#waitingSinceMs.get(index) ?? nowMs]),
@@ -139,16 +149,17 @@ export class ServiceWorkload implements Workload {
     }
   }
 
-  /** In place of `settle` and `decide`: nothing starts, and only a transfer ends an instance. */
+  /** In place of `settle` and `decide`: nothing starts or ends. */
   standStill(nowMs: number): Plan {
     restartDeadline(this.document, nowMs)
-    return { groups: [this.#group([])], kills: this.#stopped(), nextEvaluationMs: nowMs + POLL_MS }
+    return { groups: [this.#group([])], kills: [], nextEvaluationMs: nowMs + POLL_MS }
   }
 
-  /** The instances that must end for a transfer of their data. */
-  #stopped(): TaskRecord[] {
-    const held = this.#context.heldIndexes(this.document.name)
-    return this.document.members.filter((task) => held.includes(task.index) && task.ending !== true)
+  /** They may get their SIGTERM, so the next leader must keep the decision. */
+  willKill(tasks: readonly TaskRecord[]): void {
+    const ending = [...this.document.members.filter((task) => task.ending), ...tasks]
+    this.document.ending = ending.map(({ task_id }) => task_id)
+    this.#context.save(this)
   }
 
   /** An update lasts as long as the services that must complete first, and fails with them. */
@@ -227,9 +238,64 @@ export class ServiceWorkload implements Workload {
     spareInstance(this.document, task, nowMs)
   }
 
-  onBound({ index }: TaskRecord, binding: VolumeBinding): void {
-    this.document.homes = { ...this.document.homes, [index]: binding }
+  wanted(document: WorkloadRecord = this.document): [Wanted] {
+    const service = document as Service
+    const count = Math.max(0, service.count - (service.completed?.length ?? 0))
+    return [
+      { template: (versionOf(service) as Version).template, place: service.document.place, count },
+    ]
   }
+
+  templateToLaunch(): Template {
+    return templateToLaunch(this.document)
+  }
+
+  templates(which: 'running' | 'all'): Template[] {
+    const service = this.document
+    const numbers = new Set(
+      which === 'all' ? activeVersions(service) : service.members.map(({ version }) => version),
+    )
+    return service.versions.flatMap(({ number, template }) => (numbers.has(number) ? template : []))
+  }
+
+  bind(index: number, binding: VolumeBinding, hasOtherData = false): void {
+    this.document.homes = { ...this.document.homes, [index]: binding }
+    if (hasOtherData) delete this.document.failures[index]
+  }
+
+  rollout(): Rollout {
+    const service = this.document
+    const { members, count, target, stable, update, document } = service
+    const isStopping = ({ ending }: TaskRecord) => count === 0 && ending === true
+    const after = () => document.after.map((each) => servicePrefix + dependencyName(each))
+    return {
+      isSteady: update === undefined && stable !== undefined,
+      isComplete: stable === target && members.length >= count,
+      outgoing: () => members.filter((task) => isStopping(task) || task.version !== target),
+      isStopping,
+      isOutdated: (task) => !hasWantedVersion(service, task),
+      awaited: () => (this.awaited().length > 0 ? after() : []),
+    }
+  }
+
+  secrets(): string[] {
+    const certificates = routesOf(this.document.document).flatMap(({ tls }) => tls ?? [])
+    return [...this.templates('all').flatMap(secretsIn), ...certificates]
+  }
+
+  /** A revert may return to any version. */
+  sentFiles(): string[] {
+    return this.document.versions.flatMap(({ template }) => sentAddresses(template))
+  }
+
+  hasPrivatePort(): boolean {
+    return this.document.versions.some(({ template }) => hasPrivatePort(template))
+  }
+
+  isNamed = () => hasNamedPort(this.document)
+  namedInstances = () => namedInstances(this.document)
+  nameEntries = () => entriesOf(this.document)
+  isReady = (task: TaskRecord) => isReady(this.document, task)
 
   drainMs(task: TaskRecord): number {
     const drains = routesOf(this.document.document).map(({ drain }) => drain * 1000)
@@ -268,6 +334,8 @@ export class ServiceWorkload implements Workload {
       preempted: explainPreempted(this.document),
       template: (number) => version(number).template,
       isFresh: (number) => version(number).fresh === true,
+      generationOf: (number) => generationOf(this.document, number),
+      newPeers: () => peerVariables(this.document, this.#context.find),
       variables: ({ index, version }) => ({
         MESETA_SERVICE: name,
         MESETA_INDEX: String(index),
@@ -316,4 +384,17 @@ function failureOf(
 export function checkText({ health }: Template): string {
   if (health?.http !== undefined) return ` (GET ${health.http})`
   return health?.tcp === undefined ? '' : ` (port ${health.tcp})`
+}
+
+export function serviceOf({ workloads }: Core, name: string): ServiceWorkload | undefined {
+  return workloads.get(servicePrefix + name) as ServiceWorkload | undefined
+}
+
+export function serviceWorkloads({ workloads }: Core): ServiceWorkload[] {
+  return [...workloads.values()].filter((each) => each instanceof ServiceWorkload)
+}
+
+/** All services, by name. */
+export function servicesOf(state: Core): Map<string, Service> {
+  return new Map(serviceWorkloads(state).map(({ document }) => [document.name, document]))
 }

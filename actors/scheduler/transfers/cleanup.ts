@@ -2,12 +2,13 @@
 import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { CloseVolumes } from '../../../protocol/volume-copies.ts'
-import type { Holder } from '../data/colocation.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { bindingOf, saveHolder } from '../data/holders.ts'
-import { partsOf, type Transfer, transferPrefix } from '../data/transfer.ts'
-import { bindingIdOf, isVolume, type VolumeBinding } from '../data/volumes/bindings.ts'
-import type { SchedulerState } from '../state.ts'
-import { agentOf, idOf, volumeIds, volumesOn } from './places.ts'
+import { type DataState, removeTransfer } from '../data/state.ts'
+import type { Holder } from '../data/subjects.ts'
+import { partsOf, type Transfer } from '../data/transfer.ts'
+import { bindingIdOf, isVolume } from '../data/volumes/bindings.ts'
+import { agentOf, idOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
 import { sideId } from './switch.ts'
 
@@ -30,7 +31,7 @@ interface Leftover {
   readonly isObsolete: boolean
 }
 
-export function* cleanUp(state: SchedulerState, transfer: Transfer): Steps {
+export function* cleanUp(state: DataState, transfer: Transfer): Steps {
   const { cx } = state
   const { record } = transfer
   const parts = partsOf(record)
@@ -68,13 +69,12 @@ export function* cleanUp(state: SchedulerState, transfer: Transfer): Steps {
   }
   enter(transfer, 'ended')
   yield* pause(cx, KEEP_MS)
-  state.transfers.all.delete(record.id)
-  state.records.remove(transferPrefix + record.id)
+  removeTransfer(state, record.id)
 }
 
 /** Returns whether its agent has confirmed that nothing is left. */
 function* remove(
-  state: SchedulerState,
+  state: DataState,
   { holder, binding, side, isObsolete }: Leftover,
 ): Steps<boolean> {
   const { cx } = state

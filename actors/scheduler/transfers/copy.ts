@@ -12,23 +12,20 @@ import {
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { counted } from '../../../src/base/counted.ts'
-import { type Holder, type Host, holderText, isSameHolder } from '../data/colocation.ts'
-import { bindingOf, holdersFor, serviceOf, setBinding, tasksOfHolders } from '../data/holders.ts'
-import {
-  heldIndexes,
-  isInPlace,
-  notify,
-  partsOf,
-  subjectOf,
-  type Transfer,
-} from '../data/transfer.ts'
-import type { ServiceWorkload } from '../services/workload.ts'
-import type { SchedulerState } from '../state.ts'
-import { volumeIds } from './places.ts'
+import type { TransferClaim } from '../data/admit.ts'
+import { transferClaims } from '../data/claims.ts'
+import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
+import { type Holder, type Host, holderText, isSameHolder } from '../data/subjects.ts'
+import { isInPlace, partsOf, subjectOf, type Transfer } from '../data/transfer.ts'
+import { volumeIds } from '../data/volumes/on-agents.ts'
+import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
+import { holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
 import { findUnrecorded } from './sources.ts'
 import {
   enter,
+  notify,
   onChange,
   pause,
   request,
@@ -52,7 +49,7 @@ interface OpenSide extends Side {
 }
 
 export class Copy {
-  readonly #state: SchedulerState
+  readonly #state: DataState
   readonly #transfer: Transfer
   /** Undefined if the subject is named storage. */
   readonly #workload: ServiceWorkload | undefined
@@ -62,7 +59,7 @@ export class Copy {
   readonly #sides: OpenSide[] = []
 
   constructor(
-    state: SchedulerState,
+    state: DataState,
     transfer: Transfer,
     workload: ServiceWorkload | undefined,
     order: Order,
@@ -111,7 +108,7 @@ export class Copy {
     const found = yield* findUnrecorded(state, subject, this.#order.volume)
     yield* this.#stop()
     const former = bindingOf(state, subject)
-    state.transfers.choices?.settle([former])
+    state.doubts?.settle([former])
     if (former?.used)
       transfer.record.notes.push(
         `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,
@@ -251,9 +248,11 @@ export class Copy {
     const [state, transfer] = [this.#state, this.#transfer]
     const { service } = transfer.record
     // One member of a database at a time.
-    const isOwn = (index: number) =>
-      partsOf(transfer.record).some((part) => isSameHolder(part, { service, index }))
-    const others = () => heldIndexes(state.transfers, service).filter((index) => !isOwn(index))
+    const isOther = ({ holder }: TransferClaim) =>
+      'service' in holder &&
+      holder.service === service &&
+      !partsOf(transfer.record).some((part) => isSameHolder(part, holder))
+    const others = () => transferClaims(state).filter(isOther)
     yield* this.#until(() => others().length === 0 || !this.#isRunning())
     setHeld(state, transfer, true)
     if (this.#isRunning()) enter(transfer, 'stopping')

@@ -1,32 +1,40 @@
-/** Starts transfers, exchanges their data with the caller, and takes over those of the last leader. */
+/**
+ * Starts transfers, exchanges their data with the caller, and takes over those of the last leader. A new
+ * leader gives up a transfer that has not begun to switch.
+ */
 import type { Failure } from '../../../protocol/errors.ts'
-import { mayDo } from '../../../src/security/acl/index.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { ContinueTransfer, StartTransfer } from '../../../protocol/work/index.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import type { Caller, Handlers } from '../api/handlers.ts'
 import { conflict, invalid, notFound } from '../core/reasons.ts'
-import type { StoredRecord } from '../core/store.ts'
-import { type Holder, isSameHolder, nameOf, titleOf } from '../data/colocation.ts'
-import { bindingOf, holdersFor, serviceOf, templateOf } from '../data/holders.ts'
+import { type StoredRecord, storedUnder } from '../core/store.ts'
+import { admit } from '../data/admit.ts'
+import { claimsOn } from '../data/claims.ts'
+import { explainClaim } from '../data/explain.ts'
+import { bindingOf } from '../data/holders.ts'
+import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
+import { type Holder, isSameHolder, nameOf, titleOf } from '../data/subjects.ts'
 import {
   isInPlace,
-  newTransfer,
-  notify,
   partsOf,
   subjectOf,
   type Transfer,
   type TransferRecord,
   transferPrefix,
-  transferState,
   transfersWith,
 } from '../data/transfer.ts'
 import { isGlobal } from '../services/global.ts'
 import { indexesOf } from '../services/scaling/indexes.ts'
-import type { Service } from '../services/service.ts'
-import type { SchedulerState } from '../state.ts'
+import { type Service, templateToLaunch } from '../services/service.ts'
+import { serviceOf } from '../services/workload.ts'
 import { cleanUp } from './cleanup.ts'
 import { Copy } from './copy.ts'
+import { holdersFor } from './parts.ts'
+import type { Order } from './prepare.ts'
 import {
   enter,
+  notify,
   onChange,
   pause,
   runSteps,
@@ -45,83 +53,93 @@ const DEAD_MS = 3000
 /** How long a transfer waits for the one before it to free its reservation. */
 const TURN_MS = 10_000
 
-export const transferCalls: Handlers<'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
-  START_TRANSFER(state, { start_transfer, request_id }, answer, caller) {
-    const { name, kind, index, to, volumes, volume, named_storage } = start_transfer
-    const { cx } = state
-    const subject: Holder = named_storage ? { storage: name } : { service: name, index }
-    const refusal = refusalOf(state, subject, kind)
-    if (refusal !== undefined) return answer.refused(refusal)
-    const workload = named_storage ? undefined : serviceOf(state, name)
-    const done = (each: Transfer) =>
-      answer.done({ start_transfer: { transfer: transferState(each) } })
-    const holders = holdersFor(state, kind, subject)
-    const earlier = transfersWith(state.transfers, holders)
-    const same = earlier.find(({ record }) => request_id && record.request_id === request_id)
-    if (same !== undefined) return done(same)
-    for (const other of earlier.filter(isUnderWay)) {
-      const { record } = other
-      // A move goes on without its caller, who may return to watch it.
-      const target = sideOf(record, 'write')?.agent_id
-      const isSame = record.kind === kind && isSameHolder(subjectOf(record), subject)
-      if (kind === 'move' && isSame && (!to || to === target)) return done(other)
-      const isAlive = record.kind === 'move' || cx.monotonic() - other.heardMs < DEAD_MS
-      // A switch cannot be cancelled. If its agent is lost, a restore elsewhere is the way out.
-      const isElsewhere = kind === 'restore' && to !== undefined && to !== target
-      if (isAlive || (record.phase === 'switching' && !isElsewhere)) {
-        const problem = `another transfer (${record.kind}) of ${titleOf(subjectOf(record))} is under way`
-        return answer.refused(conflict(problem))
-      }
-      other.cancelled = `another transfer (${kind}) has begun`
-    }
-    if (kind === 'save' || kind === 'move') {
-      // A copy of outdated data would pass for the current one.
-      const [problem] = state.adoption?.isHeld
-        ? [
-            'after the restore, the scheduler is still looking for newer data: try again in a minute',
-          ]
-        : holders.flatMap((each) => state.transfers.choices?.doubtOf(each) ?? [])
-      if (problem !== undefined) return answer.refused(conflict(problem))
-    }
-    const others = named_storage ? holders : holders.slice(1)
-    const record: TransferRecord = {
-      ...{ id: cx.newId(), request_id, kind, service: name, index, by: caller?.principal },
-      ...(named_storage && { service: '', of_storage: true }),
-      ...(others.length > 0 && { others: others.map((holder) => ({ ...holder })) }),
-      ...{ started_ms: cx.now(), restored_ms: state.adoption?.restoredMs },
-      ...{ phase: 'preparing', notes: [] },
-    }
-    const transfer = newTransfer(record, cx.monotonic())
-    state.transfers.all.set(record.id, transfer)
-    const order = { to, volume, volumes: kind === 'restore' ? (volumes ?? {}) : undefined }
-    function* work(): Steps {
-      const endMs = cx.monotonic() + TURN_MS
-      while (earlier.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
-        yield* pause(cx, 100)
-      yield* new Copy(state, transfer, workload, { ...order, ...rightsOf(caller) }).run()
-    }
-    runSteps(carryOut(state, transfer, work()))
-    done(transfer)
-  },
+type Request = Payload<typeof StartTransfer>['start_transfer']
+type Asker = Pick<TransferRecord, 'request_id' | 'by'> & Pick<Order, 'isTrusted' | 'isMember'>
 
-  CONTINUE_TRANSFER(state, { continue_transfer: call }, answer, caller) {
-    const { cx } = state
-    const transfer = state.transfers.all.get(call.id)
-    const { kind, by } = transfer?.record ?? {}
-    // The data is only for the login whose rights were checked.
-    const isForeign = kind !== 'move' && by !== caller?.principal
-    if (transfer === undefined || nameOf(subjectOf(transfer.record)) !== call.name || isForeign)
-      return answer.refused(notFound('transfer', call.id))
-    transfer.heardMs = cx.monotonic()
-    if (call.cancel) transfer.cancelled = 'it was cancelled'
-    const attempt = (isLast: boolean) => {
-      const result = exchange(transfer, call)
-      if (!result.exchanged && !isLast && transfer.record.phase !== 'ended')
-        onChange(cx, transfer, WAIT_MS, () => attempt(true))
-      else answer.done({ continue_transfer: { transfer: transferState(transfer), ...result } })
+/** A repeated request gets the transfer that it has started before. */
+export function startTransfer(
+  state: DataState,
+  request: Request,
+  { request_id, by, ...rights }: Asker,
+): Result<Transfer, Failure> {
+  const { name, kind, index, to, volumes, volume, named_storage } = request
+  const { cx } = state
+  const subject: Holder = named_storage ? { storage: name } : { service: name, index }
+  const refusal = refusalOf(state, subject, kind)
+  if (refusal !== undefined) return err(refusal)
+  const holders = holdersFor(state, kind, subject)
+  const earlier = transfersWith(state.transfers, holders)
+  const same = earlier.find(({ record }) => request_id && record.request_id === request_id)
+  const other = same ? ok(same) : makeWay(state, earlier, subject, request)
+  if (other !== undefined) return other
+  const isCopy = kind === 'save' || kind === 'move'
+  const claim = isCopy ? admit(claimsOn(state, holders), { to: 'copy' }) : undefined
+  if (claim !== undefined) return err(conflict(explainClaim(claim).message))
+  const others = named_storage ? holders : holders.slice(1)
+  const record: TransferRecord = {
+    id: cx.newId(),
+    request_id,
+    kind,
+    service: named_storage ? '' : name,
+    index,
+    by,
+    ...(named_storage && { of_storage: true }),
+    ...(others.length > 0 && { others: others.map((holder) => ({ ...holder })) }),
+    started_ms: cx.now(),
+    restored_ms: state.restoredMs,
+    phase: 'preparing',
+    notes: [],
+  }
+  const transfer = addTransfer(state, record, cx.monotonic())
+  const workload = named_storage ? undefined : serviceOf(state, name)
+  const order = { to, volume, volumes: kind === 'restore' ? (volumes ?? {}) : undefined, ...rights }
+  function* work(): Steps {
+    const endMs = cx.monotonic() + TURN_MS
+    while (earlier.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
+      yield* pause(cx, 100)
+    yield* new Copy(state, transfer, workload, order).run()
+  }
+  runSteps(carryOut(state, transfer, work()))
+  return ok(transfer)
+}
+
+/** Cancels the earlier transfers of dead callers. Returns the answer if another one goes on. */
+function makeWay(
+  { cx }: DataState,
+  earlier: readonly Transfer[],
+  subject: Holder,
+  { kind, to }: Request,
+): Result<Transfer, Failure> | undefined {
+  for (const other of earlier.filter(isUnderWay)) {
+    const { record } = other
+    // A move goes on without its caller, who may return to watch it.
+    const target = sideOf(record, 'write')?.agent_id
+    const isSame = record.kind === kind && isSameHolder(subjectOf(record), subject)
+    if (kind === 'move' && isSame && (!to || to === target)) return ok(other)
+    const isAlive = record.kind === 'move' || cx.monotonic() - other.heardMs < DEAD_MS
+    // A switch cannot be cancelled. If its agent is lost, a restore elsewhere is the way out.
+    const isElsewhere = kind === 'restore' && to !== undefined && to !== target
+    if (isAlive || (record.phase === 'switching' && !isElsewhere)) {
+      const problem = `another transfer (${record.kind}) of ${titleOf(subjectOf(record))} is under way`
+      return err(conflict(problem))
     }
-    attempt(false)
-  },
+    other.cancelled = `another transfer (${kind}) has begun`
+  }
+  return undefined
+}
+
+/** Exchanges a piece with the caller, or waits a moment for news. */
+export function continueTransfer(
+  { cx }: DataState,
+  transfer: Transfer,
+  call: Payload<typeof ContinueTransfer>['continue_transfer'],
+  then: (result: ReturnType<typeof exchange>) => void,
+): void {
+  transfer.heardMs = cx.monotonic()
+  if (call.cancel) transfer.cancelled = 'it was cancelled'
+  const result = exchange(transfer, call)
+  if (result.exchanged || transfer.record.phase === 'ended') then(result)
+  else onChange(cx, transfer, WAIT_MS, () => then(exchange(transfer, call)))
 }
 
 function isUnderWay({ record: { phase } }: Transfer): boolean {
@@ -129,7 +147,7 @@ function isUnderWay({ record: { phase } }: Transfer): boolean {
 }
 
 function refusalOf(
-  state: SchedulerState,
+  state: DataState,
   subject: Holder,
   kind: TransferRecord['kind'],
 ): Failure | undefined {
@@ -142,14 +160,14 @@ function refusalOf(
   if (service === undefined) return notFound('service', name)
   const problem = problemOf(service, kind)
   if (problem !== undefined) return invalid(problem)
-  return hasInstance(service, index) || ownStorage(templateOf(service)) === undefined
+  return hasInstance(service, index) || ownStorage(templateToLaunch(service)) === undefined
     ? undefined
     : notFound('instance', `${index} of ${name}`)
 }
 
 function problemOf(service: Service, kind: TransferRecord['kind']): string | undefined {
   const { name, document } = service
-  const template = templateOf(service)
+  const template = templateToLaunch(service)
   const movesGroup = kind === 'move' && document.place.same_host !== undefined
   if (!usesStorage(template) && !movesGroup) return `${name} has no storage`
   if (kind === 'adopt' && ownStorage(template) === undefined)
@@ -164,15 +182,6 @@ function hasInstance(service: Service, index: number): boolean {
   const indexes = isGlobal(service) ? hosts.map((each) => each.index) : indexesOf(service)
   // A service that is not started yet can get its data first.
   return indexes.includes(index) || index in homes || (count === 0 && !isGlobal(service))
-}
-
-function rightsOf(caller: Caller | undefined) {
-  if (caller === undefined) return { isTrusted: true, isMember: false }
-  const { acls, principal } = caller
-  const isMember = acls.teams.has(principal)
-  const asker = { principal, kind: 'operator' } as const
-  const mayBeRoot = mayDo({ acls, authenticate: true }, asker, ['run_tasks', 'root'])
-  return { isTrusted: mayBeRoot && !isMember, isMember }
 }
 
 /** A repeated call has no further effect. */
@@ -200,7 +209,7 @@ function exchange(
 }
 
 /** A move takes along the data that it finds, so it does not choose between volumes. */
-function* noteChoice({ transfers: { choices } }: SchedulerState, record: TransferRecord): Steps {
+function* noteChoice({ doubts: choices }: DataState, record: TransferRecord): Steps {
   if (choices === undefined || record.kind === 'save') return
   for (const part of partsOf(record)) {
     if (part.target !== undefined) choices.settle([part.source, part.target])
@@ -208,7 +217,7 @@ function* noteChoice({ transfers: { choices } }: SchedulerState, record: Transfe
   }
 }
 
-function* carryOut(state: SchedulerState, transfer: Transfer, work: Steps): Steps {
+function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   const { record } = transfer
   try {
     yield* work
@@ -239,22 +248,14 @@ function* carryOut(state: SchedulerState, transfer: Transfer, work: Steps): Step
 }
 
 /** Call this when the services are loaded, and before their first evaluation. */
-export function resumeTransfers(
-  state: SchedulerState,
-  loaded: readonly StoredRecord[],
-  defaultUser: string,
-): void {
-  state.transfers.defaultUser = defaultUser
-  for (const { name, document } of loaded) {
-    if (!name.startsWith(transferPrefix)) continue
-    const record = document as TransferRecord
+export function resumeTransfers(state: DataState, loaded: readonly StoredRecord[]): void {
+  for (const [id, record] of storedUnder<TransferRecord>(loaded, transferPrefix)) {
     // It comes from a backup. What it would delete may be the only copy by now.
-    if (record.restored_ms !== state.adoption?.restoredMs) {
-      state.records.remove(name)
+    if (record.restored_ms !== state.restoredMs) {
+      removeTransfer(state, id)
       continue
     }
-    const transfer = newTransfer(record, Number.NEGATIVE_INFINITY)
-    state.transfers.all.set(record.id, transfer)
+    const transfer = addTransfer(state, record, Number.NEGATIVE_INFINITY)
     runSteps(
       isUnderWay(transfer)
         ? carryOut(state, transfer, conclude(state, transfer))
@@ -263,7 +264,7 @@ export function resumeTransfers(
   }
 }
 
-function* conclude(state: SchedulerState, transfer: Transfer): Steps {
+function* conclude(state: DataState, transfer: Transfer): Steps {
   const { record } = transfer
   const isSwitching = record.phase === 'switching'
   if (isSwitching && (isInPlace(record) || record.is_binding)) {

@@ -1,80 +1,32 @@
-/** Finds the agent that has the volumes of an instance, and those that could get them. Pure. */
+/** Finds the agents that could get the volumes of a transfer. Pure. */
 
-import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
+import type { Offer, OfferOperation } from '../../../protocol/v1/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { idPrefixOf } from '../../../protocol/work/names.ts'
 import { resources, subtract, unallocate } from '../../../src/resources/index.ts'
-import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { type Holder, type Host, isSameHolder, type Member, nameOf } from '../data/colocation.ts'
-import { serviceOf, templateOf } from '../data/holders.ts'
+import { VACATE_MS } from '../core/state.ts'
+import type { Member } from '../data/colocation.ts'
+import type { DataState } from '../data/state.ts'
+import { bindingPrefixOf, type Host, isSameHolder, nameOf } from '../data/subjects.ts'
 import type { Part } from '../data/transfer.ts'
-import { type VolumeBinding, volumeId } from '../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
+import { idOf } from '../data/volumes/on-agents.ts'
 import { tryMembers } from '../placement/colocated-host.ts'
 import { Constraints, SpreadCounts } from '../placement/constraints.ts'
 import { RemainingOffer } from '../placement/fit.ts'
 import { wholeOffer } from '../placement/forecast.ts'
-import { type SchedulerState, VACATE_MS } from '../state.ts'
+import { templateToLaunch } from '../services/service.ts'
+import { serviceOf } from '../services/workload.ts'
 
-export function idOf({ agent_info }: AgentState): string {
-  return agent_info.id?.value ?? ''
-}
-
-/** Ids, by directory. */
-export function volumeIds(binding: VolumeBinding): Record<string, string> {
-  return Object.fromEntries(
-    Object.keys(binding.volumes).map((folder) => [folder, volumeId(binding, folder)]),
-  )
-}
-
-/** The volumes of a binding that an agent has, by directory. */
-export function volumesOn(agent: AgentState, binding: VolumeBinding): Map<string, Resource> {
-  const all = agent.total_resources ?? []
-  return new Map(
-    Object.entries(volumeIds(binding)).flatMap(([folder, id]) => {
-      const volume = all.find(({ disk }) => disk?.persistence?.id === id)
-      return volume === undefined ? [] : [[folder, volume] as const]
-    }),
-  )
-}
-
-/** The agent may have a new id (moved-volumes.ts). */
-export function agentOf(
-  agents: readonly AgentState[],
-  binding: VolumeBinding,
-): AgentState | undefined {
-  return (
-    agents.find((each) => idOf(each) === binding.agent_id) ??
-    agents.find((each) => volumesOn(each, binding).size > 0)
-  )
-}
-
-/** A binding as its agent has it now: volumes may have grown, or been deleted. */
-export function presentOn(agent: AgentState, binding: VolumeBinding): VolumeBinding {
-  const sizes = [...volumesOn(agent, binding)].map(([folder, { scalar }]) => [
-    folder,
-    scalar?.value ?? 0,
-  ])
-  const { hostname: host } = agent.agent_info
-  return { ...binding, agent_id: idOf(agent), host, volumes: Object.fromEntries(sizes) }
-}
-
-/** The beginning of the ids of its bindings. */
-export function bindingPrefixOf(holder: Holder): string {
-  return 'storage' in holder
-    ? namedStoragePrefix(holder.storage)
-    : `${idPrefixOf(holder.service)}-${holder.index}-`
-}
-
-export interface Place extends Host {
+export interface Destination extends Host {
   readonly bindings: ReadonlyMap<Part, VolumeBinding>
   /** They reserve its resources, and create its volumes. */
   readonly operations: readonly OfferOperation[]
 }
 
-export interface Wanted {
+export interface WantedVolumes {
   readonly part: Part
   /** In MB, by directory. */
   readonly sizes: Readonly<Record<string, number>>
@@ -86,13 +38,13 @@ export interface Wanted {
  * @param mustFit whether an agent needs room for all members, or is only better for it
  */
 export function placesFor(
-  state: SchedulerState,
+  state: DataState,
   agents: readonly AgentState[],
-  wanted: readonly Wanted[],
+  wanted: readonly WantedVolumes[],
   members: readonly Member[],
   mustFit: boolean,
-): { readonly places: Place[]; readonly reasons: string[] } {
-  const role = rolesOfName(state.roles, nameOf((wanted[0] as Wanted).part)).storage
+): { readonly places: Destination[]; readonly reasons: string[] } {
+  const role = rolesOfName(state.roles, nameOf((wanted[0] as WantedVolumes).part)).storage
   const isPart = ({ name: service }: Member, index: number) =>
     wanted.some(({ part }) => isSameHolder(part, { service, index }))
   const reasons: string[] = []
@@ -138,9 +90,9 @@ interface Taken {
 
 /** Or the reason why it does not fit. */
 function takeRoom(
-  state: SchedulerState,
+  state: DataState,
   room: RemainingOffer,
-  { part, sizes }: Wanted,
+  { part, sizes }: WantedVolumes,
 ): Taken | string {
   const newId = bindingPrefixOf(part) + state.cx.newId().slice(0, 8)
   if ('storage' in part) {
@@ -156,9 +108,9 @@ function takeRoom(
   }
   const service = serviceOf(state, part.service)?.document
   if (service === undefined) return 'the service was removed'
-  const whole = templateOf(service)
+  const whole = templateToLaunch(service)
   const siblings = service.members.filter((task) => task.index !== part.index)
-  const constraints = new Constraints(service.document.place, state.region)
+  const constraints = new Constraints(service.document.place, state.master.region)
   const request = {
     template: { ...whole, storage: sizes },
     features: featuresOf(whole),

@@ -7,8 +7,11 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import { hasLiveMounts } from '../../../src/workloads/import/compose/site.ts'
-import { holderText, isSameHolder, type Member, onlyHostOf, splitText } from '../data/colocation.ts'
-import { colocationOf, declaredSizes, folderIn } from '../data/holders.ts'
+import type { Member } from '../data/colocation.ts'
+import { splitText } from '../data/explain.ts'
+import { declaredSizes } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
+import { holderText, isSameHolder, onlyHostOf } from '../data/subjects.ts'
 import {
   type Part,
   partsOf,
@@ -16,8 +19,9 @@ import {
   type Transfer,
   type TransferRecord,
 } from '../data/transfer.ts'
-import type { SchedulerState } from '../state.ts'
-import { agentOf, idOf, type Place, placesFor, type Wanted } from './places.ts'
+import { agentOf, idOf } from '../data/volumes/on-agents.ts'
+import { colocationOf, folderIn } from './parts.ts'
+import { type Destination, placesFor, type WantedVolumes } from './places.ts'
 import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
 import { request, type Steps, saveRecord, TransferFailure } from './steps.ts'
 
@@ -35,12 +39,12 @@ export interface Order {
 }
 
 /** Those that have storage. An instance that mounts only named storage is no more than the subject. */
-export function partsWithStorage(state: SchedulerState, record: TransferRecord): Part[] {
+export function partsWithStorage(state: DataState, record: TransferRecord): Part[] {
   return partsOf(record).filter((part) => Object.keys(declaredSizes(state, part)).length > 0)
 }
 
 /** Returns false if there is nothing to do. */
-export function* prepare(state: SchedulerState, transfer: Transfer, order: Order): Steps<boolean> {
+export function* prepare(state: DataState, transfer: Transfer, order: Order): Steps<boolean> {
   const { record } = transfer
   const { kind } = record
   const parts = partsWithStorage(state, record)
@@ -93,7 +97,7 @@ export function* prepare(state: SchedulerState, transfer: Transfer, order: Order
 
 /** The agent that it must go to, because other data of its group is there; or else `to`. */
 function groupHostOf(
-  state: SchedulerState,
+  state: DataState,
   record: TransferRecord,
   agents: readonly AgentState[],
   to: string | undefined,
@@ -116,11 +120,11 @@ function groupHostOf(
 
 /** The volumes that get data, and their sizes if they are made anew, MB. */
 function wantedFor(
-  state: SchedulerState,
+  state: DataState,
   record: TransferRecord,
   parts: readonly Part[],
   given: Order['volumes'],
-): Wanted[] {
+): WantedVolumes[] {
   const unknown = new Set(Object.keys(given ?? {}))
   const all = parts.map((part) => {
     const declared = declaredSizes(state, part)
@@ -149,16 +153,16 @@ function wantedFor(
 }
 
 function* choose(
-  state: SchedulerState,
+  state: DataState,
   record: TransferRecord,
-  wanted: readonly Wanted[],
+  wanted: readonly WantedVolumes[],
   candidates: readonly AgentState[],
   preferred: string | undefined,
-): Steps<Place> {
+): Steps<Destination> {
   const members = colocationOf(state, subjectOf(record))?.members ?? []
   // After a loss, the data matters more than that all of the group can run.
   const { places, reasons } = placesFor(state, candidates, wanted, members, record.kind === 'move')
-  const rank = ({ agent_id }: Place) => (agent_id === preferred ? 0 : 1)
+  const rank = ({ agent_id }: Destination) => (agent_id === preferred ? 0 : 1)
   for (const place of places.toSorted((a, b) => rank(a) - rank(b)).slice(0, LISTED_MAX)) {
     if (yield* answers(state, place.agent_id)) return place
     reasons.unshift(`${place.host}: does not answer`)
@@ -180,7 +184,7 @@ function isPinned({ template, place }: Member, agents: readonly AgentState[]): b
   return matches.ok && !agents.some(({ agent_info }) => matches.value(agent_info.hostname))
 }
 
-function* reserve({ cx }: SchedulerState, place: Place, principal: string | undefined): Steps {
+function* reserve({ cx }: DataState, place: Destination, principal: string | undefined): Steps {
   const agent_id = { value: place.agent_id }
   const plain = (list: readonly Resource[] = []) =>
     list.map(({ allocation_info: _, ...resource }) => resource)

@@ -1,21 +1,22 @@
 /** Finds the volumes that a transfer reads, or that it gives back. */
 import { GetHealth } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { type Holder, type Host, titleOf } from '../data/colocation.ts'
-import { bindingOf, declaredSizes, serviceOf, tasksOfHolders } from '../data/holders.ts'
+import type { VolumeBinding } from '../core/groups.ts'
+import { lossAdvice } from '../data/explain.ts'
+import { bindingOf, declaredSizes, tasksOfHolders } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
+import { type Holder, type Host, titleOf } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'
-import type { VolumeBinding } from '../data/volumes/bindings.ts'
+import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
-import { lossAdvice } from '../data/watch.ts'
 import { isGlobal } from '../services/global.ts'
-import type { SchedulerState } from '../state.ts'
-import { agentOf, idOf, presentOn, volumeIds } from './places.ts'
+import { serviceOf } from '../services/workload.ts'
 import { listAgents, pause, request, type Steps, TransferFailure } from './steps.ts'
 
 /** For a master that has just been elected. */
 const ATTEMPTS_MAX = 20
 
-export function* agentsNow({ cx }: SchedulerState): Steps<readonly AgentState[]> {
+export function* agentsNow({ cx }: DataState): Steps<readonly AgentState[]> {
   for (let attempt = 1; ; attempt++) {
     const agents = yield* listAgents(cx)
     if (agents.ok) return agents.value
@@ -24,14 +25,14 @@ export function* agentsNow({ cx }: SchedulerState): Steps<readonly AgentState[]>
   }
 }
 
-export function* answers({ cx }: SchedulerState, agent: string): Steps<boolean> {
+export function* answers({ cx }: DataState, agent: string): Steps<boolean> {
   const outcome = yield* request(cx, { agent }, GetHealth, {})
   return outcome.ok || !['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code)
 }
 
 /** An instance of a global service belongs to its host. Undefined for anything else. */
 export function globalHostOf(
-  state: SchedulerState,
+  state: DataState,
   holder: Holder,
   to: string | undefined,
 ): string | undefined {
@@ -45,7 +46,7 @@ export function globalHostOf(
 
 /** The volumes to adopt. */
 export function* findUnrecorded(
-  state: SchedulerState,
+  state: DataState,
   holder: Holder,
   volume = '',
 ): Steps<VolumeBinding> {
@@ -72,7 +73,7 @@ function mayStillRun({ agent_id, host }: Host, holder: Holder): TransferFailure 
 
 /** Only a restore can do without one. */
 export function* findSource(
-  state: SchedulerState,
+  state: DataState,
   { kind, notes }: TransferRecord,
   holder: Holder,
   agents: readonly AgentState[],

@@ -2,25 +2,19 @@
  * A transfer is a long sequence of requests, so it is written as a generator. Each step yields to
  * the scheduler's actor, and goes on in a later turn.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { err, ok, type Result } from '../../../protocol/result.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
+import type { Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { serviceOf, usersOf } from '../data/holders.ts'
-import {
-  notify,
-  partsOf,
-  type Transfer,
-  type TransferRecord,
-  transferPrefix,
-} from '../data/transfer.ts'
+import { type Addressee, ask, askAgents } from '../core/requests.ts'
+import { scheduleEvaluation } from '../core/state.ts'
+import { usersOf } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
+import { partsOf, type Transfer, type TransferRecord, transferPrefix } from '../data/transfer.ts'
 import { isGlobal } from '../services/global.ts'
-import { askAgents } from '../services/hosts.ts'
-import { type SchedulerState, scheduleEvaluation } from '../state.ts'
+import { serviceOf } from '../services/workload.ts'
 
 export type Steps<T = void> = Generator<(resume: (value: unknown) => void) => void, T, unknown>
 
@@ -61,24 +55,20 @@ export function onChange(cx: Context, { listeners }: Transfer, ms: number, then:
   cx.after(timer, ms, listener)
 }
 
-/** To the agent with this id, or else to the master. Without an answer, the code is TIMEOUT. */
+/** Without an answer, the code is TIMEOUT. */
 export function request<M extends Message>(
   cx: Context,
-  to: { readonly agent?: string; readonly principal?: string | undefined },
+  to: Addressee,
   message: M,
   payload: Omit<Payload<M>, 'type'>,
 ): Steps<Result<Reply<M>, Failure>> {
   const names = subjects(cx.cluster)
   const subject = to.agent === undefined ? names.masterCall : names.agentCall(to.agent)
-  const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, to.principal))
+  const silence = fail('TIMEOUT', { subject, timeoutMs: REQUEST_MS })
   return waitFor((resume) =>
-    cx.request(subject, call, { timeoutMs: REQUEST_MS }, (outcome) => {
-      // A copy, because the data of a piece would be a view into a buffer of the connection.
-      const decoded = outcome.ok ? decode(new Uint8Array(outcome.value)) : undefined
-      if (!decoded?.ok) return resume(fail('TIMEOUT', { subject, timeoutMs: REQUEST_MS }))
-      const { error } = decoded.value.value as { readonly error?: Failure }
-      resume(error === undefined ? ok(decoded.value.value as Reply<M>) : err(error))
-    }),
+    ask(cx, { ...to, timeoutMs: REQUEST_MS }, message, payload, (answer) =>
+      resume(answer ?? silence),
+    ),
   )
 }
 
@@ -86,7 +76,7 @@ export function listAgents(cx: Context): Steps<Result<readonly AgentState[], Fai
   return waitFor((resume) => askAgents(cx, resume))
 }
 
-export function* saveRecord(state: SchedulerState, { record }: Transfer): Steps {
+export function* saveRecord(state: DataState, { record }: Transfer): Steps {
   yield* waitFor((resume) => state.records.put(transferPrefix + record.id, record, resume))
 }
 
@@ -96,7 +86,7 @@ export function enter(transfer: Transfer, phase: TransferRecord['phase']): void 
 }
 
 /** Stops the tasks that have its data, or lets them run again. */
-export function setHeld(state: SchedulerState, transfer: Transfer, isHeld: boolean): void {
+export function setHeld(state: DataState, transfer: Transfer, isHeld: boolean): void {
   const { record, heldMs } = transfer
   const nowMs = state.cx.monotonic()
   const workload = serviceOf(state, record.service)
@@ -106,4 +96,10 @@ export function setHeld(state: SchedulerState, transfer: Transfer, isHeld: boole
   transfer.heldMs = isHeld ? (heldMs ?? nowMs) : undefined
   for (const user of usersOf(state, partsOf(record))) state.dirty.add(user.record)
   scheduleEvaluation(state)
+}
+
+export function notify({ listeners }: Transfer): void {
+  const all = [...listeners]
+  listeners.clear()
+  for (const listener of all) listener()
 }

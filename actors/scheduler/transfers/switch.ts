@@ -1,11 +1,14 @@
 /** The last step of a transfer, which a new leader completes. */
 import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
-import type { Host } from '../data/colocation.ts'
-import { bindingOf, folderIn, setBinding } from '../data/holders.ts'
-import { partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
-import { type VolumeBinding, volumeId } from '../data/volumes/bindings.ts'
-import type { SchedulerState } from '../state.ts'
-import { agentOf, idOf } from './places.ts'
+import type { VolumeBinding } from '../core/groups.ts'
+import { afterEach } from '../core/state.ts'
+import { bindingOf, setBinding } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
+import type { Host } from '../data/subjects.ts'
+import { type Part, partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
+import { volumeId } from '../data/volumes/bindings.ts'
+import { agentOf, idOf } from '../data/volumes/on-agents.ts'
+import { folderIn } from './parts.ts'
 import { listAgents, pause, request, type Steps, TransferFailure, waitFor } from './steps.ts'
 
 export const PAUSE_MS = 100
@@ -39,7 +42,7 @@ export function sideOf(record: TransferRecord, mode: 'read' | 'write'): Side | u
 }
 
 /** Waits for the agent as long as it takes, because the instance could not run without it anyway. */
-export function* switchInPlace(state: SchedulerState, { record }: Transfer): Steps {
+export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
   const { cx } = state
   const { id, volumes, agent_id, host } = sideOf(record, 'write') as Side
   const parts = partsOf(record).filter(({ target }) => target !== undefined)
@@ -64,12 +67,10 @@ export function* switchInPlace(state: SchedulerState, { record }: Transfer): Ste
 }
 
 /** Gives each part its new volumes. */
-export function* bindTargets(state: SchedulerState, { record }: Transfer): Steps {
+export function* bindTargets(state: DataState, { record }: Transfer): Steps {
   const parts = partsOf(record).filter(({ target }) => target !== undefined)
-  let left = parts.length
+  const bind = (part: Part, done: () => void) =>
+    setBinding(state, part, part.target as VolumeBinding, done)
   // All in one turn, so that no evaluation sees the group on two hosts.
-  yield* waitFor((resume) => {
-    for (const part of parts)
-      setBinding(state, part, part.target as VolumeBinding, () => --left === 0 && resume())
-  })
+  yield* waitFor((resume) => afterEach(parts, bind, resume))
 }

@@ -2,27 +2,27 @@
 import type { Payload } from '../../../protocol/message.ts'
 import type { OpenVolumes } from '../../../protocol/volume-copies.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
-import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import type { Workload } from '../core/workload.ts'
-import { folderIn, templateOf, usersOf } from '../data/holders.ts'
-import { isJob } from '../data/named.ts'
+import { usersOf } from '../data/holders.ts'
+import type { DataState } from '../data/state.ts'
 import { partsOf, type TransferRecord } from '../data/transfer.ts'
-import type { Service } from '../services/service.ts'
-import type { SchedulerState } from '../state.ts'
+import { folderIn } from './parts.ts'
 
 type FileUsers = Pick<Payload<typeof OpenVolumes>, 'user' | 'volume_users' | 'users'>
 
-export function fileUsersOf(state: SchedulerState, record: TransferRecord): FileUsers {
-  const { defaultUser } = state.transfers
+export function fileUsersOf(state: DataState, record: TransferRecord): FileUsers {
+  const { defaultUser } = state
   const workloads = usersOf(state, partsOf(record))
-  const users = workloads.map(templateIn).flatMap((template) =>
-    tasksOf(template).map(({ user, image, image_user }) => ({
-      name: image_user ? 'root' : user || defaultUser,
-      has_image: (image ?? template.image) !== undefined,
-    })),
-  )
+  const users = workloads
+    .map((each) => each.templateToLaunch())
+    .flatMap((template) =>
+      tasksOf(template).map(({ user, image, image_user }) => ({
+        name: image_user ? 'root' : user || defaultUser,
+        has_image: (image ?? template.image) !== undefined,
+      })),
+    )
   const mainUserOf = (workload: Workload | undefined) => {
-    const main = workload && templateIn(workload)
+    const main = workload?.templateToLaunch()
     return main === undefined || main.image_user ? undefined : main.user || defaultUser
   }
   const ofVolumes = partsOf(record).flatMap((part) => {
@@ -38,8 +38,4 @@ export function fileUsersOf(state: SchedulerState, record: TransferRecord): File
     ...(user !== undefined && { user }),
     ...(record.kind === 'move' && { volume_users: Object.fromEntries(ofVolumes) }),
   }
-}
-
-function templateIn({ document }: Workload): Template | JobDocument {
-  return isJob(document) ? document.document : templateOf(document as Service)
 }

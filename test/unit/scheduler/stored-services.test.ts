@@ -17,8 +17,6 @@ const context = {
   fitsNowhere: () => false,
   subscribedMs: () => 0,
   followHosts: () => false,
-  heldIndexes: () => [],
-  watchData() {},
   followDemand: () => {},
   onRestored() {},
   save() {},

@@ -1,6 +1,6 @@
-/** Finds out what a document changes. */
-
-import type { Reason } from '../../../../protocol/work/index.ts'
+/** Applies documents, or tells what they would change. */
+import type { Finding, Reason } from '../../../../protocol/work/index.ts'
+import { groupBy } from '../../../../src/base/group-by.ts'
 import { boundsOf } from '../../../../src/workloads/linux-spec.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type {
@@ -8,54 +8,86 @@ import type {
   ServiceDocument,
   WorkloadDocuments,
 } from '../../../../src/workloads/spec.ts'
-import { because } from '../../core/reasons.ts'
-import { storageWarnings } from '../../data/documents.ts'
-import { jobChanges } from '../../jobs/changes.ts'
-import { serviceChanges } from '../../services/updates/changes.ts'
+import { because, invalid, withRefusals } from '../../core/reasons.ts'
+import { whenSaved } from '../../core/state.ts'
+import type { Change } from '../../core/workload.ts'
+import { declareStorage, sizeWarnings, storageRefusals } from '../../data/documents.ts'
+import { sourceRefusals } from '../../files/sent-files.ts'
+import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
+import { loginRefusals } from '../../logins/launching.ts'
+import { groupWarnings } from '../../placement/unfit-groups.ts'
+import { secretWarnings } from '../../secrets/uses.ts'
+import { cycleRefusals } from '../../services/dependencies.ts'
+import { tlsWarnings } from '../../services/traffic/certificates.ts'
+import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
-import type { Change } from '../change.ts'
-import type { Caller } from '../handlers.ts'
+import type { Handlers } from '../handlers.ts'
+import { answerIn, recordAnswer } from '../idempotency.ts'
+import { documentsOf } from '../namespaces.ts'
 import { isInTeam } from '../needs.ts'
-import { secretWarnings } from './secrets.ts'
 
-/**
- * @param caller owns the services and jobs that do not exist yet
- * @param author of new versions, if the caller has no login
- */
-export function changesOf(
-  state: SchedulerState,
-  { service, job }: WorkloadDocuments,
-  caller?: Caller,
-  author?: string,
-): Change[] {
-  const owner = caller?.principal
-  const owned = owner === undefined ? {} : { owner }
-  const changes = [
-    ...serviceChanges(
-      state,
-      service,
-      owned,
-      owner ?? author,
-      caller !== undefined && isInTeam(caller),
-    ),
-    ...jobChanges(state, job, owned),
-  ]
-  const ofStorage = storageWarnings(state, { service, job }, changes)
-  return changes.map((change) => {
-    const { kind, name } = change.summary
-    const document = { service, job }[kind][name]
-    const missing = document === undefined ? [] : secretWarnings(state, name, document)
-    const limits =
-      document === undefined || change.summary.change === 'none' ? [] : ulimitWarnings(document)
-    const warnings = [
-      ...change.warnings,
-      ...missing,
-      ...limits,
-      ...(ofStorage.get(change.workload.record) ?? []),
+export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
+  APPLY_WORK(state, call, answer, caller) {
+    const { plan = false, unsent, author } = call.apply_work
+    const { request_id: id = '' } = call
+    const documents = documentsOf(call)
+    const owner = caller?.principal
+    const owned = owner === undefined ? {} : { owner }
+    const isMember = caller !== undefined && isInTeam(caller)
+    const all = [
+      ...serviceChanges(state.services, documents.service, owned, owner ?? author, isMember),
+      ...jobChanges(state.jobs, documents.job, owned),
     ]
-    const texts = warnings.length > 0 && { warnings: warnings.map(({ message }) => message) }
-    return { ...change, warnings, summary: { ...change.summary, ...texts } }
+    const coming = unsent && new Set(unsent)
+    const refusals = [
+      ...cycleRefusals(state, documents.service),
+      ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
+      ...serviceRefusals(state.services, documents.service),
+      ...jobRefusals(state.jobs, documents.job),
+      ...loginRefusals(state, documents),
+      ...storageRefusals(state.data, documents, all),
+    ]
+    if (refusals[0] !== undefined)
+      return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
+    const warnings = warningsAbout(state, documents, all)
+    const byDocument = groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
+    const storage = plan ? [] : declareStorage(state.data, documents, owner)
+    const changes = all.map((change) => {
+      const { workload, document } = change
+      const texts = byDocument.get(workload.record)?.map(({ message }) => message)
+      const summary = { ...change.summary, ...(texts && { warnings: texts }) }
+      const before = answerIn(workload.document, id)
+      if (before !== undefined || plan) return before ?? summary
+      if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
+      if (state.adoption === undefined) change.apply()
+      else state.adoption.apply(change)
+      return summary
+    })
+    const written = [
+      ...all.map(({ workload }) => workload),
+      ...storage.map((record) => ({ record })),
+    ]
+    whenSaved(state, written, () => answer.done({ apply_work: { changes, warnings } }))
+  },
+}
+
+function warningsAbout(
+  state: SchedulerState,
+  documents: WorkloadDocuments,
+  changes: readonly Change[],
+): Finding[] {
+  const own = changes.flatMap(({ summary: { kind, name, change }, warnings }) => {
+    const document = documents[kind][name] as ServiceDocument | JobDocument
+    const all = [
+      ...warnings,
+      ...secretWarnings(state.secrets, name, document),
+      ...('update' in document ? tlsWarnings(state.services, name, document) : []),
+      ...(change === 'none' ? [] : ulimitWarnings(document)),
+    ]
+    return all.map((each) => ({ ...each, kind, name }))
   })
+  const ofGroups = groupWarnings(state.placement, documents, changes)
+  return [...own, ...sizeWarnings(state.data, documents), ...ofGroups]
 }
 
 /** The kernel's default for `fs.nr_open`. Only an agent knows the value of its host. */

@@ -1,9 +1,9 @@
-/** Calls about jobs. */
+/** Calls about jobs, and about the files that are sent with documents. */
 
 import type { JobState, workJobCalls } from '../../../../protocol/work/index.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
-import { fileCalls, linesOf, problemOfFiles } from '../../files/sent-files.ts'
+import { chunkOf, linesOf, problemOfFiles, receiveChunk } from '../../files/sent-files.ts'
 import { awaitedParents, currentRun, followLastRuns } from '../../jobs/awaiting.ts'
 import { documentOfRun, sharedDocument } from '../../jobs/changes.ts'
 import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
@@ -18,27 +18,45 @@ import {
   retryRun,
 } from '../../jobs/runs.ts'
 import { changeDocument, withSettings } from '../../jobs/settings.ts'
+import type { JobsState } from '../../jobs/state.ts'
 import { RunDescriber, tasksOf } from '../../jobs/status.ts'
-import { JobWorkload, jobOf, lookUpIn, nextDueTimes } from '../../jobs/workload.ts'
+import {
+  type JobWorkload,
+  jobOf,
+  jobWorkloads,
+  lookUpIn,
+  nextDueTimes,
+} from '../../jobs/workload.ts'
 import { loginsState } from '../../logins/list.ts'
 import type { SeesFramework } from '../../placement/holders.ts'
-import { forgetPlan, removeWorkload, type SchedulerState } from '../../state.ts'
+import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Answer, Handlers } from '../handlers.ts'
-import { existingJob } from '../needs.ts'
+import { existing } from '../needs.ts'
 
 const NEXT_SHOWN = 5
 
-export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
-  ...fileCalls,
+type Types = Exclude<(typeof workJobCalls)[number]['name'], 'REMOVE_JOB'>
+
+export const jobCalls: Handlers<JobsState, Types> = {
+  GET_FILE(state, { get_file }, answer) {
+    const found = chunkOf(state.files, get_file)
+    if (found.ok) answer.done({ get_file: found.value })
+    else answer.refused(found.error)
+  },
+
+  SEND_FILE(state, { send_file }, answer) {
+    receiveChunk(state.files, send_file, (sent) =>
+      sent.ok ? answer.done({ send_file: sent.value }) : answer.refused(sent.error),
+    )
+  },
 
   GET_JOBS(state, _call, answer, caller) {
-    const all = [...state.workloads.values()]
-      .filter((workload) => workload instanceof JobWorkload)
-      .filter((workload) => maySee(caller, existingJob(workload.document)))
+    const all = jobWorkloads(state)
+      .filter((workload) => maySee(caller, existing(workload)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     const describe = (workload: JobWorkload) =>
-      jobState(state, workload, new RunDescriber(state, frameworksSeenBy(caller)))
+      jobState(state, workload, new RunDescriber(state.placement, frameworksSeenBy(caller)))
     answer.listed({ get_jobs: { jobs: entries(all, describe) } })
   },
 
@@ -46,7 +64,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
     withJob(state, name, answer, (workload) => {
       const { document, runs, paused } = workload.document
       const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
-      const describer = new RunDescriber(state, frameworksSeenBy(caller))
+      const describer = new RunDescriber(state.placement, frameworksSeenBy(caller))
       const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
       const job = jobState(state, workload, describer)
       answer.done({ get_job: { job, document, next, runs: summary } })
@@ -66,7 +84,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       const all =
         index === undefined ? tasksOf(run, run.elements.count) : tasksOf(run, index + 1, index)
       const found = [...all].filter((task) => task.state === (wanted.state ?? task.state))
-      const lines = linesOf(state, wanted.name, run.document)
+      const lines = linesOf(state.files, wanted.name, run.document)
       const tasks = entries(found, (task) => ({ ...task, item: lines?.[task.index] }))
       answer.listed({ get_run_tasks: { tasks } })
     })
@@ -79,7 +97,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
       const read = documentOfRun(job, given)
       if (!read.ok) return answer.refused(invalid(read.error))
       const document = read.value
-      const problem = problemOfFiles(state, name, document)
+      const problem = problemOfFiles(state.files, name, document)
       if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
       if (refusedAsFull(job, answer)) return
       const nowMs = state.cx.now()
@@ -110,7 +128,7 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
         return answer.refused(notFound('active run', `${job.name} ${run.number}`))
       const changed = withSettings(run, settings)
       if (!changed.ok) return answer.refused(invalid(changed.error))
-      if (changed.value.mem !== run.document.mem) forgetPlan(state, workload.record)
+      if (changed.value.mem !== run.document.mem) forgetPlan(state.placement, workload.record)
       changeDocument(run, sharedDocument(job, changed.value, job.runs[job.runs.indexOf(run) - 1]))
       if (retry) retryRun(run)
       giveTurns(job, state.cx.now())
@@ -152,24 +170,15 @@ export const jobCalls: Handlers<(typeof workJobCalls)[number]['name']> = {
   STOP_RUN(state, { stop_run: { name, run: number } }, answer) {
     withJob(state, name, answer, (workload) => {
       const run = workload.document.runs.find((each) => each.number === number && isActive(each))
-      if (run === undefined) {
-        answer.refused(notFound('active run', `${name} ${number}`))
-        return
-      }
+      if (run === undefined) return answer.refused(notFound('active run', `${name} ${number}`))
       endRun(run, 'stopped', 'stopped by an operator', state.cx.now())
       answer.save(workload)
     })
   },
-
-  REMOVE_JOB(state, { remove_job: { name } }, answer) {
-    withJob(state, name, answer, (workload) =>
-      removeWorkload(state, workload, answer.removing(workload.record)),
-    )
-  },
 }
 
 function withJob(
-  state: SchedulerState,
+  state: JobsState,
   name: string,
   answer: Answer,
   then: (workload: JobWorkload) => void,
@@ -180,7 +189,7 @@ function withJob(
 }
 
 function withRun(
-  state: SchedulerState,
+  state: JobsState,
   { name, run: number }: { readonly name: string; readonly run: number },
   answer: Answer,
   then: (workload: JobWorkload, run: Run) => void,
@@ -209,11 +218,11 @@ function refusedAsFull(job: Job, answer: Answer): boolean {
 }
 
 /** With only its first tasks, because answers to changes are stored. */
-function briefly(state: SchedulerState, job: Job, run: Run, sees?: SeesFramework) {
-  return { run: new RunDescriber(state, sees, 0).describe(job, run) }
+function briefly(state: JobsState, job: Job, run: Run, sees?: SeesFramework) {
+  return { run: new RunDescriber(state.placement, sees, 0).describe(job, run) }
 }
 
-function jobState(state: SchedulerState, workload: JobWorkload, describer: RunDescriber): JobState {
+function jobState(state: JobsState, workload: JobWorkload, describer: RunDescriber): JobState {
   const job = workload.document
   const { name, owner, document, paused, runs } = job
   const { description, schedule, after, zone } = document

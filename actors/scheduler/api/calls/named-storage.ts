@@ -7,36 +7,26 @@ import { LABEL, LABEL_TAKES } from '../../../../src/workloads/storage.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import { rolesOfName } from '../../core/roles.ts'
+import { scheduleEvaluation } from '../../core/state.ts'
 import type { Workload } from '../../core/workload.ts'
-import {
-  isJob,
-  type NamedStorage,
-  namedPrefix,
-  saveNamed,
-  usersOfStorage,
-} from '../../data/named.ts'
+import { type NamedStorage, namedPrefix, usersOfStorage } from '../../data/mounts.ts'
+import { removeNamed, saveNamed } from '../../data/named.ts'
+import type { DataState } from '../../data/state.ts'
 import { transfersWith } from '../../data/transfer.ts'
 import { volumeId } from '../../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../../data/volumes/named.ts'
-import type { ServiceWorkload } from '../../services/workload.ts'
-import { type SchedulerState, scheduleEvaluation } from '../../state.ts'
 import { maySee, mayUse } from '../access.ts'
 import type { Handlers } from '../handlers.ts'
 import { recordAnswer } from '../idempotency.ts'
-import { existingJob, existingService } from '../needs.ts'
+import { existing } from '../needs.ts'
 
 export const namedStorageCalls: Handlers<
+  DataState,
   'GET_NAMED_STORAGE' | 'CREATE_STORAGE' | 'FORGET_NAMED_STORAGE'
 > = {
   GET_NAMED_STORAGE(state, _call, answer, caller) {
     const users = usersOfStorage(state, 'all')
-    const isSeen = (user: Workload) =>
-      maySee(
-        caller,
-        isJob(user.document)
-          ? existingJob(user.document)
-          : existingService(user as ServiceWorkload),
-      )
+    const isSeen = (user: Workload) => maySee(caller, existing(user))
     const all = [...state.namedStorage.values()]
       .filter(({ name }) => mayUse(caller, name) && (users.get(name) ?? []).every(isSeen))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -90,22 +80,18 @@ export const namedStorageCalls: Handlers<
       scheduleEvaluation(state)
       return
     }
-    const record = namedPrefix + name
-    const { whenRecorded, done } = answer.removing(record, body)
-    state.namedStorage.delete(name)
-    whenRecorded(() => {
-      // A new one with the same name has already overwritten the record.
-      if (state.namedStorage.has(name)) state.records.whenWritten(record, done)
-      else state.records.remove(record, done)
-    })
+    removeNamed(state, name, answer.removing(namedPrefix + name, body))
   },
 }
 
-function describer(state: SchedulerState): (storage: NamedStorage) => WorkStorage {
+function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
   const [all, running] = [usersOfStorage(state, 'all'), usersOfStorage(state, 'running')]
   return ({ name, size, external, binding, services: former = [] }) => {
-    const documents = (all.get(name) ?? []).map(({ document }) => document)
-    const services = documents.flatMap((each) => (isJob(each) ? [] : each.name)).sort()
+    const namesOf = (isLasting: boolean) =>
+      (all.get(name) ?? [])
+        .flatMap((user) => (user.isLasting === isLasting ? user.document.name : []))
+        .sort()
+    const services = namesOf(true)
     const location = binding && {
       ...{ id: binding.id, volume: volumeId(binding, NAMED_FOLDER) },
       ...{ agent_id: binding.agent_id, hostname: binding.host },
@@ -117,7 +103,7 @@ function describer(state: SchedulerState): (storage: NamedStorage) => WorkStorag
       ...(external && { external }),
       ...(location && { location }),
       services,
-      jobs: documents.flatMap((each) => (isJob(each) ? each.name : [])).sort(),
+      jobs: namesOf(false),
       former_services: former.filter((each) => !services.includes(each)),
       used: running.has(name),
     }

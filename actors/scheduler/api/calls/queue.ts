@@ -8,16 +8,15 @@ import { inOrder } from '../../placement/assign.ts'
 import { explainWait } from '../../placement/failures.ts'
 import { Shares, waitersOf } from '../../placement/order.ts'
 import { findStarved } from '../../placement/starved.ts'
-import type { ServiceWorkload } from '../../services/workload.ts'
-import type { SchedulerState } from '../../state.ts'
+import type { PlacementState } from '../../placement/state.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
-import { existingJob, existingService } from '../needs.ts'
+import { existing } from '../needs.ts'
 
 /** Somebody who has just changed a weight or a quota expects to see it. */
 const SURVEY_MS = 2000
 
-export const queueCalls: Handlers<'GET_QUEUE'> = {
+export const queueCalls: Handlers<PlacementState, 'GET_QUEUE'> = {
   GET_QUEUE(state, _call, answer, caller) {
     const list = () =>
       findStarved(state, (starved) =>
@@ -29,18 +28,12 @@ export const queueCalls: Handlers<'GET_QUEUE'> = {
 }
 
 function queueOf(
-  state: SchedulerState,
+  state: PlacementState,
   caller: Caller | undefined,
   starved: ReadonlyMap<string, string>,
 ): QueueEntry[] {
   const shares = new Shares(state)
-  const isSeen = (workload: Workload) =>
-    maySee(
-      caller,
-      workload instanceof JobWorkload
-        ? existingJob(workload.document)
-        : existingService(workload as ServiceWorkload),
-    )
+  const isSeen = (workload: Workload) => maySee(caller, existing(workload))
   const why = (all: ReadonlyArray<Reason | undefined>) => explained(all) ?? { reason: '' }
   const about = (workload: Workload, run: number | undefined, submittedMs: number) => {
     const { name, owner } = workload.document

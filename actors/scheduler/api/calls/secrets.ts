@@ -1,128 +1,105 @@
 /** Operators' calls about secrets (protocol/work/secrets.ts). */
 
 import { timingSafeEqual } from 'node:crypto'
-import type { Reason } from '../../../../protocol/work/index.ts'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
-import {
-  missingSecretWarning,
-  SECRET_BYTES_MAX,
-  type SecretState,
-} from '../../../../protocol/work/secrets.ts'
+import { SECRET_BYTES_MAX, type SecretState } from '../../../../protocol/work/secrets.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { encrypt, referenceProblem } from '../../../../src/security/secrets/index.ts'
-import type { JobDocument, ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
-import { because, conflict, invalid, notFound } from '../../core/reasons.ts'
+import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import type { Workload } from '../../core/workload.ts'
-import type { Job } from '../../jobs/job.ts'
 import {
-  hasSecret,
+  removeSecret,
   type StoredSecret,
+  saveSecret,
   secretPrefix,
   secretValue,
   TOTAL_BYTES_MAX,
 } from '../../secrets/store.ts'
-import { activeVersions, secretOf, secretsIn, usersOfSecrets } from '../../secrets/uses.ts'
-import { checkCertificate, tlsWarnings } from '../../services/traffic/certificates.ts'
-import { reassignRoutes, servicesOf } from '../../services/traffic/routing.ts'
+import { usersOfSecrets } from '../../secrets/uses.ts'
+import { activeVersions } from '../../services/service.ts'
+import type { ServicesState } from '../../services/state.ts'
+import { checkCertificate } from '../../services/traffic/certificates.ts'
+import { reassignRoutes } from '../../services/traffic/routing.ts'
 import {
   beginUpdates,
   formerValueOf,
   formerValuesAfterChange,
   outdatedServices,
 } from '../../services/updates/secrets.ts'
-import { ServiceWorkload } from '../../services/workload.ts'
-import type { SchedulerState } from '../../state.ts'
+import { ServiceWorkload, servicesOf } from '../../services/workload.ts'
 import { maySee, mayUse } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
-import { existingJob, existingService } from '../needs.ts'
+import { existing } from '../needs.ts'
 
 /** With its role, it must fit the name of a variable of the state. */
 const NAME_LENGTH_MAX = 100
 
-export const secretCalls: Handlers<'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET'> = {
-  GET_SECRETS(state, _call, answer, caller) {
-    const users = usersOfSecrets(state)
-    const all = [...state.secrets.stored]
-      .filter(([name]) => mayUse(caller, name))
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-    const describe = ([name, secret]: (typeof all)[number]) =>
-      secretState(state, name, secret, visibleTo(caller, users.get(name)))
-    answer.listed({ get_secrets: { secrets: entries(all, describe) } })
-  },
+export const secretCalls: Handlers<ServicesState, 'GET_SECRETS' | 'SET_SECRET' | 'REMOVE_SECRET'> =
+  {
+    GET_SECRETS(state, _call, answer, caller) {
+      const users = usersOfSecrets(state)
+      const all = [...state.secrets.stored]
+        .filter(([name]) => mayUse(caller, name))
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+      const describe = ([name, secret]: (typeof all)[number]) =>
+        secretState(state, name, secret, visibleTo(caller, users.get(name)))
+      answer.listed({ get_secrets: { secrets: entries(all, describe) } })
+    },
 
-  SET_SECRET(state, { set_secret: { name, value: view, plan, author: given } }, answer, caller) {
-    // A copy, because the data is a view into a buffer of the connection.
-    const value = new Uint8Array(view)
-    const problem = problemOfName(name) ?? problemOfSize(state, name, value)
-    if (problem !== undefined) return answer.refused(invalid(problem))
-    const checked = checkCertificate(state, servicesOf(state).values(), name, value)
-    if (!checked.ok) return answer.refused(conflict(checked.error))
-    const { cx, records, secrets } = state
-    const author = caller?.principal ?? given
-    const warnings = checked.value.length > 0 && { warnings: checked.value }
-    const done = (change: string, updates: string[]) =>
-      answer.done({ set_secret: { name, change, updates, ...warnings } })
-    if (plan && !hasSecret(state, name)) return done('create', plannedUpdates(state, name, true))
-    secrets.keys.withKey((key) => {
-      if (!key.ok) return answer.refused(key.error)
-      const present = secrets.stored.get(name)
-      const isSame = isEqual(secretValue(state, name), value)
-      const change = isSame ? 'none' : present === undefined ? 'create' : 'change'
-      if (plan) return done(change, plannedUpdates(state, name, !isSame))
-      // The same value repeats the updates that have failed.
-      const update = () => beginUpdates(state, name, author, (updates) => done(change, updates))
-      if (isSame) return records.whenWritten(secretPrefix + name, update)
-      const secret: StoredSecret = {
-        version: (present?.version ?? 0) + 1,
-        set_ms: cx.now(),
-        ...(author !== undefined && { author }),
-        value: encrypt(name, value, key.value, cx.random),
-        former: formerValuesAfterChange(state, name),
-        is_new: true,
-      }
-      secrets.stored.set(name, secret)
-      records.put(secretPrefix + name, secret, () => {
-        reassignRoutes(state)
-        update()
+    SET_SECRET(state, { set_secret: { name, value: view, plan, author: given } }, answer, caller) {
+      // A copy, because the data is a view into a buffer of the connection.
+      const value = new Uint8Array(view)
+      const problem = problemOfName(name) ?? problemOfSize(state, name, value)
+      if (problem !== undefined) return answer.refused(invalid(problem))
+      const checked = checkCertificate(state, servicesOf(state).values(), name, value)
+      if (!checked.ok) return answer.refused(conflict(checked.error))
+      const { cx, records, secrets } = state
+      const author = caller?.principal ?? given
+      const warnings = checked.value.length > 0 && { warnings: checked.value }
+      const done = (change: string, updates: string[]) =>
+        answer.done({ set_secret: { name, change, updates, ...warnings } })
+      if (plan && !state.secrets.stored.has(name))
+        return done('create', plannedUpdates(state, name, true))
+      secrets.keys.withKey((key) => {
+        if (!key.ok) return answer.refused(key.error)
+        const present = secrets.stored.get(name)
+        const isSame = isEqual(secretValue(state.secrets, name), value)
+        const change = isSame ? 'none' : present === undefined ? 'create' : 'change'
+        if (plan) return done(change, plannedUpdates(state, name, !isSame))
+        // The same value repeats the updates that have failed.
+        const update = () => beginUpdates(state, name, author, (updates) => done(change, updates))
+        if (isSame) return records.whenWritten(secretPrefix + name, update)
+        const secret: StoredSecret = {
+          version: (present?.version ?? 0) + 1,
+          set_ms: cx.now(),
+          ...(author !== undefined && { author }),
+          value: encrypt(name, value, key.value, cx.random),
+          former: formerValuesAfterChange(state, name),
+          is_new: true,
+        }
+        saveSecret(secrets, name, secret, () => {
+          reassignRoutes(state)
+          update()
+        })
       })
-    })
-  },
+    },
 
-  REMOVE_SECRET(state, { remove_secret: { name } }, answer, caller) {
-    const { records, secrets } = state
-    if (!hasSecret(state, name)) return answer.refused(notFound('secret', name))
-    const users = usersOfSecrets(state).get(name)
-    if (users !== undefined) {
-      const named = visibleTo(caller, users).map(({ record }) => `the ${record.replace('/', ' ')}`)
-      const problem = `The secret ${name} is used by ${named.join(', ') || 'the work of another login'}. Take it out of the documents first, and wait until their tasks are replaced.`
-      return answer.refused(conflict(problem))
-    }
-    const record = secretPrefix + name
-    const { whenRecorded, done } = answer.removing(record)
-    secrets.stored.delete(name)
-    whenRecorded(() => {
-      // A new one with the same name has already overwritten the record.
-      if (hasSecret(state, name)) records.whenWritten(record, done)
-      else records.remove(record, done)
-    })
-  },
-}
+    REMOVE_SECRET(state, { remove_secret: { name } }, answer, caller) {
+      if (!state.secrets.stored.has(name)) return answer.refused(notFound('secret', name))
+      const users = usersOfSecrets(state).get(name)
+      if (users !== undefined) {
+        const named = visibleTo(caller, users).map(
+          ({ record }) => `the ${record.replace('/', ' ')}`,
+        )
+        const problem = `The secret ${name} is used by ${named.join(', ') || 'the work of another login'}. Take it out of the documents first, and wait until their tasks are replaced.`
+        return answer.refused(conflict(problem))
+      }
+      removeSecret(state.secrets, name, answer.removing(secretPrefix + name))
+    },
+  }
 
-/** For `plan` and `apply`. */
-export function secretWarnings(
-  state: SchedulerState,
-  name: string,
-  document: ServiceDocument | JobDocument,
-): Reason[] {
-  const missing = secretsIn(document)
-    .map((secret) => secretOf(name, secret))
-    .filter((secret) => !hasSecret(state, secret))
-    .map((secret) => because('SECRET_MISSING', missingSecretWarning(secret), { secret }))
-  return 'update' in document ? [...missing, ...tlsWarnings(state, name, document)] : missing
-}
-
-function plannedUpdates(state: SchedulerState, name: string, isNewValue: boolean): string[] {
+function plannedUpdates(state: ServicesState, name: string, isNewValue: boolean): string[] {
   return outdatedServices(state, name, isNewValue)
     .map(({ document }) => document.name)
     .sort()
@@ -136,7 +113,7 @@ function problemOfName(fullName: string): string | undefined {
   return referenceProblem({ name })
 }
 
-function problemOfSize({ secrets }: SchedulerState, name: string, { length }: Uint8Array) {
+function problemOfSize({ secrets }: ServicesState, name: string, { length }: Uint8Array) {
   if (length > SECRET_BYTES_MAX) return `a secret has at most ${SECRET_BYTES_MAX / 1024} KiB`
   let total = length
   for (const [other, { value }] of secrets.stored) if (other !== name) total += value.data.length
@@ -150,16 +127,11 @@ function isEqual(a: Uint8Array | undefined, b: Uint8Array): boolean {
 }
 
 function visibleTo(caller: Caller | undefined, users: readonly Workload[] = []): Workload[] {
-  return users.filter((each) =>
-    maySee(
-      caller,
-      each instanceof ServiceWorkload ? existingService(each) : existingJob(each.document as Job),
-    ),
-  )
+  return users.filter((each) => maySee(caller, existing(each)))
 }
 
 function secretState(
-  state: SchedulerState,
+  state: ServicesState,
   name: string,
   secret: StoredSecret,
   users: readonly Workload[],
@@ -176,6 +148,6 @@ function secretState(
     set: secret.set_ms / 1000,
     ...(secret.author !== undefined && { author: secret.author }),
     used_by,
-    ...(secretValue(state, name) === undefined && { locked: true }),
+    ...(secretValue(state.secrets, name) === undefined && { locked: true }),
   }
 }

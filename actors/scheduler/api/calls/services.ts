@@ -4,14 +4,14 @@ import type { Failure } from '../../../../protocol/errors.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { invalid, notFound } from '../../core/reasons.ts'
+import { askAgents } from '../../core/requests.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
-import { askAgents } from '../../services/hosts.ts'
-import { removeIndexes, setCount } from '../../services/scaling/indexes.ts'
+import { removeInstances, setCount } from '../../services/scaling/indexes.ts'
 import { rebalance } from '../../services/scaling/rebalance.ts'
 import { hasStorage, type Service } from '../../services/service.ts'
-import { withSilentAgents } from '../../services/silent-agents.ts'
+import type { ServicesState } from '../../services/state.ts'
 import { problemOfCount } from '../../services/state-replicas.ts'
 import {
   completions,
@@ -23,16 +23,13 @@ import {
   versionState,
 } from '../../services/status.ts'
 import { instancePorts } from '../../services/traffic/instance-ports.ts'
-import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
 import { endDeployment, trackDeployments } from '../../services/updates/deployments.ts'
 import { cancelUpdate, restart, revertTo } from '../../services/updates/updates.ts'
 import { documentOf, documentOfVersion, revertTarget } from '../../services/updates/versions.ts'
-import { ServiceWorkload, servicePrefix } from '../../services/workload.ts'
-import { removeWorkload, type SchedulerState } from '../../state.ts'
+import { type ServiceWorkload, serviceOf, serviceWorkloads } from '../../services/workload.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
-import { existingService } from '../needs.ts'
-import { retainVolumes } from './storage.ts'
+import { existing } from '../needs.ts'
 
 type Types =
   | 'GET_SERVICES'
@@ -47,15 +44,14 @@ type Types =
   | 'CANCEL_DEPLOYMENT'
   | 'RESTART_SERVICE'
   | 'REBALANCE_SERVICE'
-  | 'REMOVE_SERVICE'
 
-export const serviceCalls: Handlers<Types> = {
+export const serviceCalls: Handlers<ServicesState, Types> = {
   GET_SERVICES(state, _call, answer, caller) {
-    withSilentAgents(state, (silent) =>
+    state.silentAgents.whenFresh(() =>
       answer.listed({
         get_services: {
           services: entries(visibleServices(state, caller), (workload) =>
-            serviceState(state, workload, frameworksSeenBy(caller), silent),
+            serviceState(state, workload, frameworksSeenBy(caller)),
           ),
         },
       }),
@@ -63,14 +59,14 @@ export const serviceCalls: Handlers<Types> = {
   },
 
   GET_SERVICE(state, { get_service: { name } }, answer, caller) {
-    withSilentAgents(state, (silent) =>
+    state.silentAgents.whenFresh(() =>
       withService(state, name, answer, (workload) => {
         const { document: service } = workload
         const completed = completions(service)
         const previous = revertTarget(service)?.number
         answer.done({
           get_service: {
-            service: serviceState(state, workload, frameworksSeenBy(caller), silent),
+            service: serviceState(state, workload, frameworksSeenBy(caller)),
             document: documentOf(service),
             versions: service.versions.map(({ number }) => number),
             ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
@@ -95,7 +91,6 @@ export const serviceCalls: Handlers<Types> = {
   RETRY_SERVICE(state, { retry_service: { name } }, answer) {
     changeService(state, name, answer, (service) => {
       service.failures = {}
-      return undefined
     })
   },
 
@@ -140,7 +135,6 @@ export const serviceCalls: Handlers<Types> = {
       // The new count lasts for `down_after` at least.
       if (demand !== undefined) demand.estimates.length = 0
       setCount(service, count)
-      return undefined
     })
   },
 
@@ -151,7 +145,6 @@ export const serviceCalls: Handlers<Types> = {
       // The old version loses its instances, and could not keep up with a fixed share.
       delete service.shares
       Object.assign(update, { promoted: true, progress_ms: state.cx.now() })
-      return undefined
     })
   },
 
@@ -175,14 +168,13 @@ export const serviceCalls: Handlers<Types> = {
       if (version === undefined && update?.from !== undefined) cancelUpdate(service, nowMs, by)
       else {
         const restored = { [name]: documentOfVersion(service, wanted) }
-        const cycle = findDependencyCycle(state, { service: restored })
+        const cycle = findDependencyCycle(state, restored)
         if (cycle !== undefined)
           return invalid(`each of these services would wait for the next one: ${cycle}`)
         revertTo(service, wanted, nowMs, by)
       }
       if (count !== undefined && service.document.scale === undefined) setCount(service, count)
       onRestored(state, service, before)
-      return undefined
     })
   },
 
@@ -191,14 +183,12 @@ export const serviceCalls: Handlers<Types> = {
       if (!endDeployment(service, 'cancelled'))
         return invalid(`${name} has no deployment in progress`)
       if (service.update !== undefined) service.update.paused ??= 'its deployment was cancelled'
-      return undefined
     })
   },
 
   RESTART_SERVICE(state, { restart_service: { name, author } }, answer, caller) {
     changeService(state, name, answer, (service) => {
       restart(service, state.cx.now(), caller?.principal ?? author)
-      return undefined
     })
   },
 
@@ -219,34 +209,22 @@ export const serviceCalls: Handlers<Types> = {
       }),
     )
   },
-
-  REMOVE_SERVICE(state, { remove_service: { name } }, answer) {
-    withService(state, name, answer, (workload) => {
-      const { whenRecorded, done } = answer.removing(workload.record)
-      removeWorkload(state, workload, {
-        whenRecorded: (then) => retainVolumes(state, workload, () => whenRecorded(then)),
-        done,
-      })
-      forgetRoute(state, name)
-      reassignRoutes(state)
-    })
-  },
 }
 
 function withService(
-  state: SchedulerState,
+  state: ServicesState,
   name: string,
   answer: Answer,
   then: (workload: ServiceWorkload) => void,
 ): void {
-  const workload = state.workloads.get(servicePrefix + name)
-  if (workload instanceof ServiceWorkload) then(workload)
+  const workload = serviceOf(state, name)
+  if (workload !== undefined) then(workload)
   else answer.refused(notFound('service', name))
 }
 
 /** Answers when the change is written, or with the refusal that `apply` returns. */
 export function changeService(
-  state: SchedulerState,
+  state: ServicesState,
   name: string,
   answer: Answer,
   apply: (service: Service, workload: ServiceWorkload) => Failure | undefined,
@@ -259,40 +237,8 @@ export function changeService(
   })
 }
 
-function visibleServices(state: SchedulerState, caller: Caller | undefined): ServiceWorkload[] {
-  return [...state.workloads.values()]
-    .filter((workload) => workload instanceof ServiceWorkload)
-    .filter((workload) => caller === undefined || maySee(caller, existingService(workload)))
+function visibleServices(state: ServicesState, caller: Caller | undefined): ServiceWorkload[] {
+  return serviceWorkloads(state)
+    .filter((workload) => caller === undefined || maySee(caller, existing(workload)))
     .sort((a, b) => (a.record < b.record ? -1 : 1))
-}
-
-/**
- * Ends these tasks for good. A service keeps its lowest numbers, so the instances above the new
- * count take the numbers that become free. They keep running, with their old `MESETA_INDEX`.
- * Only a service that scales by demand, or once did, gets gaps instead.
- */
-function removeInstances(service: Service, taskIds: readonly string[], count: number): void {
-  const { members } = service
-  const ending = new Set([...(service.ending ?? []), ...taskIds])
-  const chosen = members.filter(({ task_id }) => taskIds.includes(task_id))
-  service.ending = members.map(({ task_id }) => task_id).filter((id) => ending.has(id))
-  if (service.gaps !== undefined || service.document.scale?.demand !== undefined) {
-    removeIndexes(
-      service,
-      chosen.map(({ index }) => index),
-    )
-    return
-  }
-  const staying = members.filter((task) => task.ending !== true && !ending.has(task.task_id))
-  const used = new Set(staying.map(({ index }) => index))
-  const free = new Set(chosen.map(({ index }) => index).filter((i) => i < count && !used.has(i)))
-  const above = [...used].filter((index) => index >= count).sort((a, b) => a - b)
-  for (const low of free) {
-    const high = above.shift()
-    if (high === undefined) break
-    for (const task of members.filter(({ index }) => index === low || index === high))
-      Object.assign(task, { index: task.index === low ? high : low })
-    delete service.failures[low]
-    delete service.failures[high]
-  }
 }

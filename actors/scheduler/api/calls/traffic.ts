@@ -3,19 +3,19 @@
 import { entries } from '../../../../src/paging/index.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { invalid } from '../../core/reasons.ts'
+import type { ServicesState } from '../../services/state.ts'
 import { shadowedClaims } from '../../services/traffic/route-claims.ts'
-import { publishRoute, routeHolders, servicesOf } from '../../services/traffic/routing.ts'
+import { publishRoute, routeHolders } from '../../services/traffic/routing.ts'
 import { hearProxy, proxyCount, unservedPorts } from '../../services/traffic/unserved.ts'
+import { servicesOf } from '../../services/workload.ts'
 import { mayUse } from '../access.ts'
 import type { Handlers } from '../handlers.ts'
 import { changeService } from './services.ts'
 
-export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
-  GET_ROUTES(state, { addresses = [], proxy }, answer, caller) {
-    if (caller?.principal === undefined) {
-      state.names.hosts.heardProxy(addresses)
-      if (proxy !== undefined) hearProxy(state, proxy.node, proxy.unserved, proxy.shared_ports)
-    }
+export const trafficCalls: Handlers<ServicesState, 'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
+  GET_ROUTES(state, { proxy }, answer, caller) {
+    if (caller === undefined && proxy !== undefined)
+      hearProxy(state, proxy.node, proxy.unserved, proxy.shared_ports)
     // Right after an election, some services have not been evaluated yet.
     for (const [record, workload] of state.workloads)
       if (!state.plans.has(record)) publishRoute(state, workload)
@@ -59,7 +59,6 @@ export const trafficCalls: Handlers<'GET_ROUTES' | 'SHARE_TRAFFIC'> = {
       if (sum > 100) return invalid(`the shares add up to ${sum} %`)
       if (Object.keys(shares).length === 0) delete service.shares
       else service.shares = shares
-      return undefined
     })
   },
 }

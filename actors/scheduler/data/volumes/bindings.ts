@@ -1,7 +1,7 @@
 /**
  * Data that outlives its instance. An instance with storage is bound to one agent, where
  * resources and volumes are reserved for it by a label. It runs nowhere else, unless an operator
- * gives up the data. The agent's id may change (moved-volumes.ts). Pure, except that a placed
+ * gives up the data. The agent's id may change (moved.ts). Pure, except that a placed
  * instance uses up its part of the offer.
  */
 
@@ -12,27 +12,8 @@ import { operations, type Room } from '../../../../src/framework/index.ts'
 import { launchAmounts } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
+import type { VolumeBinding } from '../../core/groups.ts'
 import { lackOf, type Misfit } from '../../core/misfit.ts'
-
-export interface VolumeBinding {
-  /** In the label of its reservations, and at the beginning of its volume ids. */
-  readonly id: string
-  /** The principal of its reservations and volumes, by which the masters guard them. */
-  readonly owner?: string
-  readonly agent_id: string
-  readonly host: string
-  /** Sizes in MB, by directory. */
-  readonly volumes: Readonly<Record<string, number>>
-  /** There may be data. Before that, any other agent will do. */
-  used: boolean
-  /** Of a removed service. Its group still prefers this host. */
-  readonly same_host?: string
-  /** Of a removed service: those that name its volumes. */
-  readonly labels?: Readonly<Record<string, string>>
-}
-
-/** By index of the instance. */
-export type VolumeBindings = Readonly<Record<string, VolumeBinding>>
 
 export interface BoundVolumes {
   readonly binding: VolumeBinding

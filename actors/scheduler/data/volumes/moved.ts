@@ -4,21 +4,19 @@
  */
 import type { Offer } from '../../../../protocol/v1/index.ts'
 import { namedStoragePrefix, storageOfVolume } from '../../../../src/resources/service-storage.ts'
+import type { VolumeBinding } from '../../core/groups.ts'
+import { askAgent } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
-import { askAgent } from '../../services/hosts.ts'
-import {
-  onStatusUpdate,
-  type SchedulerState,
-  saveWorkload,
-  scheduleEvaluation,
-} from '../../state.ts'
-import { type Holder, holderText, nameOf } from '../colocation.ts'
-import { bindingOf, serviceOf, tasksOfHolders } from '../holders.ts'
+import { groupsOf, saveWorkload, scheduleEvaluation } from '../../core/state.ts'
+import { servicePrefix } from '../../core/workload.ts'
+import { bindingOf, tasksOfHolders } from '../holders.ts'
 import { saveNamed } from '../named.ts'
-import { holdsVolumes, isVolume, type VolumeBinding } from './bindings.ts'
+import type { DataState } from '../state.ts'
+import { type Holder, holderText, nameOf } from '../subjects.ts'
+import { holdsVolumes, isVolume } from './bindings.ts'
 
 /** Looks in the offers for the volumes of waiting instances, of their groups, and of named storage. */
-export function followVolumes(state: SchedulerState, all: readonly Offer[]): void {
+export function followVolumes(state: DataState, all: readonly Offer[]): void {
   const offers = all.filter(({ resources = [] }) => resources.some(isVolume))
   if (offers.length === 0) return
   const follow = (holder: Holder, binding: VolumeBinding, among = offers) => {
@@ -31,15 +29,13 @@ export function followVolumes(state: SchedulerState, all: readonly Offer[]): voi
       if (info === undefined) move(state, holder, binding, offer)
     })
   }
-  for (const { groups } of state.plans.values()) {
-    for (const { record, name: service, pending } of groups) {
-      for (const { index, binding } of pending) {
-        if (binding === undefined) warnOfOrphans(state, `${service}-${index}-`, offers)
-        else follow({ service, index }, binding)
-      }
-      const data = pending.length > 0 ? state.colocations.get(record)?.data : undefined
-      for (const { holder, binding } of data ?? []) if ('service' in holder) follow(holder, binding)
+  for (const { record, name: service, pending } of groupsOf(state)) {
+    for (const { index, binding } of pending) {
+      if (binding === undefined) warnOfOrphans(state, `${service}-${index}-`, offers)
+      else follow({ service, index }, binding)
     }
+    const data = pending.length > 0 ? state.colocations.get(record)?.data : undefined
+    for (const { holder, binding } of data ?? []) if ('service' in holder) follow(holder, binding)
   }
   for (const offer of offers) {
     for (const { disk } of offer.resources ?? []) {
@@ -62,7 +58,7 @@ export function followVolumes(state: SchedulerState, all: readonly Offer[]): voi
  * A scheduler that replaces a lost one has no records of its volumes. They stay untouched, because
  * they may also be left from data that was given up.
  */
-function warnOfOrphans({ cx }: SchedulerState, prefix: string, offers: readonly Offer[]): void {
+function warnOfOrphans({ cx }: DataState, prefix: string, offers: readonly Offer[]): void {
   for (const { hostname, resources = [] } of offers) {
     for (const { disk } of resources) {
       const volume = disk?.persistence?.id
@@ -73,7 +69,7 @@ function warnOfOrphans({ cx }: SchedulerState, prefix: string, offers: readonly 
   }
 }
 
-function move(state: SchedulerState, holder: Holder, binding: VolumeBinding, offer: Offer): void {
+function move(state: DataState, holder: Holder, binding: VolumeBinding, offer: Offer): void {
   if (bindingOf(state, holder) !== binding) return
   const tasks = tasksOfHolders(state, [holder])
   if (tasks.some(({ state }) => state !== 'unreachable')) return
@@ -82,11 +78,11 @@ function move(state: SchedulerState, holder: Holder, binding: VolumeBinding, off
   // The offer may have been declined in the meantime.
   const revive = () => state.driver.revive([rolesOfName(state.roles, name).storage])
   const storage = state.namedStorage.get(name)
-  const workload = serviceOf(state, name)
+  const workload = state.workloads.get(servicePrefix + name)
   if ('storage' in holder && storage !== undefined)
     saveNamed(state, Object.assign(storage, { binding: moved }), revive)
   else if ('index' in holder && workload !== undefined) {
-    workload.document.homes = { ...workload.document.homes, [holder.index]: moved }
+    workload.bind?.(holder.index, moved)
     saveWorkload(state, workload, revive)
   } else return
   state.cx.log('info', `found ${holderText(holder)} on a new agent`, {
@@ -94,7 +90,6 @@ function move(state: SchedulerState, holder: Holder, binding: VolumeBinding, off
     agent: moved.agent_id,
   })
   // Their agent never returns to report their end.
-  for (const { task_id } of tasks)
-    void onStatusUpdate(state, { task_id: { value: task_id }, state: 'TASK_GONE' })
+  for (const { task_id } of tasks) state.report({ task_id: { value: task_id }, state: 'TASK_GONE' })
   scheduleEvaluation(state)
 }

@@ -3,8 +3,9 @@ import type { Offer, OfferOperation, Resource } from '../../../../protocol/v1/in
 import { namedStoragePath } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { operations, type Room } from '../../../../src/framework/index.ts'
+import type { VolumeBinding } from '../../core/groups.ts'
 import type { Misfit } from '../../core/misfit.ts'
-import { isReserved, reservedFor, takeVolume, type VolumeBinding, volumeId } from './bindings.ts'
+import { isReserved, reservedFor, takeVolume, volumeId } from './bindings.ts'
 
 /** The one volume in the binding of named storage. */
 export const NAMED_FOLDER = 'data'

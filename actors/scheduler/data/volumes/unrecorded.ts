@@ -3,17 +3,17 @@
  * after the backup that the record comes from, or have given them up. Only a person can tell which.
  */
 import type { AgentState } from '../../../../protocol/v1/state.ts'
+import type { VolumeBinding } from '../../core/groups.ts'
 import { rolesOfName } from '../../core/roles.ts'
-import type { SchedulerState } from '../../state.ts'
-import { bindingPrefixOf, presentOn } from '../../transfers/places.ts'
-import { type Holder, nameOf } from '../colocation.ts'
 import { bindingOf, declaredSizes } from '../holders.ts'
+import type { DataState } from '../state.ts'
+import { bindingPrefixOf, type Holder, nameOf } from '../subjects.ts'
 import { partsOf, transfersWith } from '../transfer.ts'
-import type { VolumeBinding } from './bindings.ts'
+import { presentOn } from './on-agents.ts'
 
 /** Only those with a volume for each of its directories. */
 export function unrecordedOf(
-  state: SchedulerState,
+  state: DataState,
   holder: Holder,
   agents: readonly AgentState[],
 ): VolumeBinding[] {

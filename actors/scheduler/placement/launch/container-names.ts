@@ -9,7 +9,7 @@ import type { PlacedTask } from './placed.ts'
 /** Of one label in DNS. */
 const LABEL_MAX = 63
 
-/** The same for all tasks of an instance, as they share a network. */
+/** All tasks of an instance get the same names, because they share a network. */
 export function containerNamesOf(placed: PlacedTask): Pick<ContainerInfo, 'hostname' | 'names'> {
   const { template, task } = placed
   if (!hasContainerNames(template)) return {}

@@ -1,20 +1,16 @@
 /** Tasks that have found their place, and are about to be launched. */
 import type { TaskDocument, Template } from '../../../../src/workloads/spec.ts'
-import type { PendingTask, TaskGroup } from '../../core/groups.ts'
+import type { GroupTask } from '../../core/launch-hook.ts'
 import type { Placement } from '../fit.ts'
 
-export interface Launch {
-  readonly group: TaskGroup
-  readonly pendingTask: PendingTask
+export interface Launch extends GroupTask {
   readonly placed: Placement
   /** For a task of a gang: variables with the addresses of all of its tasks. */
   readonly peers?: Readonly<Record<string, string>>
 }
 
 /** One task of an instance that is about to be launched. */
-export interface PlacedTask {
-  readonly group: TaskGroup
-  readonly pendingTask: PendingTask
+export interface PlacedTask extends GroupTask {
   /** The id of the instance's main task. */
   readonly taskId: string
   readonly placed: Placement

@@ -28,7 +28,7 @@ import {
 import { COMPOSE_PROJECT_LABEL } from '../../../../src/workloads/task-spec.ts'
 import { enteringWorkdir } from '../../../../src/workloads/workdir.ts'
 import type { TaskGroup } from '../../core/groups.ts'
-import { ownVariables } from '../../services/traffic/peers.ts'
+import { hostPortVariables } from '../../core/variables.ts'
 import type { Placement } from '../fit.ts'
 import { containerNamesOf } from './container-names.ts'
 import type { PlacedTask } from './placed.ts'
@@ -43,21 +43,7 @@ export function taskInfoOf(
   const { offer, resources, ports } = placed
   const own = ownPorts(template.ports, ports)
   const { command, args, env, user, health, fetch = [] } = task
-  const isInGroup = partsOf(template).length > 0
-  // A group's own network belongs to its executor.
-  const isShared = isInGroup && networkOf(template) !== undefined
-  const network = isShared ? undefined : networkInfo(template, ports)
-  const names = containerNamesOf(placedTask)
-  const described = containerOf(withDefaultSeccomp(task, placedTask), {
-    isInGroup,
-    isFresh: group.isFresh?.(pendingTask.version) === true,
-    volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
-      const { source = '', ...options } = longForm(file)
-      return volumeOfFiles(path, { ...options, sha256: sentFileOf(source) })
-    }),
-    ...(network !== undefined && { network_infos: [network] }),
-  })
-  const container = names.names ? { type: 'MESOS' as const, ...described, ...names } : described
+  const container = containerInfoOf(task, placedTask)
   const uris = [...fetch.map((value) => ({ value })), ...urisOfInputs(task.inputs)]
   const limits = limitsOf(task)
   const variables = {
@@ -104,6 +90,25 @@ export function taskInfoOf(
       discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
     }),
   }
+}
+
+function containerInfoOf(task: TaskDocument, placedTask: PlacedTask): TaskInfo['container'] {
+  const { group, pendingTask, placed, template } = placedTask
+  const isInGroup = partsOf(template).length > 0
+  // A group's own network belongs to its executor.
+  const isShared = isInGroup && networkOf(template) !== undefined
+  const network = isShared ? undefined : networkInfo(template, placed.ports)
+  const names = containerNamesOf(placedTask)
+  const described = containerOf(withDefaultSeccomp(task, placedTask), {
+    isInGroup,
+    isFresh: group.isFresh?.(pendingTask.version) === true,
+    volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
+      const { source = '', ...options } = longForm(file)
+      return volumeOfFiles(path, { ...options, sha256: sentFileOf(source) })
+    }),
+    ...(network !== undefined && { network_infos: [network] }),
+  })
+  return names.names ? { type: 'MESOS', ...described, ...names } : described
 }
 
 /**
@@ -187,7 +192,7 @@ function portVariables(ports: Readonly<Record<string, number>>): Record<string, 
   return variables
 }
 
-/** The task of a document with a `module`: `meseta start` of its agent. Pure. */
+/** The task of a document with a `module`: `meseta start` of its agent. */
 const script = `exec "\${MESETA_COMMAND:?this agent is too old to run a module: upgrade it}" start "$@"`
 
 /** Any other task stays as it is. */
@@ -205,4 +210,14 @@ function withNodeCommand(placed: PlacedTask): TaskDocument {
     command: ['/bin/sh', '-c', script, 'meseta', ...options, `./${module}`],
     ...(group.run === undefined && { health: healthOf(template) }),
   }
+}
+
+/** The resources of a task, and its ports as other hosts see them. */
+function ownVariables({ task, template, placed }: PlacedTask): Record<string, string> {
+  const own = { ...template, ...task }
+  const amounts = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name) => [
+    `MESETA_${name.toUpperCase()}`,
+    String(own[name] ?? 0),
+  ])
+  return { ...Object.fromEntries(amounts), ...hostPortVariables('MESETA_HOST', placed) }
 }

@@ -1,33 +1,29 @@
 /** Scales services with their load, which it gets from the agents. */
-import { decode, encode } from '../../../../protocol/codec.ts'
-import { joinPages } from '../../../../protocol/paging.ts'
-import { subjects } from '../../../../protocol/subjects.ts'
+import type { Reply } from '../../../../protocol/message.ts'
+import { GetContainers } from '../../../../protocol/operator/index.ts'
 import type { ContainerState } from '../../../../protocol/v1/state.ts'
 import { mebibyte } from '../../../../src/base/bytes.ts'
 import { lastingAmounts } from '../../../../src/workloads/parts.ts'
-import { type SchedulerState, saveWorkload } from '../../state.ts'
-import { ServiceWorkload } from '../workload.ts'
+import { readList } from '../../core/requests.ts'
+import { afterEach, type Core, saveWorkload } from '../../core/state.ts'
+import { ServiceWorkload, serviceWorkloads } from '../workload.ts'
 import { type Estimate, scaledCount, type Usage } from './autoscale-policy.ts'
 import { setCount } from './indexes.ts'
 
 const POLL_MS = 15_000
 const TIMEOUT_MS = 5000
-const PAGE_SIZE = 1000
-
 interface Reading {
   /** Cpu seconds since the container started. */
   readonly used: number
   readonly at: number
 }
 
-export function startAutoscaler(state: SchedulerState): void {
+export function startAutoscaler(state: Core): void {
   const { cx } = state
   const estimates = new Map<string, Estimate[]>()
   let before = new Map<string, Reading>()
   const poll = () => {
-    const workloads = [...state.workloads.values()].filter(
-      (workload) => workload instanceof ServiceWorkload && followsLoad(workload),
-    ) as ServiceWorkload[]
+    const workloads = serviceWorkloads(state).filter(followsLoad)
     for (const record of estimates.keys())
       if (!workloads.some((workload) => workload.record === record)) estimates.delete(record)
     const agents = new Set(
@@ -35,19 +31,18 @@ export function startAutoscaler(state: SchedulerState): void {
     )
     const now = new Map<string, Reading>()
     const usages = new Map<string, Usage>()
-    let left = agents.size
-    const done = () => {
+    const measureOn = (agent: string, done: () => void) => {
+      const take = ({ get_containers }: Reply<typeof GetContainers>) => {
+        for (const each of get_containers.containers) measure(state, each, before, now, usages)
+        done()
+      }
+      readList(cx, GetContainers, done, take, { agent, timeoutMs: TIMEOUT_MS })
+    }
+    afterEach(agents, measureOn, () => {
       before = now
       for (const workload of workloads) scale(state, workload, usages, estimates)
       cx.after('scale', POLL_MS, poll)
-    }
-    if (left === 0) done()
-    for (const agent of agents) {
-      containersOf(state, agent, (containers) => {
-        for (const container of containers) measure(state, container, before, now, usages)
-        if (--left === 0) done()
-      })
-    }
+    })
   }
   cx.after('scale', POLL_MS, poll)
 }
@@ -58,7 +53,7 @@ function followsLoad({ document: service }: ServiceWorkload): boolean {
 }
 
 function scale(
-  state: SchedulerState,
+  state: Core,
   workload: ServiceWorkload,
   usages: ReadonlyMap<string, Usage>,
   estimates: Map<string, Estimate[]>,
@@ -78,33 +73,8 @@ function scale(
   saveWorkload(state, workload)
 }
 
-/** None if the agent does not answer. */
-function containersOf(
-  { cx }: SchedulerState,
-  agent: string,
-  then: (containers: readonly ContainerState[]) => void,
-): void {
-  type Page = {
-    readonly next_page_token?: string
-    readonly get_containers?: { readonly containers: readonly ContainerState[] }
-  }
-  const pages: Page[] = []
-  const ask = (paging: object) => {
-    const call = encode({ type: 'GET_CONTAINERS', page_size: PAGE_SIZE, ...paging })
-    const options = { timeoutMs: TIMEOUT_MS }
-    cx.request(subjects(cx.cluster).agentCall(agent), call, options, (outcome) => {
-      const decoded = outcome.ok ? decode(outcome.value) : undefined
-      const page = decoded?.ok ? (decoded.value.value as Page) : {}
-      pages.push(page)
-      if (page.next_page_token !== undefined) ask({ page_token: page.next_page_token })
-      else then(joinPages(pages).get_containers?.containers ?? [])
-    })
-  }
-  ask({})
-}
-
 export function measure(
-  state: Pick<SchedulerState, 'tasks'>,
+  state: Pick<Core, 'tasks'>,
   { executor_id, resource_statistics: statistics }: ContainerState,
   before: ReadonlyMap<string, Reading>,
   now: Map<string, Reading>,

@@ -1,26 +1,26 @@
 /** Finds out whether another role could use what a service gives back. */
 import { GetMetrics } from '../../../../protocol/operator/index.ts'
-import { readMasterList } from '../../core/requests.ts'
+import { readList } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import { explainQuota } from '../../placement/failures.ts'
 import { Shares } from '../../placement/order.ts'
+import type { PlacementState } from '../../placement/state.ts'
 import { OUTDATED_MS } from '../../placement/survey.ts'
-import type { SchedulerState } from '../../state.ts'
 
 const waitingGauge = /^allocator\/mesos\/roles\/(.+)\/tasks_waiting_for_room$/
 
 /** Only a master that preempts knows the waiting tasks of other frameworks. */
 export function doesAnotherRoleWait(
-  state: SchedulerState,
+  state: PlacementState,
   service: string,
   then: (waits: boolean) => void,
 ): void {
   const { main, storage } = rolesOfName(state.roles, service)
   const isOther = (role: string | undefined) => ![undefined, main, storage].includes(role)
   if (isInQueue(state, isOther)) then(true)
-  else if (!state.isMasterPreempting) then(false)
+  else if (!state.master.isPreempting) then(false)
   else
-    readMasterList(
+    readList(
       state.cx,
       GetMetrics,
       () => then(false),
@@ -32,7 +32,7 @@ export function doesAnotherRoleWait(
 }
 
 /** Whether a service or job of such a role waits, and lacks nothing but room. */
-function isInQueue(state: SchedulerState, isOther: (role: string) => boolean): boolean {
+function isInQueue(state: PlacementState, isOther: (role: string) => boolean): boolean {
   const { waits, roles, workloads, feasibility, surveyor } = state
   const groups = [...waits.values()]
     .map(({ group }) => group)

@@ -2,20 +2,19 @@
  * Scales a service by the demand of an engine. Its commands `demand` and `retire` run inside an
  * instance, with the rights of the login that applied them, and never on the host of the scheduler.
  */
-import { encode } from '../../../../protocol/codec.ts'
 import { err, type Result } from '../../../../protocol/result.ts'
-import { subjects } from '../../../../protocol/subjects.ts'
-import type { ScalingEvent } from '../../../../protocol/work/scaling.ts'
 import { type Acls, isWithin, mayDo } from '../../../../src/security/acl/index.ts'
 import { type ScaleDocument, serviceToRunIn, timesOf } from '../../../../src/workloads/scale.ts'
 import { commandOf } from '../../../../src/workloads/task-info.ts'
+import { publishEvent } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
+import { saveWorkload, scheduleEvaluation } from '../../core/state.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
-import { type SchedulerState, saveWorkload, scheduleEvaluation } from '../../state.ts'
 import { excerptOf, exec } from '../exec.ts'
 import { preemptInstance, preemptionOf } from '../preemption.ts'
 import { isReady, type Service } from '../service.ts'
-import { type Demand, ServiceWorkload, servicePrefix } from '../workload.ts'
+import type { ServicesState } from '../state.ts'
+import { type Demand, type ServiceWorkload, serviceOf } from '../workload.ts'
 import { enoughFor, stabilized } from './autoscale-policy.ts'
 import { doesAnotherRoleWait } from './contention.ts'
 import {
@@ -40,7 +39,7 @@ const SESSION_ACTIONS = [
 type Done = (problem?: string) => void
 
 /** Begins to ask for the demand if the document says so, and ends when it no longer does. */
-export function followDemand(state: SchedulerState, workload: ServiceWorkload): void {
+export function followDemand(state: ServicesState, workload: ServiceWorkload): void {
   if (scaleOf(state, workload) === undefined || workload.demand !== undefined) return
   const demand: Demand = { estimates: [], isRetiring: false }
   const timer = `demand ${state.cx.newId()}`
@@ -58,14 +57,14 @@ export function followDemand(state: SchedulerState, workload: ServiceWorkload): 
 }
 
 /** Undefined if the service has been removed, or does not scale by demand. */
-function scaleOf(state: SchedulerState, workload: ServiceWorkload): ScaleDocument | undefined {
+function scaleOf(state: ServicesState, workload: ServiceWorkload): ScaleDocument | undefined {
   const { scale } = workload.document.document
   const exists = state.workloads.get(workload.record) === workload
   return exists && scale?.demand !== undefined ? scale : undefined
 }
 
 /** For a login that has joined a team after it applied the document, and for records that do not say. */
-function recordMembership(state: SchedulerState, workload: ServiceWorkload): void {
+function recordMembership(state: ServicesState, workload: ServiceWorkload): void {
   const { owner, scaled_by = owner ?? '', scaled_by_member } = workload.document
   if (scaled_by_member || !state.rules.known?.teams.has(scaled_by)) return
   workload.document.scaled_by_member = true
@@ -73,7 +72,7 @@ function recordMembership(state: SchedulerState, workload: ServiceWorkload): voi
 }
 
 function askForDemand(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   demand: Demand,
   done: Done,
@@ -97,7 +96,7 @@ function askForDemand(
     const least = enoughFor(demand.estimates, nowMs, giveBackAfterMs)
     demand.wanted = Math.min(answer.value, 2 ** 32 - 1)
     if (least >= wanted) return resize(state, workload, demand, wanted, done)
-    doesAnotherRoleWait(state, name, (waits) => {
+    doesAnotherRoleWait(state.placement, name, (waits) => {
       // Somebody may have changed the service while the master was asked.
       if (scaleOf(state, workload) !== scale || workload.document.count !== count) done()
       else resize(state, workload, demand, waits ? least : wanted, done)
@@ -106,7 +105,7 @@ function askForDemand(
 }
 
 function resize(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   demand: Demand,
   wanted: number,
@@ -122,7 +121,7 @@ function resize(
 }
 
 function shrink(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   demand: Demand,
   wanted: number,
@@ -154,7 +153,7 @@ function shrink(
 
 /** Ends each preempted instance as soon as the engine lets it go. When its time is up, it ends anyway. */
 export function retirePreempted(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   pauseMs = 0,
 ): void {
@@ -178,7 +177,7 @@ export function retirePreempted(
 
 /** Lets the engine move its work off up to `surplus` of these tasks, and tells which ones may end. */
 function askToRetire(
-  state: SchedulerState,
+  state: ServicesState,
   { document: service }: ServiceWorkload,
   asked: readonly TaskRecord[],
   surplus: number,
@@ -201,7 +200,7 @@ function askToRetire(
 }
 
 function run(
-  state: SchedulerState,
+  state: ServicesState,
   { name, owner, scaled_by = owner, scaled_by_member, count, document: { scale } }: Service,
   which: 'demand' | 'retire',
   more: Readonly<Record<string, string>>,
@@ -209,18 +208,13 @@ function run(
   then: (output: Result<string>) => void,
 ): void {
   const other = serviceToRunIn(name, scale)
-  const workload = state.workloads.get(servicePrefix + other)
-  const host = workload instanceof ServiceWorkload ? workload.document : undefined
+  const workload = serviceOf(state, other)
+  const host = workload?.document
   const [task] = (host?.members ?? [])
     .filter((each) => isReady(host as Service, each) && state.containers.has(each))
     .sort((a, b) => a.index - b.index)
   const container = task && state.containers.get(task)
-  if (
-    scale === undefined ||
-    workload === undefined ||
-    task === undefined ||
-    container === undefined
-  ) {
+  if (!scale || !workload || !task || !container) {
     then(err(`cannot run in ${other}, which ${host ? 'has no ready instance' : 'does not exist'}`))
     return
   }
@@ -235,7 +229,7 @@ function run(
       then,
     )
   const { user, image_user } = workload.templateOf(task)
-  const runsAs = image_user ? 'root' : user || state.logins.defaultUser
+  const runsAs = image_user ? 'root' : user || state.defaultUser
   const role = rolesOfName(state.roles, name).main
   if (scaled_by === undefined) runFor(undefined)
   else
@@ -275,7 +269,7 @@ function mayEnterAsMember(acls: Acls, principal: string, role: string, user: str
 }
 
 function change(
-  state: SchedulerState,
+  state: ServicesState,
   workload: ServiceWorkload,
   apply: (service: Service) => void,
 ): void {
@@ -288,28 +282,24 @@ function change(
   saveWorkload(state, workload, () => {
     if (to === from) return
     state.cx.log('info', `${name} is scaled by demand`, { from, to })
-    publish(state, { type: 'SERVICE_SCALED', service_scaled: { service: name, from, to } })
+    publishEvent(state, { type: 'SERVICE_SCALED', service_scaled: { service: name, from, to } })
   })
 }
 
 /** Tells only of changes, because a round takes a few seconds. */
-function report(state: SchedulerState, service: string, demand: Demand, reason?: string): void {
+function report(state: ServicesState, service: string, demand: Demand, reason?: string): void {
   const before = demand.problem
   demand.problem = reason
   if (reason === undefined) {
     if (before !== undefined)
-      publish(state, { type: 'SCALING_RESUMED', scaling_resumed: { service } })
+      publishEvent(state, { type: 'SCALING_RESUMED', scaling_resumed: { service } })
   } else if (withoutNumbers(reason) !== withoutNumbers(before)) {
     state.cx.log('warn', `${service} cannot be scaled by demand`, { reason })
-    publish(state, { type: 'SCALING_FAILED', scaling_failed: { service, reason } })
+    publishEvent(state, { type: 'SCALING_FAILED', scaling_failed: { service, reason } })
   }
 }
 
 /** The same error may have another time or id in each round. */
 function withoutNumbers(text = ''): string {
   return text.replaceAll(/\w*\d\w*/g, '')
-}
-
-function publish({ cx }: SchedulerState, event: ScalingEvent): void {
-  cx.publish(subjects(cx.cluster).workEvent, encode(event))
 }

@@ -7,20 +7,16 @@ import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { needsOf, Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
+import type { Core } from '../../core/state.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
-import type { SchedulerState } from '../../state.ts'
 import type { Service } from '../service.ts'
 import { documentOf } from '../updates/versions.ts'
 
-export function rebalance(
-  state: SchedulerState,
-  service: Service,
-  agents: readonly AgentState[],
-): void {
+export function rebalance(state: Core, service: Service, agents: readonly AgentState[]): void {
   const document = documentOf(service)
   if (document.place.same_host !== undefined || usesStorage(document)) return
-  const constraints = new Constraints(document.place, state.region)
+  const constraints = new Constraints(document.place, state.master.region)
   const role = roleOfName(service.name) ?? state.roles.main
   const needs = needsOf(document)
   const all = new Map(

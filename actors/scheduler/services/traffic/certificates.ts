@@ -16,28 +16,28 @@ import { envelopeFor } from '../../../../src/security/secrets/envelope.ts'
 import { type RouteDocument, type Routed, routesOf } from '../../../../src/workloads/traffic.ts'
 import { because } from '../../core/reasons.ts'
 import { type StoredSecret, secretValue } from '../../secrets/store.ts'
-import type { SchedulerState } from '../../state.ts'
 import type { Service } from '../service.ts'
+import type { ServicesState } from '../state.ts'
 
 /** Routes are computed at each change of a service. A new value is a new object. */
 const readings = new WeakMap<StoredSecret, Result<Certificate>>()
 
 /** Undefined while this scheduler cannot decrypt the secret. */
 function certificateOf(
-  state: SchedulerState,
+  state: ServicesState,
   service: string,
   secret: string,
 ): Result<Certificate> | undefined {
   const name = qualifyName(secret, roleOfName(service))
   const stored = state.secrets.stored.get(name)
   if (stored === undefined) return err(`is not set: run "meseta secret set ${name}"`)
-  const value = readings.has(stored) ? undefined : secretValue(state, name)
+  const value = readings.has(stored) ? undefined : secretValue(state.secrets, name)
   if (value !== undefined) readings.set(stored, readCertificate(value))
   return readings.get(stored)
 }
 
 export function tlsOf(
-  state: SchedulerState,
+  state: ServicesState,
   service: string,
   { tls: secret, hosts }: RouteDocument,
 ): RouteTls | undefined {
@@ -47,7 +47,7 @@ export function tlsOf(
 }
 
 /** For `plan` and `apply`. Each continues a sentence that begins with the service. */
-export function tlsWarnings(state: SchedulerState, service: string, document: Routed): Reason[] {
+export function tlsWarnings(state: ServicesState, service: string, document: Routed): Reason[] {
   const all = routesOf(document).flatMap((route) =>
     certificateWarnings(tlsOf(state, service, route), state.cx.now()),
   )
@@ -62,7 +62,7 @@ export function tlsWarnings(state: SchedulerState, service: string, document: Ro
  * @returns warnings
  */
 export function checkCertificate(
-  state: SchedulerState,
+  state: ServicesState,
   services: Iterable<Service>,
   name: string,
   value: Uint8Array,
@@ -96,7 +96,7 @@ export function checkCertificate(
  * @param principal undefined only for proxies, nodes and admins
  */
 export function answerCertificateCall(
-  state: SchedulerState,
+  state: ServicesState,
   document: unknown,
   principal: string | undefined,
 ): Result<object, Failure> | undefined {

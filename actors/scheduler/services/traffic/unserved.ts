@@ -1,59 +1,49 @@
 /** The ports that proxies share or could not open. Proxies repeat them with each request for the routes. */
 import { type UnservedPort, unservedText } from '../../../../protocol/routes.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
-import type { SchedulerState } from '../../state.ts'
 import type { Service } from '../service.ts'
+import type { ServicesState } from '../state.ts'
 
 /** A proxy that has missed three requests is gone. */
 const FORGET_MS = 35_000
 const PROXIES_MAX = 1000
 
-interface Report {
-  readonly ports: readonly UnservedPort[]
-  readonly shared: readonly number[]
-  readonly heardMs: number
-}
-
-/** By node. Nothing is stored, because a new leader soon hears them again. */
-const reports = new WeakMap<SchedulerState, Map<string, Report>>()
-
 export function hearProxy(
-  state: SchedulerState,
+  state: ServicesState,
   node: string,
   ports: readonly UnservedPort[],
   shared: readonly number[] = [],
 ): void {
   const heardMs = state.cx.monotonic()
-  const all = reports.get(state) ?? new Map<string, Report>()
-  reports.set(state, all)
+  const all = state.proxyReports
   for (const [other, report] of all)
     if (other === node || heardMs - report.heardMs > FORGET_MS) all.delete(other)
   if (all.size < PROXIES_MAX) all.set(node, { ports, shared, heardMs })
 }
 
 /** The ports on which proxies route by host name. */
-export function sharedPorts(state: SchedulerState): number[] {
-  return [...(reports.get(state)?.values() ?? [])].flatMap(({ shared }) => shared)
+export function sharedPorts(state: ServicesState): number[] {
+  return [...state.proxyReports.values()].flatMap(({ shared }) => shared)
 }
 
 /** How many proxies have reported lately. */
-export function proxyCount(state: SchedulerState): number {
+export function proxyCount(state: ServicesState): number {
   const nowMs = state.cx.monotonic()
-  const all = [...(reports.get(state)?.values() ?? [])]
+  const all = [...state.proxyReports.values()]
   return all.filter(({ heardMs }) => nowMs - heardMs <= FORGET_MS).length
 }
 
-export function unservedPorts(state: SchedulerState, { name, document }: Service): UnservedPort[] {
+export function unservedPorts(state: ServicesState, { name, document }: Service): UnservedPort[] {
   const nowMs = state.cx.monotonic()
   // A report may be older than the route.
   const isWanted = ({ service, port }: UnservedPort) =>
     service === name && routesOf(document).some(({ listen = port }) => listen === port)
-  return [...(reports.get(state)?.values() ?? [])].flatMap(({ ports, heardMs }) =>
+  return [...state.proxyReports.values()].flatMap(({ ports, heardMs }) =>
     nowMs - heardMs > FORGET_MS ? [] : ports.filter(isWanted),
   )
 }
 
-export function explainUnserved(state: SchedulerState, service: Service): string | undefined {
+export function explainUnserved(state: ServicesState, service: Service): string | undefined {
   const [first, ...others] = unservedPorts(state, service)
   if (first === undefined) return undefined
   const more = others.length === 0 ? '' : ` (and ${others.length} more: see meseta service routes)`

@@ -7,14 +7,16 @@ import { serviceToRunIn } from '../../../../src/workloads/scale.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
-import { adoptRetainedVolumes, forgetRetainedVolumes } from '../../api/calls/storage.ts'
-import type { Change } from '../../api/change.ts'
 import { because, maybe, refusalAbout } from '../../core/reasons.ts'
-import { storageOf } from '../../data/named.ts'
-import { addWorkload, type SchedulerState, saveWorkload } from '../../state.ts'
+import { addWorkload, saveWorkload } from '../../core/state.ts'
+import type { Change } from '../../core/workload.ts'
+import { storageOf } from '../../data/mounts.ts'
+import { adoptRetainedVolumes, forgetRetainedVolumes } from '../../data/retained.ts'
+import type { DataState } from '../../data/state.ts'
 import { serviceContext } from '../context.ts'
 import { conditionRefusals } from '../dependencies.ts'
 import { type Service, versionOf } from '../service.ts'
+import type { ServicesState } from '../state.ts'
 import { problemOfCount } from '../state-replicas.ts'
 import {
   holdersOf,
@@ -22,14 +24,14 @@ import {
   recordClaims,
   shadowedClaims,
 } from '../traffic/route-claims.ts'
-import { reassignRoutes, servicesOf } from '../traffic/routing.ts'
-import { ServiceWorkload, servicePrefix } from '../workload.ts'
+import { reassignRoutes } from '../traffic/routing.ts'
+import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
 import { trackDeployments } from './deployments.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
 export function serviceRefusals(
-  state: SchedulerState,
+  state: ServicesState,
   services: WorkloadDocuments['service'],
 ): Finding[] {
   const all = servicesOf(state)
@@ -42,7 +44,7 @@ export function serviceRefusals(
 }
 
 export function serviceChanges(
-  state: SchedulerState,
+  state: ServicesState,
   services: WorkloadDocuments['service'],
   owned: Pick<Service, 'owner'>,
   author: string | undefined,
@@ -62,14 +64,14 @@ export function serviceChanges(
   const holders = holdersOf(all.values())
   return applied.map(({ service, change, fields }) => {
     const { name, document } = service
-    const present = state.workloads.get(servicePrefix + name) as ServiceWorkload | undefined
+    const present = serviceOf(state, name)
     const workload =
       present ?? new ServiceWorkload(Object.assign(service, owned), serviceContext(state))
     return {
       summary: { kind: 'service', name, change, fields: [...fields] },
       warnings: [
         ...serviceWarnings(service, all, holders),
-        ...(present ? storageWarnings(state, present.document, document) : []),
+        ...(present ? storageWarnings(state.data, present.document, document) : []),
       ],
       workload,
       document: service,
@@ -89,14 +91,14 @@ export function serviceChanges(
         if (scaledBy !== undefined) Object.assign(service, rights)
         renumberInstances(service)
         trackDeployments(service, nowMs)
-        if (present === undefined) adoptRetainedVolumes(state, workload)
+        if (present === undefined) adoptRetainedVolumes(state.data, workload)
         addWorkload(state, workload)
         const isRerouted =
           present === undefined
             ? routesOf(document).length > 0
             : fields.includes('route') || fields.includes('routes')
         if (isRerouted) reassignRoutes(state)
-        saveWorkload(state, workload, () => forgetRetainedVolumes(state, name))
+        saveWorkload(state, workload, () => forgetRetainedVolumes(state.data, name))
       },
     }
   })
@@ -128,7 +130,7 @@ function serviceWarnings(
 
 /** Changes after which the instances cannot use their data. */
 function storageWarnings(
-  { colocations }: SchedulerState,
+  { colocations }: DataState,
   present: Service,
   document: ServiceDocument,
 ): Reason[] {

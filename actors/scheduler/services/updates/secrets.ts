@@ -3,44 +3,30 @@
  * same document. Its present instances hold the former value: if one is launched again beside
  * canaries, or after the update has failed, it gets the value that worked.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { shortName } from '../../../../protocol/work/names.ts'
 import type { Encrypted } from '../../../../src/security/secrets/index.ts'
-import type { StoredRecord } from '../../core/store.ts'
+import { saveWorkload, whenSaved } from '../../core/state.ts'
 import {
   type FormerValue,
-  type Holder,
+  formerValueFor,
+  type SecretHolder,
   type StoredSecret,
-  secretPrefix,
+  saveSecret,
 } from '../../secrets/store.ts'
-import { activeVersions, versionUses } from '../../secrets/uses.ts'
-import { type SchedulerState, saveWorkload, scheduleEvaluation, whenSaved } from '../../state.ts'
-import { type Service, versionOf } from '../service.ts'
-import { reassignRoutes } from '../traffic/routing.ts'
-import { ServiceWorkload, servicePrefix } from '../workload.ts'
+import { secretOf, secretsIn } from '../../secrets/uses.ts'
+import { activeVersions, type Service, versionOf } from '../service.ts'
+import type { ServicesState } from '../state.ts'
+import { type ServiceWorkload, serviceOf, serviceWorkloads } from '../workload.ts'
 import { restart } from './updates.ts'
 import { amendVersion, generationOf } from './versions.ts'
 
-/** Call this when the services are loaded. */
-export function loadSecrets(state: SchedulerState, loaded: readonly StoredRecord[]): void {
-  for (const { name: record, document } of loaded) {
-    if (!record.startsWith(secretPrefix)) continue
-    const name = record.slice(secretPrefix.length)
-    const secret = document as StoredSecret
-    state.secrets.stored.set(name, secret)
-    state.secrets.keys.start()
-    if (secret.is_new) beginUpdates(state, name, secret.author)
-  }
-}
-
-/** Tasks and routes may have waited for them. */
-export function onKeysAdded(state: SchedulerState): void {
-  scheduleEvaluation(state)
-  reassignRoutes(state)
-}
-
-function holderOf(service: Service, version: number): Holder {
-  const { name, created_ms } = service
-  return { service: name, created_ms, generation: generationOf(service, version) }
+function versionUses(service: Service, version: number, secret: string): boolean {
+  const template = versionOf(service, version)?.template
+  return (
+    template !== undefined &&
+    secretsIn(template).some((each) => secretOf(service.name, each) === secret)
+  )
 }
 
 /** The former value that a version holds; undefined if it gets the current one. */
@@ -49,20 +35,16 @@ export function formerValueOf(
   service: Service,
   version: number,
 ): FormerValue | undefined {
-  const holder = holderOf(service, version)
-  return secret?.former.find(({ holders }) => holders.some((each) => isSame(each, holder)))
+  return formerValueFor(secret, holderOf(service, version))
 }
 
-function isSame(a: Holder, b: Holder): boolean {
-  return a.service === b.service && a.created_ms === b.created_ms && a.generation === b.generation
-}
-
-function serviceWorkloads({ workloads }: SchedulerState): ServiceWorkload[] {
-  return [...workloads.values()].filter((each) => each instanceof ServiceWorkload)
+function holderOf(service: Service, version: number): SecretHolder {
+  const { name, created_ms } = service
+  return { service: name, created_ms, generation: generationOf(service, version) }
 }
 
 /** The former values of a secret that is about to get a new one. */
-export function formerValuesAfterChange(state: SchedulerState, name: string): FormerValue[] {
+export function formerValuesAfterChange(state: ServicesState, name: string): FormerValue[] {
   const secret = state.secrets.stored.get(name)
   const holders = serviceWorkloads(state).flatMap(({ document: service }) =>
     activeVersions(service)
@@ -75,7 +57,7 @@ export function formerValuesAfterChange(state: SchedulerState, name: string): Fo
 
 /** The services whose wanted version uses the secret, but not its value. */
 export function outdatedServices(
-  state: SchedulerState,
+  state: ServicesState,
   name: string,
   isNewValue = false,
 ): ServiceWorkload[] {
@@ -89,7 +71,7 @@ export function outdatedServices(
 
 /** Call this when the value is written. `then` gets the names of the services, once they are too. */
 export function beginUpdates(
-  state: SchedulerState,
+  state: ServicesState,
   name: string,
   author: string | undefined,
   then: (services: string[]) => void = () => {},
@@ -108,25 +90,23 @@ export function beginUpdates(
     const done = () => then(outdated.map(({ document }) => document.name).sort())
     if (!secret?.is_new || state.secrets.stored.get(name) !== secret) return done()
     secret.is_new = false
-    state.records.put(secretPrefix + name, secret, done)
+    saveSecret(state.secrets, name, secret, done)
   })
 }
 
 /** Forgets the values that no instance holds any more. A return to such a version gets the current one. */
-export function releaseFormerValues(state: SchedulerState): void {
-  const isActive = (holder: Holder) => {
-    const service = state.workloads.get(servicePrefix + holder.service)?.document as
-      | Service
-      | undefined
-    return (
-      service && activeVersions(service).some((each) => isSame(holder, holderOf(service, each)))
-    )
+export function releaseFormerValues(state: ServicesState): void {
+  const isActive = (holder: SecretHolder) => {
+    const service = serviceOf(state, holder.service)?.document
+    const isHolder = (version: number) =>
+      service && isDeepStrictEqual(holder, holderOf(service, version))
+    return service && activeVersions(service).some(isHolder)
   }
   for (const [name, secret] of state.secrets.stored) {
     if (secret.former.every(({ holders }) => holders.every(isActive))) continue
     secret.former = secret.former
       .map((each) => ({ ...each, holders: each.holders.filter(isActive) }))
       .filter(({ holders }) => holders.length > 0)
-    state.records.put(secretPrefix + name, secret)
+    saveSecret(state.secrets, name, secret)
   }
 }

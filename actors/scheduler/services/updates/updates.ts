@@ -3,8 +3,7 @@
  * completes, pauses or reverts it. Pure. The reconciler then replaces the instances.
  */
 
-import { isDeepStrictEqual } from 'node:util'
-import { isReordered } from '../../../../src/workloads/differences.ts'
+import { differences } from '../../../../src/workloads/differences.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { completedIn } from '../completions.ts'
@@ -289,12 +288,4 @@ function within(scale: ServiceDocument['scale'], count: number, present?: Servic
   // Instances above a lower max may be busy, so they stay until their engine retires them.
   const max = Math.max(scale.max, scale.retire === undefined ? 0 : (present?.count ?? 0))
   return Math.min(max, Math.max(scale.min, count))
-}
-
-/** Names of the fields that differ, sorted. */
-export function differences<T extends object>(before: T, after: T): string[] {
-  const names = new Set([...Object.keys(before), ...Object.keys(after)]) as Set<string & keyof T>
-  const differs = (name: string & keyof T) =>
-    !isDeepStrictEqual(before[name], after[name]) || isReordered([name], before[name], after[name])
-  return [...names].filter(differs).sort()
 }

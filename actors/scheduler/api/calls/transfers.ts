@@ -1,0 +1,51 @@
+/** Calls that save, restore and move data. */
+import type { WorkTransfer } from '../../../../protocol/work/index.ts'
+import { mayDo } from '../../../../src/security/acl/index.ts'
+import { notFound } from '../../core/reasons.ts'
+import type { DataState } from '../../data/state.ts'
+import { nameOf } from '../../data/subjects.ts'
+import { partsOf, subjectOf, type Transfer } from '../../data/transfer.ts'
+import { continueTransfer, startTransfer } from '../../transfers/lifecycle.ts'
+import type { Caller, Handlers } from '../handlers.ts'
+
+export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
+  START_TRANSFER(state, { start_transfer, request_id }, answer, caller) {
+    const asker = { request_id, by: caller?.principal, ...rightsOf(caller) }
+    const started = startTransfer(state, start_transfer, asker)
+    if (started.ok) answer.done({ start_transfer: { transfer: transferState(started.value) } })
+    else answer.refused(started.error)
+  },
+
+  CONTINUE_TRANSFER(state, { continue_transfer: call }, answer, caller) {
+    const transfer = state.transfers.get(call.id)
+    const { kind, by } = transfer?.record ?? {}
+    // The data is only for the login whose rights were checked.
+    const isForeign = kind !== 'move' && by !== caller?.principal
+    if (transfer === undefined || nameOf(subjectOf(transfer.record)) !== call.name || isForeign)
+      return answer.refused(notFound('transfer', call.id))
+    continueTransfer(state, transfer, call, (result) =>
+      answer.done({ continue_transfer: { transfer: transferState(transfer), ...result } }),
+    )
+  },
+}
+
+function rightsOf(caller: Caller | undefined) {
+  if (caller === undefined) return { isTrusted: true, isMember: false }
+  const { acls, principal } = caller
+  const isMember = acls.teams.has(principal)
+  const asker = { principal, kind: 'operator' } as const
+  const mayBeRoot = mayDo({ acls, authenticate: true }, asker, ['run_tasks', 'root'])
+  return { isTrusted: mayBeRoot && !isMember, isMember }
+}
+
+function transferState({ record, bytes, total }: Transfer): WorkTransfer {
+  const { id, index, phase, failure, stopped_seconds, notes } = record
+  const { source, target } = partsOf(record).find((part) => part.source ?? part.target) ?? {}
+  return {
+    ...{ id, index, phase, bytes, total, notes },
+    ...(source && { from: source.host }),
+    ...(target && { to: target.host }),
+    ...(failure && { failure }),
+    ...(stopped_seconds !== undefined && { stopped_seconds }),
+  }
+}

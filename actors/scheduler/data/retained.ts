@@ -1,0 +1,56 @@
+/** Keeps the data of removed services, for a new service with the same name. */
+import { volumeLabelPrefix } from '../../../protocol/work/index.ts'
+import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { VolumeBindings } from '../core/groups.ts'
+import type { PendingRemoval } from '../core/state.ts'
+import type { Workload, WorkloadRecord } from '../core/workload.ts'
+import { type DataState, storagePrefix } from './state.ts'
+
+/** Call this before a service is removed. */
+export function retainVolumes(
+  state: DataState,
+  { name, homes: bindings = {} }: WorkloadRecord,
+  { place: { same_host }, labels: all = {} }: ServiceDocument,
+  then: () => void,
+): void {
+  const names = Object.entries(all).filter(([key]) => key.startsWith(volumeLabelPrefix))
+  const labels = names.length > 0 && { labels: Object.fromEntries(names) }
+  if (Object.keys(bindings).length === 0) then()
+  else {
+    const homes = Object.fromEntries(
+      Object.entries(bindings).map(([index, { same_host: _, ...binding }]) => [
+        index,
+        { ...binding, ...labels, ...(same_host !== undefined && { same_host }) },
+      ]),
+    )
+    state.retainedVolumes.set(name, homes)
+    state.records.put(storagePrefix + name, { homes }, then)
+  }
+}
+
+/** Gives a new service the data of the last one with its name. */
+export function adoptRetainedVolumes(state: DataState, { document }: Workload): void {
+  const homes = state.retainedVolumes.get(document.name)
+  if (homes !== undefined) document.homes = { ...homes, ...document.homes }
+}
+
+/** Call this when the new service is written. */
+export function forgetRetainedVolumes(state: DataState, name: string): void {
+  if (state.retainedVolumes.delete(name)) state.records.remove(storagePrefix + name)
+}
+
+/** Gives up some of the data of a removed service. */
+export function dropRetainedVolumes(
+  state: DataState,
+  name: string,
+  left: VolumeBindings,
+  { whenRecorded, done }: PendingRemoval,
+): void {
+  if (Object.keys(left).length > 0) state.retainedVolumes.set(name, left)
+  else state.retainedVolumes.delete(name)
+  whenRecorded(() => {
+    const homes = state.retainedVolumes.get(name)
+    if (homes === undefined) state.records.remove(storagePrefix + name, done)
+    else state.records.put(storagePrefix + name, { homes }, done)
+  })
+}

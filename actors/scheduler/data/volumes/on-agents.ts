@@ -1,0 +1,47 @@
+/** Finds the volumes of a binding among the resources of agents. Pure. */
+import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
+import type { VolumeBinding } from '../../core/groups.ts'
+import { volumeId } from './bindings.ts'
+
+export function idOf({ agent_info }: AgentState): string {
+  return agent_info.id?.value ?? ''
+}
+
+/** Ids, by directory. */
+export function volumeIds(binding: VolumeBinding): Record<string, string> {
+  return Object.fromEntries(
+    Object.keys(binding.volumes).map((folder) => [folder, volumeId(binding, folder)]),
+  )
+}
+
+/** The volumes of a binding that an agent has, by directory. */
+export function volumesOn(agent: AgentState, binding: VolumeBinding): Map<string, Resource> {
+  const all = agent.total_resources ?? []
+  return new Map(
+    Object.entries(volumeIds(binding)).flatMap(([folder, id]) => {
+      const volume = all.find(({ disk }) => disk?.persistence?.id === id)
+      return volume === undefined ? [] : [[folder, volume] as const]
+    }),
+  )
+}
+
+/** The agent may have a new id (moved.ts). */
+export function agentOf(
+  agents: readonly AgentState[],
+  binding: VolumeBinding,
+): AgentState | undefined {
+  return (
+    agents.find((each) => idOf(each) === binding.agent_id) ??
+    agents.find((each) => volumesOn(each, binding).size > 0)
+  )
+}
+
+/** A binding as its agent has it now: volumes may have grown, or been deleted. */
+export function presentOn(agent: AgentState, binding: VolumeBinding): VolumeBinding {
+  const sizes = [...volumesOn(agent, binding)].map(([folder, { scalar }]) => [
+    folder,
+    scalar?.value ?? 0,
+  ])
+  const { hostname: host } = agent.agent_info
+  return { ...binding, agent_id: idOf(agent), host, volumes: Object.fromEntries(sizes) }
+}

@@ -1,0 +1,144 @@
+/** The steps of placement in one evaluation, and the events that it follows. */
+import type { Offer } from '../../../protocol/v1/index.ts'
+import { usesStorage } from '../../../src/workloads/storage.ts'
+import type { TaskGroup } from '../core/groups.ts'
+import { rolesOfName } from '../core/roles.ts'
+import { type Core, scheduleEvaluation } from '../core/state.ts'
+import { stateDemand } from './demand.ts'
+import { checkFeasibility } from './feasibility.ts'
+import { withHeadroom } from './headroom.ts'
+import { usageByAgent } from './hold.ts'
+import { Holders } from './holders.ts'
+import { launchAll } from './offers.ts'
+import { waitersOf } from './order.ts'
+import { preempt } from './preempt.ts'
+import type { PlacementState } from './state.ts'
+import { Surveyor } from './survey.ts'
+
+/** Offers arrive within this time after REVIVE. */
+const GATHER_MS = 100
+
+export function createPlacement(
+  core: Core,
+  given: Pick<PlacementState, 'data' | 'hooks' | 'isRouted'>,
+): PlacementState {
+  return {
+    ...core,
+    ...given,
+    surveyor: new Surveyor(
+      core.cx,
+      () => usageByAgent(core),
+      () => scheduleEvaluation(core),
+    ),
+    holders: new Holders(core.cx),
+    offers: new Map(),
+    agents: new Map(),
+    isRevived: new Map(),
+    gatherMs: 0,
+    waits: new Map(),
+    hold: undefined,
+    excluded: new Map(),
+    placementFailures: new Map(),
+    feasibility: { reasons: new Map(), nextCheckMs: 0 },
+    waiting: new Map(),
+    servedMs: new Map(),
+    preemptedAgents: new Map(),
+  }
+}
+
+/**
+ * Launches what the plans want, as far as the offers allow. Returns when to call it again, ms.
+ * @param isNew something else is wanted, so declined offers may be useful now
+ */
+export function place(state: PlacementState, isNew: boolean, nowMs: number): number {
+  const all = waitersOf(state)
+  const waiters = withHeadroom(state, all)
+  const groups = waiters.map(({ group }) => group)
+  const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
+  checkFeasibility(state, all, isNew || isRevived)
+  stateDemand(state, waiters)
+  const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
+  const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
+  return Math.min(launchMs, preemptForAll(state, groups))
+}
+
+export function addOffer({ offers, agents, cx }: PlacementState, offer: Offer): void {
+  offers.set(offer.id.value, offer)
+  agents.set(offer.agent_id.value, { offer, atMs: cx.monotonic() })
+}
+
+export function dropOffer({ offers }: PlacementState, offerId: string): void {
+  offers.delete(offerId)
+}
+
+export function dropAgent({ agents }: PlacementState, agentId: string): void {
+  agents.delete(agentId)
+}
+
+/** A subscription ends the suppression of all roles, and a new one also voids the offers. */
+export function onSubscribed({ offers, isRevived }: PlacementState, isNew: boolean): void {
+  if (isNew) offers.clear()
+  isRevived.clear()
+}
+
+/** Forgets what a workload wanted, and why that did not fit. What it wants next counts as new. */
+export function forgetPlan(state: PlacementState, record: string): void {
+  for (const { name } of state.plans.get(record)?.groups ?? []) {
+    state.placementFailures.delete(name)
+    state.feasibility.reasons.delete(name)
+    state.waits.delete(name)
+  }
+  state.plans.delete(record)
+}
+
+/** Returns how long until the next group may preempt tasks, ms. */
+function preemptForAll(state: PlacementState, pending: readonly TaskGroup[]): number {
+  const names = new Set(pending.map(({ name }) => name))
+  for (const name of state.waiting.keys()) if (!names.has(name)) state.waiting.delete(name)
+  let waitMs = Number.POSITIVE_INFINITY
+  for (const group of pending) {
+    const rank = state.workloads.get(group.record)?.rank ?? 0
+    if (rank > 0) waitMs = Math.min(waitMs, preempt(state, group, rank))
+  }
+  return waitMs
+}
+
+function rolesNeedingOffers(
+  { roles, data: { colocations } }: PlacementState,
+  groups: readonly TaskGroup[],
+): Set<string> {
+  const needed = new Set<string>()
+  for (const { record, name, pending, template } of groups) {
+    const { main, storage } = rolesOfName(roles, name)
+    for (const version of new Set(pending.map((each) => each.version)))
+      needed.add(usesStorage(template(version)) ? storage : main)
+    // These offers tell if the agent with the data of its group has a new id.
+    if (colocations.get(record)?.data.length) needed.add(storage)
+  }
+  return needed
+}
+
+/** Returns whether it has revived a role. */
+function reviveOrSuppress(
+  state: PlacementState,
+  needed: ReadonlySet<string>,
+  isNew: boolean,
+): boolean {
+  const { cx, driver, roles, isRevived } = state
+  for (const role of needed) roles.add(role)
+  const revived = roles.subscribed.filter(
+    (role) => needed.has(role) && (isNew || isRevived.get(role) !== true),
+  )
+  if (revived.length > 0) {
+    driver.revive(revived)
+    // A stream of new work must not postpone all launches.
+    if (state.gatherMs + GATHER_MS <= cx.monotonic() || state.offers.size === 0)
+      state.gatherMs = cx.monotonic() + GATHER_MS
+  }
+  const suppressed = roles.subscribed.filter(
+    (role) => !needed.has(role) && isRevived.get(role) !== false,
+  )
+  if (suppressed.length > 0) driver.suppress(suppressed)
+  for (const role of roles.subscribed) isRevived.set(role, needed.has(role))
+  return revived.length > 0
+}

@@ -1,0 +1,35 @@
+/** The part that runs services. Each has its own record (service.ts). This is what they share. */
+import type { Route, UnservedPort } from '../../../protocol/routes.ts'
+import type { Core } from '../core/state.ts'
+import type { DataState } from '../data/state.ts'
+import type { PlacementState } from '../placement/state.ts'
+import type { SecretsState } from '../secrets/store.ts'
+import { SilentAgents } from './silent-agents.ts'
+import type { RouteHolders } from './traffic/route-claims.ts'
+
+export interface ServicesState extends Core {
+  readonly data: DataState
+  readonly secrets: SecretsState
+  readonly placement: PlacementState
+  /** As last published, by service. */
+  readonly routes: Map<string, Route>
+  /** The service that holds each port, and each host name and path. Undefined: not computed yet. */
+  routeHolders: RouteHolders | undefined
+  /** By node. Nothing is stored, because a new leader soon hears the proxies again. */
+  readonly proxyReports: Map<string, ProxyReport>
+  readonly silentAgents: SilentAgents
+}
+
+export interface ProxyReport {
+  readonly ports: readonly UnservedPort[]
+  readonly shared: readonly number[]
+  readonly heardMs: number
+}
+
+export function createServices(
+  core: Core,
+  given: Pick<ServicesState, 'data' | 'secrets' | 'placement'>,
+): ServicesState {
+  const traffic = { routes: new Map(), routeHolders: undefined, proxyReports: new Map() }
+  return { ...core, ...given, ...traffic, silentAgents: new SilentAgents(core) }
+}
