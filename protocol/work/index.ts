@@ -10,6 +10,7 @@ import { type AnyOf, validator } from '../family.ts'
 import { GetScheduler } from '../scheduler-identity.ts'
 import { ApplyWork } from './apply.ts'
 import { workJobCalls } from './jobs.ts'
+import { LeaseLogin } from './logins.ts'
 import { GetQueue } from './queue.ts'
 import { workSecretCalls } from './secrets.ts'
 import { workServiceCalls } from './services.ts'
@@ -33,6 +34,7 @@ export const workCalls = [
   ...workTransferCalls,
   ...workJobCalls,
   ...workSecretCalls,
+  LeaseLogin,
   GetQueue,
   GetScheduler,
 ] as const

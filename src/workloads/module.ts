@@ -98,8 +98,6 @@ export function validateState(given: StateParts): string | undefined {
   if (given.module === undefined) return 'has state_replicas, but no module'
   if (typeof given.storage?.data !== 'number')
     return 'has state_replicas, which need the storage named data: add storage = "1GB"'
-  if (given.health !== undefined)
-    return 'has state_replicas, so an update must wait for its replicas: leave out health'
   if (given.scale !== undefined || given.mode === 'global')
     return `has state_replicas, which need a fixed count: leave out ${given.scale ? 'scale' : 'mode'}`
   return undefined

@@ -25,7 +25,7 @@ import {
 import { inputs } from './inputs.ts'
 import { linuxFields, networkSysctlOf, validateLinux } from './linux-spec.ts'
 import { login } from './login.ts'
-import { module } from './module.ts'
+import { hangTimeout, module } from './module.ts'
 import { networkFields, networkOf, tcpPortNames, validateNetwork } from './network.ts'
 import { place } from './place.ts'
 import { args, stopSignal, workdir } from './process-spec.ts'
@@ -239,6 +239,8 @@ export const template = {
   ...program,
   /** Runs an actor node with this module, in place of a command. `args` are its options. */
   module: optional(module),
+  /** A node that hangs for this long is killed. Default: 30 s in a service, never in a job. */
+  hang_timeout: optional(hangTimeout),
   gpus: optional(integer(0, 1000)),
   ...networkFields,
   ...surroundings,
@@ -279,12 +281,17 @@ function validateSysctls(given: Values<typeof template>): string | undefined {
 
 /** An error in the combination of a task's fields: the end of a sentence. */
 export function validateTask(
-  given: Partial<TaskDocument> & { readonly module?: string | undefined },
+  given: Partial<TaskDocument> & {
+    readonly module?: string | undefined
+    readonly hang_timeout?: unknown
+  },
 ): string | undefined {
   const { command, args, image, module, limits, env = {}, secrets = {} } = given
   if ((command ?? image ?? module) === undefined) return 'needs a command or an image'
   if (module !== undefined && (command ?? image) !== undefined)
     return `has a module, which the agent's own meseta runs: leave out ${image ? 'image' : 'command'}`
+  if (module === undefined && given.hang_timeout !== undefined)
+    return 'has hang_timeout, but no module: give a command a health check instead'
   if (args !== undefined && typeof command === 'string')
     return 'has args for a shell command: put them into the command, or make it a list'
   if (image === undefined) {

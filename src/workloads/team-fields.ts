@@ -132,6 +132,7 @@ const instance = {
   dns: free,
   dns_search: free,
   module: free,
+  hang_timeout: free,
   // The login of a task reaches only its role.
   login: free,
   labels: free,

@@ -67,6 +67,29 @@ test('an old node ends when its replacement, which has another name, is ready', 
   assert.is.not(nodes()[0]?.name, old?.name)
 })
 
+test('a node is told after how long a hang ends it', async () => {
+  await run(plain, 'a')
+  await run({ ...plain, hang_timeout: '2m' }, 'b')
+  await run({ ...plain, hang_timeout: 'none' }, 'c')
+  const limits = nodes().map(({ env }) => env.MESETA_START_HANG_TIMEOUT_MS)
+  assert.equal(limits, ['30000', '120000', undefined])
+})
+
+test('a service with a state and its own health check waits for both', async () => {
+  const health = { command: ['test', 'own'], interval: 1, grace: 1, failures: 1 }
+  await w.apply({ service: { shop: { ...stateful(1, 1), health } } })
+  await w.until(async () => nodes().length === 1)
+  const [first] = nodes()
+  await w.world.advance(20_000)
+  assert.is.not((await w.service('shop')).state, 'running')
+  assert.equal(nodes(), [first])
+  const host = agents.map(w.world.ports).find(({ processes }) => processes.running().length > 0)
+  await w.world.run(host.disk.writeFile(`${first.env.MESOS_SANDBOX}/.ready`, new Uint8Array()))
+  await w.reaches('shop', 'running')
+  isReady = false
+  await w.until(async () => nodes().length === 0)
+})
+
 test('nodes with storage keep their names, and know who may have data', async () => {
   await run(stateful(3, 3))
   await run(stateful(1, 3))

@@ -1,5 +1,6 @@
 /** The scheduler's list of logins, in memory. The test plays the servers that follow it. */
 import { isIdOfTaskLogin, principalOfTask, taskOfPrincipal } from '../../protocol/task-logins.ts'
+import { type ActorsClient, connectActors } from '../../src/framework/index.ts'
 import { publicKeyFrom } from '../../src/security/broker/keys.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -70,6 +71,30 @@ test('a task starts only when a broker accepts its login, and says why it waits'
   await server.until(() => variables().length === 2)
   assert.is(new Set(server.keys()).size, 2)
   assert.match(variables()[0].MESETA_NATS_CREDENTIALS, /^\/a\/.*\/\.nats\.creds$/)
+})
+
+test('a program keeps a leased login while it runs, also under a new leader', async () => {
+  const { w, serverOf } = await cluster({ schedulers: 3 })
+  const server = serverOf('one')
+  await w.apply({ service: { web: { ...web, count: 0 } } })
+  await server.ask()
+  let actors: ActorsClient | undefined
+  void connectActors({ ports: w.world.ports('laptop'), service: 'web' }).then((connected) => {
+    actors = connected
+  })
+  await server.until(() => actors !== undefined)
+  assert.equal(
+    server.logins.map(({ actors, framework }) => [actors, framework]),
+    [[true, undefined]],
+  )
+  const [key] = server.keys()
+  const endMs = w.world.clock.monotonic() + 60_000
+  await server.until(() => w.world.clock.monotonic() > endMs, 70_000)
+  assert.equal(server.keys(), [key])
+  await w.crash(w.leaders()[0])
+  await server.until(() => server.keys().length === 1 && server.keys()[0] !== key)
+  await w.world.run(actors.close())
+  await server.until(() => server.logins.length === 0, 35_000)
 })
 
 test('a gang counts whole against the limit of logins', async () => {

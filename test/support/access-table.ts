@@ -228,6 +228,7 @@ export const workCallRows: Calls = {
   SET_SECRET: ['changes', 'user', named({ value: 'eA==', plan: true })],
   REMOVE_SECRET: ['changes', 'user', named()],
   APPLY_WORK: ['changes', 'user', () => ({ work: { job: { fresh: unplaceable } } })],
+  LEASE_LOGIN: ['changes', 'user', named()],
   RETRY_SERVICE: ['changes', 'user', named()],
   SCALE_SERVICE: ['changes', 'user', named({ count: 2 })],
   PROMOTE_SERVICE: ['changes', 'user', named()],

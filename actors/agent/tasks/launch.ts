@@ -97,8 +97,7 @@ function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskIn
   const known = framework?.terminating ? undefined : framework?.executors.get(wanted.value)
   // The master has allocated resources for an executor that will not exist.
   if (known === undefined || !isLive(known)) reportExited(state, id, wanted, -1, cx)
-  // Master and agent disagree on which executor runs. The live one is ended, so that both agree
-  // (row 14).
+  // Master and agent disagree on which executor runs. The live one is ended, so that both agree.
   else shutDownExecutor(state, known, cx)
   return accepted
 }

@@ -27,6 +27,7 @@ import type { SchedulerState } from '../state.ts'
 import { refusalOfCall } from './access.ts'
 import { applyCalls } from './calls/apply.ts'
 import { jobCalls } from './calls/jobs.ts'
+import { leaseCalls } from './calls/logins.ts'
 import { namedStorageCalls } from './calls/named-storage.ts'
 import { queueCalls } from './calls/queue.ts'
 import { removalCalls } from './calls/removal.ts'
@@ -66,6 +67,7 @@ function handlersOf(state: SchedulerState): Record<WorkCall['type'], Handler> {
     ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls }),
     ...bound(state.services, { ...serviceCalls, ...trafficCalls, ...secretCalls }),
     ...bound(state.jobs, jobCalls),
+    ...bound(state, leaseCalls),
     ...bound(state.placement, queueCalls),
     ...bound(state.data, { ...storageCalls, ...namedStorageCalls, ...transferCalls }),
   }
@@ -201,6 +203,7 @@ function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): R
     !isAudited(call.type) ||
     // A file is sent in many calls, and changes nothing until a run uses it.
     call.type === 'SEND_FILE' ||
+    (call.type === 'LEASE_LOGIN' && call.lease_login.renew) ||
     (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel)
   )
     return send

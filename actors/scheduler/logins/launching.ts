@@ -32,7 +32,7 @@ const limit = `the tasks of a role can have ${ROLE_LOGINS_MAX} at once`
 const unavailable =
   'only the servers of "meseta init" issue logins to tasks: store one as a secret, and name its file in the variable MESETA_NATS_CREDENTIALS'
 
-type LoginsState = Core & { readonly logins: Logins }
+export type LoginsState = Core & { readonly logins: Logins }
 
 export function loginsHook(state: LoginsState): LaunchHook {
   return {
@@ -94,7 +94,7 @@ export function missingLoginOf(
 }
 
 /** The limit that keeps a role from getting so many more logins; undefined if none does. */
-function limitReached(
+export function limitReached(
   { rules: { known: teams } }: LoginsState,
   counts: ReadonlyMap<string, number>,
   role: string,

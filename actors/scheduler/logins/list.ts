@@ -11,6 +11,7 @@ import {
   type TaskLogin,
   validateLoginsCall,
 } from '../../../protocol/task-logins.ts'
+import { leaseMs } from '../../../protocol/work/logins.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Issuer } from '../../../src/security/broker/task-logins.ts'
 import { invalid } from '../core/reasons.ts'
@@ -29,6 +30,11 @@ interface Server {
   askedMs: number
   /** The subject for the answer that it waits for. */
   reply: string | undefined
+}
+
+interface Lease {
+  readonly login: TaskLogin
+  readonly credentials: string
 }
 
 interface Launch {
@@ -62,6 +68,8 @@ export class Logins {
   readonly #leader: string
   /** By task id. */
   readonly #tasks = new Map<string, { readonly task: TaskRecord; readonly login: TaskLogin }>()
+  /** Not stored: their holders ask a new leader for new ones. */
+  readonly #leases = new Map<string, Lease>()
   readonly #countByRole = new Map<string, number>()
   readonly #servers = new Map<string, Server>()
   #launches: Launch[] = []
@@ -96,6 +104,23 @@ export class Logins {
     }
     this.#tasks.delete(taskId)
     this.#changed(login.role, -1)
+  }
+
+  /** Undefined if it has ended, or is from before a replacement of the keys. */
+  leaseOf(id: string): Lease | undefined {
+    const lease = this.#leases.get(id)
+    return lease?.login.issuer === this.issuer?.issuer ? lease : undefined
+  }
+
+  /** Starts or extends a lease. */
+  lease(id: string, lease: Lease): void {
+    const before = this.#leases.get(id)
+    this.#leases.set(id, lease)
+    if (before !== lease) this.#changed(lease.login.role, before === undefined ? 1 : 0)
+    this.#cx.after(`lease ${id}`, leaseMs, () => {
+      this.#leases.delete(id)
+      this.#changed(lease.login.role, -1)
+    })
   }
 
   /** Calls `settle` when the brokers accept all logins so far, or when it has waited too long. */
@@ -148,7 +173,8 @@ export class Logins {
   #answer(server: Server): void {
     if (server.reply === undefined) return
     const revision: LoginsRevision = { leader: this.#leader, number: this.#revision }
-    const logins = () => [...this.#tasks.values()].map(({ login }) => login)
+    const logins = () =>
+      [...this.#tasks.values(), ...this.#leases.values()].map(({ login }) => login)
     const answer = { revision, ...(server.loaded !== this.#revision && { logins: logins() }) }
     this.#cx.publish(server.reply, encode(answer))
     server.reply = undefined

@@ -124,6 +124,7 @@ const ofServices = (bytes: number): Document[] => [
     files: { 'a.mjs': { content: '' } },
     count: 7,
     state_replicas: 7,
+    hang_timeout: FOREVER,
     storage: 1,
   },
   { aliases: many(bytes, (id) => id) },

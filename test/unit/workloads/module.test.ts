@@ -105,7 +105,8 @@ test('combinations that cannot work are refused with what to do', () => {
     [{ state_replicas: 3 }, /add storage/],
     [{ ...state, state_replicas: 2 }, /must be odd/],
     [{ ...state, mode: 'global' }, /leave out mode/],
-    [{ ...state, health: { command: 'x' } }, /leave out health/],
+    [{ hang_timeout: '10ms' }, /at least 1s, or "none"/],
+    [{ hang_timeout: 5, module: undefined, command: 'x' }, /give a command a health check/],
     [{ ...state, module: undefined, command: 'x' }, /but no module/],
   ] as const) {
     const read = service.read({ module: 'x.mjs', ...given })

@@ -7,7 +7,12 @@ import { nodeNameOf, partTaskId } from '../../../../protocol/work/names.ts'
 import { volumeOfFiles } from '../../../../protocol/work/task-files.ts'
 import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
 import { urisOfInputs } from '../../../../src/workloads/inputs.ts'
-import { healthOf, READY_FILE } from '../../../../src/workloads/module.ts'
+import {
+  hangVariables,
+  healthOf,
+  needsReadyFile,
+  READY_FILE,
+} from '../../../../src/workloads/module.ts'
 import {
   isPrivate,
   networkOf,
@@ -85,7 +90,12 @@ export function taskInfoOf(
     ...(limits !== undefined && { limits }),
     ...killPolicy(group),
     ...(part === undefined && group.taskTimeLimit),
-    ...(health !== undefined && { health_check: healthCheck(health, checked, environment) }),
+    ...(health !== undefined && {
+      health_check: {
+        ...healthCheck(health, checked, environment),
+        ...(part === undefined && needsReadyFile(template) && { needs_ready_file: true }),
+      },
+    }),
     ...(numbered.length > 0 && {
       discovery: { visibility: 'CLUSTER' as const, name: group.name, ports: { ports: numbered } },
     }),
@@ -208,6 +218,7 @@ function withNodeCommand(placed: PlacedTask): TaskDocument {
   return {
     ...task,
     command: ['/bin/sh', '-c', script, 'meseta', ...options, `./${module}`],
+    env: { ...hangVariables(template, group.run === undefined ? 'service' : 'job'), ...task.env },
     ...(group.run === undefined && { health: healthOf(template) }),
   }
 }
