@@ -1,0 +1,61 @@
+/** Runs operators' plans for data, and shows that each rule fails without a guard of the scheduler. */
+import { RestoredVolumes } from '../../../actors/scheduler/restore/volumes.ts'
+import { ServiceWorkload } from '../../../actors/scheduler/services/workload.ts'
+import { testSeed } from '../../support/seed.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { type DataAction, type Dataset, drawDataPlan } from './data-plan.ts'
+import { runData } from './data-run.ts'
+
+const test = suite('data in simulation')
+const slow = { timeoutMs: 200_000 }
+
+const steps = (data: Dataset, ...types: Array<DataAction['type']>): DataAction[] =>
+  types.map((type) => ({ type, data, pauseMs: 15_000 }))
+
+for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
+  test(`the data of seed ${seed} breaks no rule`, slow, async () => {
+    const { failure } = await runData(drawDataPlan(seed))
+    assert.is(failure, undefined, `${failure}\nnpm run simulate:work -- --data --seed ${seed}`)
+  })
+}
+
+test('named storage and the volume of an instance are moved, saved and loaded', slow, async () => {
+  for (const data of ['v', 'own'] as const) {
+    const { failure, done } = await runData(steps(data, 'start', 'move', 'save', 'restart', 'load'))
+    assert.equal([failure, [...done]], [undefined, ['start', 'move', 'save', 'restart', 'load']])
+  }
+})
+
+test('a service from a backup does not start beside its renamed successor', slow, async () => {
+for (const data of ['v', 'path'] as const)
+assert.is((await runData(steps(data, 'start', 'back up', 'rename', 'restore'))).failure, undefined)
+})
+
+const guards = [
+  {
+    rule: /^D1: \S+ writes to [vw] beside/,
+    name: 'the claims of outgoing instances',
+    plan: [...steps('v', 'start'), ...steps('w', 'start', 'swap')],
+    owner: ServiceWorkload.prototype,
+    without: { rollout: undefined },
+  },
+  {
+    rule: /^D2: \S+ starts on an empty copy of v/,
+    name: 'the doubts after a restore',
+    plan: steps('v', 'back up', 'start', 'stop', 'restore', 'start'),
+    owner: RestoredVolumes.prototype,
+    without: { claimsOn: () => [] },
+  },
+]
+
+for (const { rule, name, plan, owner, without } of guards) {
+  test(`a rule is broken without ${name}, and only then`, slow, async () => {
+    assert.is((await runData(plan)).failure, undefined)
+    const guard = Object.fromEntries(Object.keys(without).map((key) => [key, owner[key]]))
+    Object.assign(owner, without)
+    const { failure } = await runData(plan).finally(() => Object.assign(owner, guard))
+    assert.match(failure ?? 'none', rule)
+  })
+}
+
+test.run()

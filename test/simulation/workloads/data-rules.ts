@@ -1,0 +1,43 @@
+/** The promises of the scheduler about data, checked against what the programs really did. */
+import { Violation } from '../history.ts'
+
+export interface Writer {
+  readonly taskId: string
+  /** Its service or job, from its creation to its removal. */
+  readonly workload: string
+  readonly data: string
+}
+
+/**
+ * D1: two tasks write to the same data at the same time only if their documents share it.
+ * @param sharers the workloads of each set were applied together, with the same data
+ */
+export function checkAlone(
+  starting: Writer,
+  running: readonly Writer[],
+  sharers: ReadonlyArray<readonly string[]>,
+): void {
+  const shares = ({ workload }: Writer) =>
+    workload === starting.workload ||
+    sharers.some((set) => set.includes(workload) && set.includes(starting.workload))
+  const other = running.find((each) => each.data === starting.data && !shares(each))
+  if (other !== undefined)
+    throw new Violation('D1', `${starting.taskId} writes to ${other.data} beside ${other.taskId}`)
+}
+
+/**
+ * D2: a task finds all that was written before it, or else a copy that an operator has asked for.
+ * Returns whether it has found such a copy.
+ */
+export function checkCurrent(
+  { taskId, data }: Writer,
+  found: readonly string[],
+  written: readonly string[],
+  requested: readonly string[] | undefined,
+): boolean {
+  const missing = written.filter((file) => !found.includes(file))
+  if (missing.length === 0) return false
+  if (requested?.every((file) => found.includes(file))) return true
+  const copy = found.length === 0 ? 'an empty' : 'an older'
+  throw new Violation('D2', `${taskId} starts on ${copy} copy of ${data}, without ${missing[0]}`)
+}
