@@ -64,7 +64,7 @@ export function isSecondWriter(
   const isPath = ours.kind === 'path'
   const isInRole = roleOfName(ours.name) === roleOfName(theirs.name)
   if (isPath !== (theirs.kind === 'path') || !(isPath || isInRole)) return false
-  if (!isSame) return isSameProgram(ours, theirs) && isNestedAlike(ours, theirs)
+  if (!isSame) return isNestedAlike(ours, theirs) && isSameProgram(ours, theirs)
   const isOrphan = isInRole && ours.project !== undefined && ours.project === theirs.project
   return isSameProgram(ours, theirs) || (isOrphan && ours.kind !== 'external')
 }

@@ -17,8 +17,8 @@ import {
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import { because, withRefusals } from '../core/reasons.ts'
+import type { DataState } from '../data/state.ts'
 import type { SeesFramework } from '../placement/holders.ts'
-import type { ServicesState } from '../services/state.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'
@@ -65,7 +65,7 @@ export function refusalOfCall(
         caller.reservedPorts,
       )
     : undefined
-  const other = refusalOfNeeds(state.services, caller, call)
+  const other = refusalOfNeeds(state.data, caller, call)
   if (taken === undefined) return other
   const refusal = failure('DENIED', { principal: caller.principal, action: taken })
   const others = (other?.details as RefusalDetails | undefined)?.refusals ?? []
@@ -76,7 +76,7 @@ export function refusalOfCall(
   ])
 }
 
-function refusalOfNeeds(state: ServicesState, caller: Caller, call: WorkCall): Failure | undefined {
+function refusalOfNeeds(state: DataState, caller: Caller, call: WorkCall): Failure | undefined {
   const refused: Refused[] = []
   for (const each of refusedNeeds(state, caller, call)) {
     const isHidden = each.present !== undefined && !maySee(caller, each.present)
@@ -109,7 +109,7 @@ interface Refused {
 }
 
 /** Lazy, because each refusal is logged. */
-function* refusedNeeds(state: ServicesState, caller: Caller, call: WorkCall): Generator<Refused> {
+function* refusedNeeds(state: DataState, caller: Caller, call: WorkCall): Generator<Refused> {
   let count = 0
   for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
     const acls = inTeamOf(caller.acls, caller.principal, roleOfSubject(caller, subject))

@@ -21,13 +21,18 @@ import { rolesOfName, type WorkloadRoles } from '../core/roles.ts'
 import { eachDocument, type Workload } from '../core/workload.ts'
 import { usersOf } from '../data/holders.ts'
 import { storageOf, usersOfStorage } from '../data/mounts.ts'
+import type { DataState } from '../data/state.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { usersOfSecrets } from '../secrets/uses.ts'
-import type { ServicesState } from '../services/state.ts'
-import { newShadowedClaims } from '../services/traffic/routing.ts'
+import {
+  claimsOfService,
+  holdersOf,
+  type RouteHolders,
+  shadowedClaims,
+} from '../services/traffic/route-claims.ts'
 import { documentOf, revertTarget } from '../services/updates/versions.ts'
-import { ServiceWorkload, serviceOf } from '../services/workload.ts'
+import { ServiceWorkload, serviceOf, servicesOf } from '../services/workload.ts'
 import { holdersFor } from '../transfers/parts.ts'
 import type { Caller } from './handlers.ts'
 import { documentsOf } from './namespaces.ts'
@@ -80,7 +85,7 @@ export function existing(workload: Workload): ExistingWorkload {
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
-export function needsOfCall(state: ServicesState, caller: Caller, call: WorkCall): SubjectNeeds[] {
+export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): SubjectNeeds[] {
   const needs = new Needs(state, caller, otherDocumentOf(state, call))
   const { toRead, toStart, toStop } = needs
   const [name = ''] = namesIn(call)
@@ -119,7 +124,7 @@ export function needsOfCall(state: ServicesState, caller: Caller, call: WorkCall
     case 'CREATE_STORAGE':
       return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
     case 'FORGET_NAMED_STORAGE': {
-      const toDestroy: Need = [needs.toDestroy(name, state.data.namedStorage.get(name)?.owner)]
+      const toDestroy: Need = [needs.toDestroy(name, state.namedStorage.get(name)?.owner)]
       const users = usersOfStorage(state, 'all').get(name) ?? []
       return [
         [`storage.${name}`, [toDestroy, ...needs.toMountNamed(name)]],
@@ -151,12 +156,13 @@ function of(
 
 /** What one caller needs for each kind of action. */
 class Needs {
-  readonly #state: ServicesState
+  readonly #state: DataState
   readonly #caller: Caller
   /** The document of a run, if its job has another. */
   readonly #other: JobDocument | undefined
+  #routeHolders: RouteHolders | undefined
 
-  constructor(state: ServicesState, caller: Caller, other: JobDocument | undefined) {
+  constructor(state: DataState, caller: Caller, other: JobDocument | undefined) {
     this.#state = state
     this.#caller = caller
     this.#other = other
@@ -200,10 +206,7 @@ class Needs {
     ]
   }
 
-  toForget(
-    name: string,
-    bindings = this.#state.data.retainedVolumes.get(name) ?? {},
-  ): SubjectNeeds[] {
+  toForget(name: string, bindings = this.#state.retainedVolumes.get(name) ?? {}): SubjectNeeds[] {
     const creators = Object.values(bindings).map(({ owner }) => owner)
     if (creators.length === 0) creators.push(undefined)
     // The masters check the same when the caller goes on to destroy the volumes.
@@ -218,20 +221,20 @@ class Needs {
     kind,
     named_storage,
   }: Payload<typeof StartTransfer>['start_transfer']): SubjectNeeds[] {
-    const { data, roles } = this.#state
+    const data = this.#state
     const all = holdersFor(data, kind, named_storage ? { storage: name } : { service: name, index })
     const toUse = (present: ExistingWorkload) => [...this.toRead(present), ...this.toStart(present)]
     const ofData = all.map((each): SubjectNeeds => {
       if ('service' in each)
         return this.#toOwnData(each.service, serviceOf(data, each.service)?.document.homes)
-      const needs = [...toCreate(rolesOfName(roles, name)), ...this.toMountNamed(each.storage)]
+      const needs = [...toCreate(rolesOfName(data.roles, name)), ...this.toMountNamed(each.storage)]
       return [`storage.${each.storage}`, needs]
     })
     return [...usersOf(data, all).flatMap((user) => of(user, toUse)), ...ofData]
   }
 
   toMountNamed(name: string): Need[] {
-    const present = this.#state.data.namedStorage.get(name)
+    const present = this.#state.namedStorage.get(name)
     if (present === undefined || isOwner(this.#caller, present.owner)) return []
     const why = `the storage ${name} belongs to another login`
     return [[['teardown_frameworks', present.owner, why], 'storage']]
@@ -254,10 +257,7 @@ class Needs {
       ? [[['use_role', roleOf(this.#caller, present.name ?? '')]]]
       : [...this.toRead(present), ...this.toStart(present)]
 
-  #toOwnData(
-    name: string,
-    bindings = this.#state.data.retainedVolumes.get(name) ?? {},
-  ): SubjectNeeds {
+  #toOwnData(name: string, bindings = this.#state.retainedVolumes.get(name) ?? {}): SubjectNeeds {
     const foreign = Object.values(bindings).filter(({ owner }) => !isOwner(this.#caller, owner))
     const why = 'the data belongs to another login'
     return [
@@ -280,7 +280,11 @@ class Needs {
     const { scale } = settings
     const host =
       scale?.run_in === undefined ? undefined : serviceOf(state, serviceToRunIn(name, scale))
-    const holders = newShadowedClaims(state, name, settings).map(({ by }) => serviceOf(state, by))
+    const before = claimsOfService(serviceOf(state, name)?.document.document)
+    this.#routeHolders ??= holdersOf(servicesOf(state).values())
+    const holders = shadowedClaims(name, settings, this.#routeHolders).flatMap(({ at, by }) =>
+      before.includes(at) ? [] : serviceOf(state, by),
+    )
     return [...holders.flatMap((each) => of(each, toFollow)), ...of(host, toEnter)]
   }
 }

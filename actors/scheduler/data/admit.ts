@@ -2,12 +2,22 @@
  * The one answer to "may this task have this data?". Placement, evaluation, transfers, restores and
  * `apply` all ask it, about the claims that claims.ts collects. Pure.
  */
+import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
+import { isSecondWriter, type Write } from '../../../src/workloads/writes.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Holder, Host } from './subjects.ts'
 import type { TransferRecord } from './transfer.ts'
 
 /** Who holds some data, and how. */
-export type Claim = TaskClaim | TransferClaim | RestoreClaim
+export type Claim = WriterClaim | TaskClaim | TransferClaim | RestoreClaim
+
+/** A service that runs, or may start again, writes to the data. */
+export interface WriterClaim {
+  readonly by: 'writer'
+  readonly write: Write
+  /** The names of the hosts of its instances. */
+  readonly hosts: readonly string[]
+}
 
 /** A task that may still write to data which its workload has given up. A database saves as it stops. */
 export interface TaskClaim {
@@ -15,7 +25,7 @@ export interface TaskClaim {
   /** The full name of storage, or an absolute path on the task's host. */
   readonly data: string
   readonly task: TaskRecord
-  /** Of its workload, unless that is removed. */
+  /** The record of its workload, unless that is removed. */
   readonly record?: string
 }
 
@@ -39,10 +49,12 @@ export type Want =
   | { readonly to: 'run' }
   /** A copy of outdated data would pass for the current one. */
   | { readonly to: 'copy' }
+  /** A document adds a writer. It is accepted anyway, because it may mean to share. */
+  | { readonly to: 'apply'; readonly write: Write }
 
 export interface Start {
   readonly to: 'start'
-  /** Of the task's workload. */
+  /** The record of the task's workload. */
   readonly record: string
   /** Its instances have worked with these paths, so it has shared them all along. */
   readonly isSteady?: boolean
@@ -57,6 +69,10 @@ export function admit(claims: readonly Claim[], want: Want): Claim | undefined {
 
 function excludes(claim: Claim, want: Want): boolean {
   switch (claim.by) {
+    case 'writer':
+      return (
+        want.to === 'apply' && isSecondWriter(want.write, claim.write) && mayMeet(want.write, claim)
+      )
     case 'transfer':
       return want.to === 'start' || want.to === 'run'
     case 'doubt':
@@ -76,6 +92,11 @@ function mayCollide({ data, task, record }: TaskClaim, { on, ...start }: Start):
   if (task.agent_id === on.agent_id) return true
   // A host that has come back as a new agent must not wait for the old one, which never returns.
   return task.state !== 'unreachable' && (task.host === on.host || on.isSingleHost)
+}
+
+function mayMeet({ kind, document }: Write, { hosts }: WriterClaim): boolean {
+  const pattern = attributePattern(document.place.on.host ?? '.*')
+  return kind !== 'path' || !pattern.ok || hosts.length === 0 || hosts.some(pattern.value)
 }
 
 export function isPath(data: string): boolean {

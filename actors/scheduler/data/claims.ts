@@ -1,7 +1,8 @@
 /** The table of claims: who holds which data, and how. admit.ts decides what each claim excludes. */
 import type { Template } from '../../../src/workloads/spec.ts'
+import { type Write, writesOf } from '../../../src/workloads/writes.ts'
 import type { Workload } from '../core/workload.ts'
-import type { Claim, TaskClaim, TransferClaim } from './admit.ts'
+import type { Claim, TaskClaim, TransferClaim, WriterClaim } from './admit.ts'
 import { doubtAbout } from './explain.ts'
 import { holdersOfTask, pathsOf, removedTasksOn, sharedDataOf } from './mounts.ts'
 import type { DataState } from './state.ts'
@@ -69,6 +70,15 @@ export function outgoingClaims(workload: Workload): TaskClaim[] {
       .filter((data) => rollout?.isStopping(task) || !wantedData(workload).includes(data))
       .map((data) => ({ by: 'task', data, task, record })),
   )
+}
+
+/** What the document of a workload writes to, unless it wants no tasks. */
+export function writerClaims(workload: Workload, document = workload.document): WriterClaim[] {
+  const [{ template, place, count }] = workload.wanted(document)
+  const writes = writesOf(document.name, { ...template, place, count } as Write['document'])
+  const hosts =
+    writes.length > 0 ? [...new Set([...workload.members()].map(({ host }) => host))] : []
+  return writes.map((write) => ({ by: 'writer', write, hosts }))
 }
 
 export function wantedData(workload: Workload): string[] {

@@ -4,9 +4,11 @@ import { shortName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { because, refusalAbout } from '../core/reasons.ts'
-import { type Change, eachDocument } from '../core/workload.ts'
+import { type Change, eachDocument, type Workload } from '../core/workload.ts'
+import { admit } from './admit.ts'
+import { writerClaims } from './claims.ts'
 import { Colocations, memberOf, membersIn } from './colocation.ts'
-import { missingStorage, splitText } from './explain.ts'
+import { explainWriter, missingStorage, splitText } from './explain.ts'
 import { type NamedStorage, namedPrefix, storageOf } from './mounts.ts'
 import { saveNamed } from './named.ts'
 import type { DataState } from './state.ts'
@@ -14,6 +16,9 @@ import { isSameHolder } from './subjects.ts'
 import { NAMED_FOLDER } from './volumes/named.ts'
 
 const SERVICES_MAX = 100
+/** For one call, because a document may have thousands of mounts. */
+const COMPARISONS_MAX = 1_000_000
+const WRITERS_MAX = 100
 
 /** Each mention of named storage in the documents. */
 export function mountsIn(documents: WorkloadDocuments) {
@@ -78,6 +83,35 @@ export function colocationsAfter(
 export function hasTies(documents: WorkloadDocuments): boolean {
   const all = [...Object.values(documents.service), ...Object.values(documents.job)]
   return all.some(({ place }) => place.same_host !== undefined) || mountsIn(documents).length > 0
+}
+
+/**
+ * About the writes that documents add beside those of other services, which may be the same service
+ * under a former name. Documents that are applied together share on purpose.
+ */
+export function writerWarnings(
+  { workloads }: DataState,
+  changes: readonly Change[],
+  isSeen: (workload: Workload) => boolean,
+): Finding[] {
+  const added = changes.flatMap(({ workload, document, summary: { kind, name, change } }) => {
+    const before = change === 'create' ? [] : writerClaims(workload)
+    const known = new Set(before.map(({ write }) => write.source))
+    return writerClaims(workload, document).flatMap(({ write }) =>
+      known.has(write.source) ? [] : { kind, name, write },
+    )
+  })
+  const applied = new Set(changes.map(({ workload }) => workload))
+  const claims = (added.length > 0 ? [...workloads.values()] : [])
+    .filter((each) => each.isLasting && !applied.has(each) && isSeen(each))
+    .flatMap((each) => writerClaims(each))
+  return added
+    .slice(0, Math.ceil(COMPARISONS_MAX / (claims.length || 1)))
+    .flatMap(({ write, ...about }) => {
+      const claim = admit(claims, { to: 'apply', write })
+      return claim?.by === 'writer' ? { ...explainWriter(write, claim), ...about } : []
+    })
+    .slice(0, WRITERS_MAX)
 }
 
 /** About storage that stays smaller than a document asks for. */

@@ -1,9 +1,17 @@
 /** The sentence and the advice for each reason why a task cannot have its data. Pure. */
 import type { Reason } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
+import type { Write } from '../../../src/workloads/writes.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import type { Workload } from '../core/workload.ts'
-import { type Claim, isPath, type TaskClaim, type TransferClaim } from './admit.ts'
+import {
+  type Claim,
+  isPath,
+  type TaskClaim,
+  type TransferClaim,
+  type WriterClaim,
+} from './admit.ts'
 import { commandFor, type Data, type Holder, holderText } from './subjects.ts'
 import { volumeIds } from './volumes/on-agents.ts'
 
@@ -11,6 +19,8 @@ const LISTED_MAX = 3
 
 export function explainClaim(claim: Claim): Reason {
   switch (claim.by) {
+    case 'writer':
+      return explainWriter(claim.write, claim)
     case 'task':
       return explainTask(claim)
     case 'transfer':
@@ -23,6 +33,15 @@ export function explainClaim(claim: Claim): Reason {
         'after the restore, the scheduler is still looking for newer data: try again in a minute',
       )
   }
+}
+
+export function explainWriter(
+  { kind, source }: Write,
+  { write: { name, project } }: WriterClaim,
+): Reason {
+  const message = `would write to ${kind === 'path' ? '' : 'the volume '}${source}, but ${name} still writes there`
+  const data = kind === 'path' ? { path: source } : { storage: source }
+  return because('SECOND_WRITER', message, defined({ service: name, project, ...data }))
 }
 
 function explainTask({ data, task: { task_id, host, agent_id, state } }: TaskClaim): Reason {

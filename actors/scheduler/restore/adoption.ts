@@ -33,7 +33,7 @@ import type { Logins } from '../logins/list.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
 import { ServiceWorkload, serviceWorkloads } from '../services/workload.ts'
-import { applyAndConfirm, checkTask, checkVolumes } from './documents.ts'
+import { applyAndConfirm, checkSuccessor, checkTask, checkVolumes } from './documents.ts'
 import { dataOf, namedBindingsOf, ownBindingOf, recordOf, versionRunBy } from './instances.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
 import { RestoredVolumes } from './volumes.ts'
@@ -223,6 +223,8 @@ export class Adoption {
     const isFirst = this.#record.phase !== 'done'
     this.#volumes.take(found, isFirst)
     this.#checkTasks()
+    for (const running of this.#orphans.values())
+      if (!state.workloads.has(this.#recordOf(running) ?? '')) checkSuccessor(state, running, found)
     const unchecked = found.agents.filter(
       ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
     )

@@ -7,9 +7,11 @@
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../src/resources/service-storage.ts'
 import { type InstanceWithStorage, ownStorage } from '../../../src/workloads/storage.ts'
+import { writtenPaths } from '../../../src/workloads/written-paths.ts'
 import { digestOf } from '../core/labels.ts'
 import { saveWorkload } from '../core/state.ts'
 import type { Change, Workload } from '../core/workload.ts'
+import { wantedData } from '../data/claims.ts'
 import { bindingOf } from '../data/holders.ts'
 import { storageOf, usersOfStorage } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
@@ -32,6 +34,27 @@ export function checkTask(state: DataState, workload: Workload, running: Running
     .some(({ template }) => mountsOf(name, template) !== mounts)
   const task = `${running.task.task_id.value} on ${running.agent.hostname}`
   if (differs) doubt(state, workload, `the task ${task} started with other storage`)
+}
+
+/**
+ * Call this with a task of a workload that the backup lacks. It may be one of the backup's under a new
+ * name. One that runs beside the task shares the data on purpose.
+ */
+export function checkSuccessor(state: DataState, running: RunningTask, { tasks }: Survey): void {
+  const paths = (running.task.container?.volumes ?? []).flatMap(({ host_path, mode }) =>
+    host_path && mode === 'RW' ? host_path : [],
+  )
+  const used = [
+    ...namedBindingsOf(running).map(([name]) => name),
+    ...writtenPaths({ volumes: paths }).map(({ path }) => path),
+  ]
+  for (const workload of used.length > 0 ? state.workloads.values() : []) {
+    const data = wantedData(workload).find((each) => used.includes(each))
+    if (data === undefined || !isUnconfirmed(workload)) continue
+    if ([...workload.members()].some(({ task_id }) => tasks.has(task_id))) continue
+    const task = `${running.task.task_id.value} on ${running.agent.hostname}`
+    doubt(state, workload, `the task ${task}, which the backup lacks, writes to ${data}`)
+  }
 }
 
 /**

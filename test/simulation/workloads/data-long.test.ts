@@ -27,8 +27,11 @@ test('named storage and the volume of an instance are moved, saved and loaded', 
 })
 
 test('a service from a backup does not start beside its renamed successor', slow, async () => {
-for (const data of ['v', 'path'] as const)
-assert.is((await runData(steps(data, 'start', 'back up', 'rename', 'restore'))).failure, undefined)
+  for (const data of ['v', 'path'] as const)
+    assert.is(
+      (await runData(steps(data, 'start', 'back up', 'rename', 'restore'))).failure,
+      undefined,
+    )
 })
 
 const guards = [

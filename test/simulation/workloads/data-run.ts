@@ -51,8 +51,8 @@ export async function runData(
     return { failure: `${error.rule}: ${error.message}`, done: operator.done }
   } finally {
     // Their timers would outlast the run.
-for (const agent of agents) world.ports(agent).processes.crash()
-await cluster.w.stop()
+    for (const agent of agents) world.ports(agent).processes.crash()
+    await cluster.w.stop()
   }
 }
 

@@ -46,19 +46,21 @@ test('W3: an element starts again only after a failure, and in the same run', ()
 })
 
 test('D1: only tasks of one workload, or of workloads that share, write side by side', () => {
-const first = { taskId: 'a', workload: 'old', data: 'v' }
-const check = (second: object, sharers: string[][] = []) => checkAlone({ ...first, taskId: 'b', ...second }, [first], sharers)
-check({})
-check({ workload: 'new', data: 'w' })
-check({ workload: 'new' }, [['old', 'new']])
-assert.throws(() => check({ workload: 'new' }, [['old', 'other']]), /b writes to v beside a/)
+  const first = { taskId: 'a', workload: 'old', data: 'v' }
+  const check = (second: object, sharers: string[][] = []) =>
+    checkAlone({ ...first, taskId: 'b', ...second }, [first], sharers)
+  check({})
+  check({ workload: 'new', data: 'w' })
+  check({ workload: 'new' }, [['old', 'new']])
+  assert.throws(() => check({ workload: 'new' }, [['old', 'other']]), /b writes to v beside a/)
 })
 
 test('D2: a task finds all files, or those of the copy that an operator has asked for', () => {
-const check = (found: string[], requested?: string[]) => checkCurrent({ taskId: 'a', workload: 'db', data: 'v' }, found, ['1', '2'], requested)
-assert.equal([check(['1', '2']), check(['1'], ['1'])], [false, true])
-assert.throws(() => check(['1']), /an older copy of v, without 2/)
-assert.throws(() => check([], ['1']), /an empty copy/)
+  const check = (found: string[], requested?: string[]) =>
+    checkCurrent({ taskId: 'a', workload: 'db', data: 'v' }, found, ['1', '2'], requested)
+  assert.equal([check(['1', '2']), check(['1'], ['1'])], [false, true])
+  assert.throws(() => check(['1']), /an older copy of v, without 2/)
+  assert.throws(() => check([], ['1']), /an empty copy/)
 })
 
 test.run()

@@ -11,8 +11,8 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '10' },
     from: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
-/** Leaves out the run under faults, which takes much longer. */
-data: { type: 'boolean', default: false },
+    /** Leaves out the run under faults, which takes much longer. */
+    data: { type: 'boolean', default: false },
   },
 })
 const seeds =
@@ -21,9 +21,11 @@ const seeds =
     : [values.seed]
 for (const seed of seeds) {
   const print = values.trace ? console.log : undefined
-const ofData = await runData(drawDataPlan(seed), print)
-const ofWork = values.data ? undefined : await runWork(drawWorkPlan(seed), print)
-const failure = ofData.failure ?? ofWork?.failure
-console.log(`seed ${seed}: ${failure ?? `no rule was broken${ofWork ? ` (${ofWork.hash})` : ''}`}`)
+  const ofData = await runData(drawDataPlan(seed), print)
+  const ofWork = values.data ? undefined : await runWork(drawWorkPlan(seed), print)
+  const failure = ofData.failure ?? ofWork?.failure
+  console.log(
+    `seed ${seed}: ${failure ?? `no rule was broken${ofWork ? ` (${ofWork.hash})` : ''}`}`,
+  )
   if (failure !== undefined) process.exitCode = 1
 }

@@ -198,11 +198,7 @@ function applies(fields, permissions) {
     apply_work: { work: { service: { 'shop/a': read.value }, job: {} } },
   }
   const none = new Map()
-  const state = {
-    workloads: none,
-    data: { retainedVolumes: none, namedStorage: none },
-    roles: { main: '*' },
-  }
+  const state = { workloads: none, retainedVolumes: none, namedStorage: none, roles: { main: '*' } }
   const caller = { principal: 'ann', acls, defaultUser: 'root', defaultRole: '*' }
   const needed = needsOfCall(state, caller, call).flatMap(([, each]) => each)
   return (

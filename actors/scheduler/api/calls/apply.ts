@@ -11,7 +11,12 @@ import type {
 import { because, invalid, withRefusals } from '../../core/reasons.ts'
 import { whenSaved } from '../../core/state.ts'
 import type { Change } from '../../core/workload.ts'
-import { declareStorage, sizeWarnings, storageRefusals } from '../../data/documents.ts'
+import {
+  declareStorage,
+  sizeWarnings,
+  storageRefusals,
+  writerWarnings,
+} from '../../data/documents.ts'
 import { sourceRefusals } from '../../files/sent-files.ts'
 import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
 import { loginRefusals } from '../../logins/launching.ts'
@@ -21,10 +26,11 @@ import { cycleRefusals } from '../../services/dependencies.ts'
 import { tlsWarnings } from '../../services/traffic/certificates.ts'
 import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
+import { maySee } from '../access.ts'
 import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
-import { isInTeam } from '../needs.ts'
+import { existing, isInTeam } from '../needs.ts'
 
 export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
   APPLY_WORK(state, call, answer, caller) {
@@ -49,7 +55,10 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     ]
     if (refusals[0] !== undefined)
       return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
-    const warnings = warningsAbout(state, documents, all)
+    const warnings = [
+      ...warningsAbout(state, documents, all),
+      ...writerWarnings(state.data, all, (each) => maySee(caller, existing(each))),
+    ]
     const byDocument = groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
     const storage = plan ? [] : declareStorage(state.data, documents, owner)
     const changes = all.map((change) => {

@@ -1,12 +1,12 @@
 /** Tells proxies when the route of a service changes. */
-import type { Route, ShadowedRoute } from '../../../../protocol/routes.ts'
-import { portClaim, type Routed } from '../../../../src/workloads/traffic.ts'
+import type { Route } from '../../../../protocol/routes.ts'
+import { portClaim } from '../../../../src/workloads/traffic.ts'
 import { publishEvent } from '../../core/requests.ts'
 import type { Workload } from '../../core/workload.ts'
 import type { ServicesState } from '../state.ts'
-import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
+import { ServiceWorkload, servicesOf } from '../workload.ts'
 import { tlsOf } from './certificates.ts'
-import { claimsOfService, holdersOf, type RouteHolders, shadowedClaims } from './route-claims.ts'
+import { holdersOf, type RouteHolders } from './route-claims.ts'
 import { routeOf } from './traffic.ts'
 
 export function routeHolders(state: ServicesState): RouteHolders {
@@ -17,18 +17,6 @@ export function routeHolders(state: ServicesState): RouteHolders {
 export function isRoutedPort(state: ServicesState, listen: number): boolean {
   const holders = routeHolders(state)
   return (['tcp', 'udp'] as const).some((kind) => holders.has(portClaim({ kind, listen })))
-}
-
-/** The claims that a document adds to the route of a service, and that other services hold. */
-export function newShadowedClaims(
-  state: ServicesState,
-  name: string,
-  document: Routed,
-): ShadowedRoute[] {
-  const before = claimsOfService(serviceOf(state, name)?.document.document)
-  return shadowedClaims(name, document, routeHolders(state)).filter(
-    ({ at }) => !before.includes(at),
-  )
 }
 
 /** Call this when a route is added, changed or removed: a shadowed one may take its place. */
