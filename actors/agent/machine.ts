@@ -1,7 +1,7 @@
 /** The life cycle of an agent. */
 import { setup } from 'xstate'
 import type { Context } from '../../src/runtime/index.ts'
-import type { AgentArgs } from './start/prepare.ts'
+import type { AgentArgs } from './start/args.ts'
 import { type AgentPhase, type AgentState, newAgentState } from './state.ts'
 
 /** The actions of the machine, implemented in index.ts. */

@@ -1,6 +1,6 @@
 /**
  * Inside a component imports run one way, too: a file can then be read, tested and moved with what is below it.
- * Imports of types may form circles, since they do not exist when the program runs.
+ * That includes the imports of types.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -21,20 +21,20 @@ const files = new Map(
     .map((path) => [path, readFileSync(join(root, path), 'utf8')]),
 )
 
-/** Paths that a file imports from or exports from, types alone aside. */
-function importsByValue(path: string): string[] {
+/** Paths that a file imports from or exports from. */
+function importsOf(path: string): string[] {
   const text = files.get(path) ?? ''
-  const statements = text.matchAll(/^(?:import|export)(?! type )[^'"]*?['"](\.{1,2}\/[^'"]+)['"]/gm)
+  const statements = text.matchAll(/^(?:import|export) [^'"]*?['"](\.{1,2}\/[^'"]+)['"]/gm)
   return [...statements].map(([, specifier = '']) => join(path, '..', specifier))
 }
 
-test('no import of a value leads back to its file', () => {
+test('no import leads back to its file', () => {
   const done = new Set<string>()
   const walk = (path: string, way: readonly string[]): void => {
     const from = way.indexOf(path)
     assert.is(from, -1, `a circle: ${[...way.slice(from), path].join('\n  imports ')}`)
     if (done.has(path)) return
-    for (const target of importsByValue(path)) walk(target, [...way, path])
+    for (const target of importsOf(path)) walk(target, [...way, path])
     done.add(path)
   }
   for (const path of files.keys()) walk(path, [])
@@ -43,7 +43,7 @@ test('no import of a value leads back to its file', () => {
 
 test("the master's books are written in their own folder only", () => {
   const writers = [...files.keys()].filter((path) =>
-    importsByValue(path).includes('actors/master/books/write.ts'),
+    importsOf(path).includes('actors/master/books/write.ts'),
   )
   assert.ok(writers.length > 5, `${writers.length} files`)
   for (const path of writers) assert.match(path, /^actors\/master\/books\//)

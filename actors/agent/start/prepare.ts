@@ -26,7 +26,7 @@ import {
   upgrade,
 } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Ports } from '../../../src/runtime/index.ts'
-import { type Access, readAccess } from '../../../src/security/acl/index.ts'
+import { readAccess } from '../../../src/security/acl/index.ts'
 import {
   type ContainerOptions,
   detectHostSupport,
@@ -38,31 +38,13 @@ import { readCheckpoints } from '../disk/checkpoints.ts'
 import { metaPath } from '../disk/paths.ts'
 import type { AgentOptions } from '../options.ts'
 import { readCheckpointed } from '../resources/ledger-store.ts'
-import { loadEstimator, type ResourceEstimator } from '../usage/estimators.ts'
-import { loadController, type QosController } from '../usage/qos.ts'
+import { loadEstimator } from '../usage/estimators.ts'
+import { loadController } from '../usage/qos.ts'
+import type { AgentArgs } from './args.ts'
 import { freeToChange, usedBy, withHeld } from './detected.ts'
 import { reclaimDisk } from './reclaim-disk.ts'
 import { differenceOf } from './reconfiguration.ts'
 import { openWithRetry, type RetryingStore } from './retrying-store.ts'
-
-export interface AgentArgs {
-  readonly options: AgentOptions
-  /** Without an id, which is on disk or comes from the master. */
-  readonly info: AgentInfo
-  readonly store: RetryingStore
-  readonly bootId: string
-  /**
-   * Its settings differ from those of the agent on this disk, so it becomes a new agent after a
-   * reboot.
-   */
-  readonly differs: boolean
-  readonly estimator: ResourceEstimator
-  readonly controller: QosController
-  /** What the host supports for containers. */
-  readonly support: HostSupport
-  /** Access rules. Absent: everything is allowed. */
-  readonly access?: Access
-}
 
 /** @throws MesetaError with the sentence for the operator */
 export async function prepareAgent(

@@ -4,39 +4,19 @@
  * itself.
  */
 
-import type {
-  ServiceDetails,
-  ServiceFailure,
-  ServiceState,
-  WorkDeployment,
-  WorkTask,
-} from '../../../protocol/work/index.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
-import type { MarathonApp } from '../../../src/workloads/import/marathon/app.ts'
 import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
 import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'
 import { nameOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { App, Service } from './app.ts'
 import { containerOf, withoutScheme } from './containers.ts'
 import { versionFieldsOf } from './deployment-state.ts'
 import { portsOf, portVariable } from './ports.ts'
 
-/** The document as written by the user, after its check. */
-export interface App extends MarathonApp {
-  readonly [field: string]: unknown
-}
-
-/** A service, as described by the scheduler. */
-export interface Service extends ServiceDetails {
-  readonly state: ServiceState
-  readonly document: ServiceDocument
-  readonly instances: readonly WorkTask[]
-  /** Oldest first, and never empty. */
-  readonly deployments: WorkDeployment[]
-  readonly failures?: readonly ServiceFailure[]
-}
+export type { App, Service }
 
 const labelsVariable = 'MESETA_MARATHON_LABELS'
 const secretsVariable = 'MESETA_MARATHON_SECRETS'

@@ -1,6 +1,6 @@
 /** Marathon's deployments and versions of an app are the deployments of its service. Pure. */
 import type { ServiceState, WorkDeployment, WorkTask } from '../../../protocol/work/index.ts'
-import type { Service } from './app-definition.ts'
+import type { Service } from './app.ts'
 
 /** A time of the scheduler, as Marathon writes it. */
 export function timeOf(seconds: number): string {

@@ -4,7 +4,7 @@ import type { AppPort, Labels } from '../../../src/workloads/import/marathon/app
 import { mappingsOf, portName, portsOfApp } from '../../../src/workloads/import/marathon/ports.ts'
 import { networkOf, type Ports, servicePortOf } from '../../../src/workloads/network.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import type { App } from './app-definition.ts'
+import type { App } from './app.ts'
 
 const variable = 'MESETA_MARATHON_PORTS'
 

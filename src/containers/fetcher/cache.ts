@@ -12,14 +12,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemDisk } from '../../adapters/storage/disk.ts'
 import { type Entry, Shares } from '../shares.ts'
-import { cacheEntry } from './job.ts'
-
-export interface CacheOptions {
-  readonly directory: string
-  readonly bytesMax: number
-  /** Whose share the file counts for. Absent for a cache that has only one user. */
-  readonly team?: string
-}
+import { type CacheOptions, cacheEntry } from './job.ts'
 
 export interface Content {
   /** Whether a file of the cache is the wanted one. If not, a new download replaces it. */

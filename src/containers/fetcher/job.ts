@@ -3,8 +3,14 @@ import { createHash } from 'node:crypto'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { sentFileOf } from '../../../protocol/work/files.ts'
 import { installedFile } from '../../installed.ts'
-import type { CacheOptions } from './cache.ts'
 import { proxyVariables } from './proxy.ts'
+
+export interface CacheOptions {
+  readonly directory: string
+  readonly bytesMax: number
+  /** Whose share the file counts for. Absent for a cache that has only one user. */
+  readonly team?: string
+}
 
 export interface FetchJob {
   /** The sandbox. */

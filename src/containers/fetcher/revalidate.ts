@@ -3,11 +3,11 @@
  * keeps that description with the file's checksum, since other fetchers may replace the file.
  */
 import { readFile, writeFile } from 'node:fs/promises'
-import { type CacheOptions, type Content, recordUse } from './cache.ts'
+import { type Content, recordUse } from './cache.ts'
 import { download } from './download.ts'
 import { sha256Of } from './files.ts'
 import type { Answer } from './http.ts'
-import { cacheEntry } from './job.ts'
+import { type CacheOptions, cacheEntry } from './job.ts'
 
 export async function revalidated(
   url: string,
