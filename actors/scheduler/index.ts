@@ -2,8 +2,8 @@
  * The scheduler of services and jobs: a framework that comes with the cluster, and uses only what
  * every framework can use.
  *
- * Of several schedulers, one leads. Each has replicas of two logs: one elects the leader, the other
- * stores the records (store.ts). If the leader is lost, its lease runs out and another one takes
+ * One of several schedulers leads. Each has replicas of two logs: one elects the leader, the other
+ * stores the records (core/store.ts). If the leader is lost, its lease runs out and another one takes
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
  */
 import Type from 'typebox'

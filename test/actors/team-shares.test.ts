@@ -1,7 +1,7 @@
 /** The shares that teams have of what the scheduler bounds. test/simulation/workloads has a team that takes all it can. */
 
-import { allowanceOf } from '../../actors/scheduler/core/team-shares.ts'
 import { missingLoginOf, withinLoginLimit } from '../../actors/scheduler/logins/launching.ts'
+import { allowanceOf } from '../../src/security/acl/team-shares.ts'
 import { publicKeyFrom } from '../../src/security/broker/keys.ts'
 import { applyWork, planWork } from '../../src/submit/applying.ts'
 import { copiedLoginsWarning } from '../../src/submit/copied-logins.ts'

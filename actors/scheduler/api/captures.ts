@@ -10,8 +10,8 @@ import { roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { isBelow } from '../../../src/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
+import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import { conflict, withRefusals } from '../core/reasons.ts'
-import { teamOfName } from '../core/team-shares.ts'
 import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { servicesOf } from '../services/workload.ts'
@@ -160,7 +160,7 @@ function captureBy(taker: Party, loser: Party): readonly [Rule, Rule] | undefine
   return undefined
 }
 
-/** Of equal claims the first wins, with a warning (route-claims.ts). @param wider matches its host */
+/** `wider` matches its host. Among equal claims the first wins, and the others get a warning. */
 function winsSomePath({ host, path }: Rule, wider: Rule): boolean {
   if (host === wider.host) return path !== wider.path && isBelow(path, wider.path)
   return isBelow(path, wider.path) || isBelow(wider.path, path)

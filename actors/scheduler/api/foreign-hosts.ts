@@ -7,6 +7,7 @@ import type { WorkCall } from '../../../protocol/work/index.ts'
 import { normalizedPath } from '../../../src/input/url-path.ts'
 import { defaultPorts, portRanges } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
+import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import {
   hostClaim,
   portClaim,
@@ -14,7 +15,6 @@ import {
   type Routed,
   routesOf,
 } from '../../../src/workloads/traffic.ts'
-import { teamOfName } from '../core/team-shares.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
@@ -44,7 +44,7 @@ interface Claims {
   readonly granted: readonly string[]
   readonly grantedToOthers: readonly string[]
   readonly routedByOthers: readonly string[]
-  /** Of roles without a team, which only an administrator or an operator can have routed. */
+  /** The hosts of roles without a team, which only an administrator or an operator can have routed. */
   readonly routedOutside: readonly string[]
 }
 

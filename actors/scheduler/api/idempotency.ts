@@ -5,8 +5,8 @@
  * answer is first written to a variable of its own.
  */
 
+import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import type { Core } from '../core/state.ts'
-import { teamOfName } from '../core/team-shares.ts'
 import type { HasIdempotencyRecords, IdempotencyRecord } from '../core/workload.ts'
 import { namedPrefix } from '../data/mounts.ts'
 import { type DataState, storagePrefix } from '../data/state.ts'

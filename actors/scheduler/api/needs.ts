@@ -9,6 +9,12 @@ import {
   permissionForHostPath,
 } from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
+import {
+  claimsOfService,
+  holdersOf,
+  type RouteHolders,
+  shadowedClaims,
+} from '../../../src/workloads/route-claims.ts'
 import { serviceToRunIn } from '../../../src/workloads/scale.ts'
 import type {
   JobDocument,
@@ -17,20 +23,15 @@ import type {
 } from '../../../src/workloads/spec.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { Routed } from '../../../src/workloads/traffic.ts'
+import { eachDocument, storageOf } from '../../../src/workloads/uses.ts'
 import { rolesOfName, type WorkloadRoles } from '../core/roles.ts'
-import { eachDocument, type Workload } from '../core/workload.ts'
+import type { Workload } from '../core/workload.ts'
 import { usersOf } from '../data/holders.ts'
-import { storageOf, usersOfStorage } from '../data/mounts.ts'
+import { usersOfStorage } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { usersOfSecrets } from '../secrets/uses.ts'
-import {
-  claimsOfService,
-  holdersOf,
-  type RouteHolders,
-  shadowedClaims,
-} from '../services/traffic/route-claims.ts'
 import { documentOf, revertTarget } from '../services/updates/versions.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../services/workload.ts'
 import { holdersFor } from '../transfers/parts.ts'

@@ -7,19 +7,20 @@ import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
-import { hasNamedPorts } from '../../../src/workloads/network.ts'
-import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
-import { conflict } from '../core/reasons.ts'
-import { rolesOfName } from '../core/roles.ts'
-import type { Core } from '../core/state.ts'
 import {
   allowanceOf,
   type Capacity,
   type Holdings,
   hasSeveralTeams,
   sumByTeam,
-} from '../core/team-shares.ts'
-import { mountsIn } from '../data/documents.ts'
+} from '../../../src/security/acl/team-shares.ts'
+import { hasNamedPorts } from '../../../src/workloads/network.ts'
+import { claimsOfService } from '../../../src/workloads/route-claims.ts'
+import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
+import { mountsIn } from '../../../src/workloads/uses.ts'
+import { conflict } from '../core/reasons.ts'
+import { rolesOfName } from '../core/roles.ts'
+import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
 import {
   addsFile,
@@ -38,7 +39,6 @@ import {
   type StoredSecret,
 } from '../secrets/store.ts'
 import { type Service, versionOf } from '../services/service.ts'
-import { claimsOfService } from '../services/traffic/route-claims.ts'
 import { documentOfVersion, revertTarget } from '../services/updates/versions.ts'
 import { serviceOf, servicesOf } from '../services/workload.ts'
 import { documentsOf } from './namespaces.ts'

@@ -74,9 +74,9 @@ export interface VolumeBinding {
   readonly volumes: Readonly<Record<string, number>>
   /** There may be data. Before that, any other agent will do. */
   used: boolean
-  /** Of a removed service. Its group still prefers this host. */
+  /** The value of a removed service. Its group still prefers this host. */
   readonly same_host?: string
-  /** Of a removed service: those that name its volumes. */
+  /** The labels of a removed service that name its volumes. */
   readonly labels?: Readonly<Record<string, string>>
 }
 

@@ -3,7 +3,7 @@
 import type { NameEntry } from '../../../protocol/names.ts'
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Reason, WorkChange } from '../../../protocol/work/index.ts'
-import type { Place, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskGroup, VolumeBinding, VolumeBindings } from './groups.ts'
 import type { TaskRecord } from './task-records.ts'
 
@@ -153,18 +153,6 @@ export interface Plan {
   readonly groups: readonly TaskGroup[]
   readonly kills: readonly TaskRecord[]
   readonly nextEvaluationMs: number
-}
-
-/** The documents of a call, services first. */
-export function eachDocument({ service, job }: WorkloadDocuments) {
-  return [
-    ...Object.entries(service).map(([name, document]) => ({
-      kind: 'service' as const,
-      name,
-      document,
-    })),
-    ...Object.entries(job).map(([name, document]) => ({ kind: 'job' as const, name, document })),
-  ]
 }
 
 const ranks = { spare: 0, normal: 1, preferred: 2 } as const

@@ -1,10 +1,11 @@
 /** The table of claims: who holds which data, and how. admit.ts decides what each claim excludes. */
 import type { Template } from '../../../src/workloads/spec.ts'
+import { pathsOf, sharedDataOf } from '../../../src/workloads/uses.ts'
 import { type Write, writesOf } from '../../../src/workloads/writes.ts'
 import type { Workload } from '../core/workload.ts'
 import type { Claim, TaskClaim, TransferClaim, WriterClaim } from './admit.ts'
 import { doubtAbout } from './explain.ts'
-import { holdersOfTask, pathsOf, removedTasksOn, sharedDataOf } from './mounts.ts'
+import { holdersOfTask, removedTasksOn } from './mounts.ts'
 import type { DataState } from './state.ts'
 import { type Holder, isSameHolder } from './subjects.ts'
 import { partsOf } from './transfer.ts'

@@ -6,11 +6,12 @@
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
 import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Wanted, Workload } from '../core/workload.ts'
-import { type NamedStorage, storageOf, usersOfStorage } from './mounts.ts'
+import { type NamedStorage, usersOfStorage } from './mounts.ts'
 import { type Data, type Host, onlyHostOf } from './subjects.ts'
 
 export interface Member extends Wanted {

@@ -1,15 +1,17 @@
 /** What documents mean for named storage, and for the groups that must be on one host. */
 import type { Finding } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { mountsIn } from '../../../src/workloads/uses.ts'
 import { because, refusalAbout } from '../core/reasons.ts'
-import { type Change, eachDocument, type Workload } from '../core/workload.ts'
+import type { Change, Workload } from '../core/workload.ts'
 import { admit } from './admit.ts'
 import { writerClaims } from './claims.ts'
 import { Colocations, memberOf, membersIn } from './colocation.ts'
 import { explainWriter, missingStorage, splitText } from './explain.ts'
-import { type NamedStorage, namedPrefix, storageOf } from './mounts.ts'
+import { type NamedStorage, namedPrefix } from './mounts.ts'
 import { saveNamed } from './named.ts'
 import type { DataState } from './state.ts'
 import { isSameHolder } from './subjects.ts'
@@ -19,13 +21,6 @@ const SERVICES_MAX = 100
 /** For one call, because a document may have thousands of mounts. */
 const COMPARISONS_MAX = 1_000_000
 const WRITERS_MAX = 100
-
-/** Each mention of named storage in the documents. */
-export function mountsIn(documents: WorkloadDocuments) {
-  return eachDocument(documents).flatMap(({ kind, name: user, document }) =>
-    storageOf(user, document).map(([name, size]) => ({ kind, user, document, name, size })),
-  )
-}
 
 export function* storageRefusals(
   state: DataState,
@@ -158,10 +153,8 @@ export function declareStorage(
   for (const [name, mounts] of byName) {
     const present = state.namedStorage.get(name)
     const before = JSON.stringify(present)
-    const storage: NamedStorage = present ?? {
-      ...{ name, created_ms: state.cx.now(), size: 0 },
-      ...(owner !== undefined && { owner }),
-    }
+    const storage: NamedStorage =
+      present ?? defined({ name, created_ms: state.cx.now(), size: 0, owner })
     storage.size = sizeAfter(storage, mounts)
     const services = mounts.flatMap(({ kind, user }) => (kind === 'service' ? user : []))
     storage.services = [...new Set([...(storage.services ?? []), ...services])].slice(-SERVICES_MAX)

@@ -1,14 +1,7 @@
 /** The records of named storage, and which workloads and tasks mount which data. */
-import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
-import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import {
-  type InstanceWithStorage,
-  namedStorage,
-  ownStorage,
-  usesStorage,
-} from '../../../src/workloads/storage.ts'
-import { writtenPaths } from '../../../src/workloads/written-paths.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
@@ -31,23 +24,10 @@ export interface NamedStorage extends HasIdempotencyRecords {
   binding?: VolumeBinding
   /** The services that have last been applied with it. */
   services?: readonly string[]
-  /** Of the last document with it. When that is gone, its group still prefers this host. */
+  /** The value in the last document with it. When that is gone, its group still prefers this host. */
   same_host?: string | undefined
   /** The tasks of removed services and jobs that may still run on it (removed-tasks.ts). */
   removed_tasks?: readonly TaskRecord[]
-}
-
-/**
- * Sizes by full name.
- * @param user the full name of a service, a job or a run
- */
-export function storageOf(
-  user: string,
-  instance: InstanceWithStorage,
-): Array<readonly [name: string, size: number | undefined]> {
-  if (!usesStorage(instance)) return []
-  const role = roleOfName(user)
-  return [...namedStorage(instance)].map(([name, size]) => [qualifyName(name, role), size])
 }
 
 /** By the full name of each storage: the services and jobs that mount it. */
@@ -77,21 +57,10 @@ export function tasksWith(workload: Workload, names: readonly string[]): TaskRec
   )
 }
 
-export function pathsOf(template: Template): string[] {
-  return tasksOf(template)
-    .flatMap(writtenPaths)
-    .map(({ path }) => path)
-}
-
 /** Those on another agent have a volume that the storage has given up. */
 export function removedTasksOn(storage: NamedStorage | undefined): TaskRecord[] {
   const { removed_tasks = [], binding } = storage ?? {}
   return removed_tasks.filter(({ agent_id }) => agent_id === binding?.agent_id)
-}
-
-/** The full names of its named storage, and the paths of its host that it writes to. */
-export function sharedDataOf(user: string, template: Template): string[] {
-  return [...storageOf(user, template).map(([name]) => name), ...pathsOf(template)]
 }
 
 /** What has the volumes of one task of a service or job. */

@@ -1,10 +1,11 @@
 /** Changes the records of named storage. */
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach, type PendingRemoval, removeRecord } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
-import { type NamedStorage, namedPrefix, storageOf, usersOfStorage } from './mounts.ts'
+import { type NamedStorage, namedPrefix, usersOfStorage } from './mounts.ts'
 import type { DataState } from './state.ts'
 
 export function saveNamed(state: DataState, storage: NamedStorage, then?: () => void): void {

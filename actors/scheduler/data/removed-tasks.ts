@@ -1,8 +1,9 @@
 /** Follows the tasks of removed services and jobs until they have ended, because they still claim their data. */
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
+import { pathsOf } from '../../../src/workloads/uses.ts'
 import { applyStatus, type TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
-import { namedPrefix, pathsOf, removedTasksOn, tasksWith } from './mounts.ts'
+import { namedPrefix, removedTasksOn, tasksWith } from './mounts.ts'
 import { saveNamed } from './named.ts'
 import { type DataState, type StoredData, writersRecord } from './state.ts'
 

@@ -24,12 +24,12 @@ import { COUNT_MAX } from '../../../src/workloads/job-spec.ts'
 import { localModuleOf } from '../../../src/workloads/module.ts'
 import type { JobDocument, Template, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { isLocal, sourcesIn } from '../../../src/workloads/task-files.ts'
+import { eachDocument } from '../../../src/workloads/uses.ts'
 import { conflict, invalid, maybe, notFound, refusalAbout } from '../core/reasons.ts'
 import { serve } from '../core/requests.ts'
 import type { Core } from '../core/state.ts'
 import type { StoredRecord } from '../core/store.ts'
 import { type Splittable, split } from '../core/store-parts.ts'
-import { eachDocument } from '../core/workload.ts'
 
 const filePrefix = 'file/'
 const CHUNKS = 'chunks'
@@ -190,11 +190,6 @@ export function removeUnusedFiles({ workloads, files, records, cx }: FilesState)
     files.delete(key)
     records.remove(filePrefix + key)
   }
-}
-
-export function sentAddresses(document: Template | JobDocument): string[] {
-  const { fetch = [], each = '' } = document as JobDocument
-  return [...fetch, each, ...sourcesIn(document)].filter((address) => !isLocal(address))
 }
 
 /** The lines of a document's list. */

@@ -116,13 +116,11 @@ export function applyJob(
   const fields = differences(present.document, document)
   if (fields.length === 0) return { job: present, change: 'none', fields }
   const isMoved = fields.includes('schedule') || fields.includes('zone')
-  const job: Job = {
-    ...{ ...present, ...(isMoved && begin), document, followed },
-    links: Object.fromEntries(
-      Object.entries(present.links).filter(([parent]) => parents.includes(parent)),
-    ),
-    ready: present.ready.filter((result) => parents.includes(result.job)),
-  }
+  const links = Object.fromEntries(
+    Object.entries(present.links).filter(([parent]) => parents.includes(parent)),
+  )
+  const ready = present.ready.filter((result) => parents.includes(result.job))
+  const job: Job = { ...present, ...(isMoved && begin), document, followed, links, ready }
   return { job, change: 'change', fields }
 }
 

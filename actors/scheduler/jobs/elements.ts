@@ -21,7 +21,7 @@ export interface Element extends FailureCause {
   readonly forgiven?: number
   /** How often it was preempted, unless it is in a gang. */
   readonly preemptions?: number
-  /** Of its last failure. */
+  /** Why it last failed. */
   readonly reason?: string
   readonly exit_code?: number
   readonly used?: StoredUsage

@@ -5,8 +5,8 @@
  *
  * The child records what it has seen, so that a result and the run that it causes are one write.
  */
+import { cycleAmong } from '../../../src/workloads/cycles.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import { cycleAmong } from '../core/cycles.ts'
 import { isStopping, type Job, type ParentResult, type Round, type Run } from './job.ts'
 import { requestRun } from './runs.ts'
 

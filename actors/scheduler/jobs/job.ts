@@ -35,9 +35,9 @@ export interface Run {
   /** Number of failed tasks, including repeated ones. */
   failures: number
   preemptions?: Preemptions
-  /** Of a gang: how often it was preempted within its role, or lost revocable resources. */
+  /** How often a gang was preempted within its role, or lost revocable resources. */
   displaced?: number
-  /** Of a gang or a single task: it was preempted, and has not started again. */
+  /** A gang or a single task was preempted, and has not started again. */
   requeued?: boolean
   /** When it started again after that. Its time limit counts from here. */
   restarted_ms?: number
@@ -50,11 +50,11 @@ export interface Run {
   readonly paged: boolean
   /** It was active in a backup, so any element without a task may have run since. */
   restored?: boolean
-  /** Of a gang: the other tasks are ending. Then all start again. */
+  /** The other tasks of a gang are ending. Then all start again. */
   clearing?: boolean
-  /** Of a gang: no attempt starts before this time. */
+  /** No attempt of a gang starts before this time. */
   resume_ms?: number
-  /** Of a gang: the failures before an operator's last retry. */
+  /** The failures of a gang before an operator's last retry. */
   forgiven?: number
 }
 
@@ -68,7 +68,7 @@ export interface ParentResult {
 
 /** What a job has seen of a parent. */
 export interface Link {
-  /** Of the parent. If it was removed and created again, its runs count from 1 again. */
+  /** When the parent was created. If it was removed and created again, its runs count from 1 again. */
   readonly created_ms: number
   /** The results among the parent's listed runs that were handled. */
   seen: string[]
@@ -87,7 +87,7 @@ export interface Job extends WorkloadRecord {
   links: Record<string, Link>
   /** Results that wait for those of the other parents, oldest first. */
   ready: ParentResult[]
-  /** Of the last run. */
+  /** The number of the last run. */
   number: number
   /** Oldest first. */
   runs: Run[]

@@ -83,10 +83,13 @@ class Layout {
     const env = (own.get(ENV_KEY) as Run['env'] | undefined) ?? stored.env
     own.delete(ENV_KEY)
     const pages = [stored, ...(own.values() as Iterable<Page>)]
+    const defaults = { by_hand: stored.cause === 'by hand', retried: 0, paged: false }
     const run: Run = {
       ...(stored.retried === undefined && earlierFields(stored, document)),
-      ...{ by_hand: stored.cause === 'by hand', retried: 0, paged: false },
-      ...{ ...fields, document, env },
+      ...defaults,
+      ...fields,
+      document,
+      env,
       members: pages.flatMap(({ members }) => members),
       elements: new Elements(
         size ?? countOf(stored, document),

@@ -73,7 +73,12 @@ export function addRun(job: Job, request: RunRequest, nowMs: number): Run {
     .filter(({ paged, elements }) => !paged && elements.count > 1)
     .reduce((sum, { elements }) => sum + elements.count, document.count)
   const run: Run = {
-    ...{ number, due_ms, cause, document, env, by_hand },
+    number,
+    due_ms,
+    cause,
+    document,
+    env,
+    by_hand,
     ...(round !== null && { round }),
     ...(request.submitter !== undefined && { submitter: request.submitter }),
     state: 'waiting',
@@ -140,12 +145,12 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
   const preemptions = countPreemption(run, task, end)
   run.members.splice(run.members.indexOf(task), 1)
   const { failures = 0, forgiven } = elements.get(index) ?? {}
-  const element = {
-    ...{ index, task_id, agent_id, host, failures },
-    ...(forgiven && { forgiven }),
-    ...(end.used && { used: end.used }),
-    ...(preemptions > 0 && { preemptions }),
+  const counts = {
+    failures,
+    forgiven: forgiven || undefined,
+    preemptions: preemptions || undefined,
   }
+  const element = defined({ index, task_id, agent_id, host, used: end.used, ...counts })
   // The scheduler killed it, or it followed another task of its gang.
   const isInnocent = task.ending === true || (run.clearing === true && outcome !== 'lost')
   if (outcome === 'never ran') elements.requeue(index)

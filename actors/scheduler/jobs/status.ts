@@ -20,7 +20,7 @@ import { usageFrom, usageOfRun } from './task-usage.ts'
 
 /** Maximum number of tasks in one answer, which must fit into a message. */
 const TASKS_MAX = 10_000
-/** Of a run whose tasks do not fit. */
+/** How many are listed of a run whose tasks do not fit. */
 const FIRST_TASKS = 3
 
 export function groupName({ name }: Job, { number }: Run): string {

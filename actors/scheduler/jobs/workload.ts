@@ -6,6 +6,7 @@ import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'
 import { taskTimeLimitOf } from '../../../src/workloads/time-limit.ts'
+import { secretsIn, sentAddresses } from '../../../src/workloads/uses.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { isPreempted } from '../core/preemptions.ts'
 import type { Core } from '../core/state.ts'
@@ -20,8 +21,7 @@ import {
   type Workload,
   type WorkloadRecord,
 } from '../core/workload.ts'
-import { linesOf, sentAddresses } from '../files/sent-files.ts'
-import { secretsIn } from '../secrets/uses.ts'
+import { linesOf } from '../files/sent-files.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'

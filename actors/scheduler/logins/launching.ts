@@ -10,8 +10,15 @@ import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import type { Finding } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
+import {
+  allowanceOf,
+  type Capacity,
+  hasSeveralTeams,
+  teamOf,
+} from '../../../src/security/acl/team-shares.ts'
 import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
 import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { eachDocument } from '../../../src/workloads/uses.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { loginLabel } from '../core/labels.ts'
 import type { GroupTask, LaunchHook } from '../core/launch-hook.ts'
@@ -19,8 +26,6 @@ import { because, maybe, refusalAbout } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { allowanceOf, type Capacity, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
-import { eachDocument } from '../core/workload.ts'
 import type { Logins } from './list.ts'
 
 /** Every change makes the brokers load all of them, and the JWT of an account has at most 1 MiB. */

@@ -6,7 +6,7 @@
  * again gets its address back, and another one is unlikely to get the connections that were meant for it.
  */
 import { createHash } from 'node:crypto'
-import type { Capacity } from '../core/team-shares.ts'
+import type { Capacity } from '../../../src/security/acl/team-shares.ts'
 
 /** 0 is the network, and 1 the resolver. */
 const FIRST = 2

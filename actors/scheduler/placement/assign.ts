@@ -9,16 +9,16 @@
  */
 
 import { idPrefixOf } from '../../../protocol/work/names.ts'
+import { teamOf } from '../../../src/security/acl/team-shares.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from '../core/groups.ts'
 import type { Misfit } from '../core/misfit.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { teamOf } from '../core/team-shares.ts'
 import { barredAgents, storageNeeds, tieOf } from '../data/ties.ts'
 import { FirstHosts } from './colocated-host.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
 import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
 import { barrierFor, considerHold, isHoldUnfair, notePassing, outranks } from './hold.ts'
@@ -49,7 +49,7 @@ interface Turn {
 
 interface Search {
   readonly pool: OfferPool
-  /** Of the task that it began with. */
+  /** The request that it began with. */
   readonly request: PlacementRequest
   readonly offers: OfferSearch
   readonly hasRival: ReturnType<UnofferedAgents['rivalsOf']>
@@ -71,7 +71,7 @@ export class Assignment {
   readonly #unoffered: UnofferedAgents
   readonly #firstHosts: FirstHosts
   #candidates: readonly RemainingOffer[]
-  /** Of agents whose maintenance is near. Only global services go there. */
+  /** The offers of agents whose maintenance is near. Only global services go there. */
   readonly #vacated: readonly RemainingOffer[]
   /** Shared by the groups that may use the same offers, while `#poolsHold` lasts. */
   readonly #pools = new Map<string, OfferPool>()

@@ -1,5 +1,6 @@
-/** The agent for a task that must be on one host with others (colocation.ts). */
+/** The agent for a task that must be on one host with others (data/colocation.ts). */
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { TaskGroup } from '../core/groups.ts'
@@ -8,10 +9,9 @@ import type { Colocation, Member } from '../data/colocation.ts'
 import type { DataState } from '../data/state.ts'
 import type { Host } from '../data/subjects.ts'
 import { storageNeeds, type Tie } from '../data/ties.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 
-/** Of one member in a trial. */
+/** How many tasks of one member a trial places. */
 const TRIED_MAX = 100
 
 /**

@@ -3,18 +3,24 @@
 import type { Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import {
+  AMOUNT_NAMES,
+  addAmounts,
+  amountsIn,
+  excessOf,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { storageOf } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
 import { type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
-import { AMOUNT_NAMES, addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { REASONS_MAX } from './search.ts'

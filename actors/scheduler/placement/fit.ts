@@ -6,7 +6,9 @@
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import { Room } from '../../../src/framework/index.ts'
 import { inRanges } from '../../../src/resources/index.ts'
+import { type Amounts, amountsIn, type SomeAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
+import type { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { type Feature, missingInOffer } from '../../../src/workloads/fit/features.ts'
 import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts, partsOf } from '../../../src/workloads/parts.ts'
@@ -16,8 +18,6 @@ import type { VolumeBinding } from '../core/groups.ts'
 import { lackOf, type Misfit } from '../core/misfit.ts'
 import { bindingFailure, bindingIdOf, bindVolumes } from '../data/volumes/bindings.ts'
 import { type ClaimedStorage, NamedVolumes, type StorageNeed } from '../data/volumes/named.ts'
-import { type Amounts, amountsIn, type SomeAmounts } from './amounts.ts'
-import type { Constraints, SpreadCounts } from './constraints.ts'
 import type { PortsToLeave } from './host-ports.ts'
 
 export interface Placement {
@@ -38,7 +38,7 @@ export class RemainingOffer {
   readonly offer: Offer
   /** Number of tasks that were placed on it. */
   tasks = 0
-  /** Of its agent's fault domain. */
+  /** The region of its agent's fault domain. */
   readonly region: string | undefined
   readonly hasGpus: boolean
   /** Made when first needed, because a large cluster offers far more than a task looks at. */
@@ -276,7 +276,7 @@ export interface PlacementRequest {
   readonly constraints: Constraints
   /** Why it must not start on an agent yet. */
   readonly barred?: ((offer: Offer) => string | undefined) | undefined
-  /** Of its siblings. Placing a task adds to them. */
+  /** The counts of its siblings. Placing a task adds to them. */
   readonly counts: SpreadCounts
   /**
    * Random, from 0 to 1: picks one of the free ports. If another program on the host uses it, the

@@ -5,17 +5,22 @@
 
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type { AgentState, Offer, Resource } from '../../../protocol/v1/index.ts'
-import { isAllocatableTo, upgrade } from '../../../src/resources/index.ts'
+import { isAllocatableTo, isPersistentVolume, upgrade } from '../../../src/resources/index.ts'
+import {
+  AMOUNT_NAMES,
+  addAmounts,
+  amountsIn,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { siblingsOf, type TaskGroup } from '../core/groups.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { bindingIdOf, isVolume } from '../data/volumes/bindings.ts'
+import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
-import { AMOUNT_NAMES, addAmounts, amountsIn, noAmounts } from './amounts.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
 import { type PlacementRequest, RemainingOffer } from './fit.ts'
 import { placeAll } from './search.ts'
 import type { PlacementState } from './state.ts'
@@ -150,7 +155,8 @@ export function usableBy(role: string, resources: readonly Resource[] = []): Res
   return resources
     .map((each) => upgrade(each))
     .filter(
-      (each) => isAllocatableTo(each, role) && !isVolume(each) && bindingIdOf(each) === undefined,
+      (each) =>
+        isAllocatableTo(each, role) && !isPersistentVolume(each) && bindingIdOf(each) === undefined,
     )
 }
 

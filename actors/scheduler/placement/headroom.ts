@@ -13,12 +13,6 @@
 import type { Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import type { Headroom } from '../../../src/workloads/headroom.ts'
-import type { Place, Template } from '../../../src/workloads/spec.ts'
-import { nextTemplateOf } from '../core/groups.ts'
-import { because } from '../core/reasons.ts'
-import { rolesOfName } from '../core/roles.ts'
-import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -26,12 +20,24 @@ import {
   amountsIn,
   noAmounts,
   type SomeAmounts,
-} from './amounts.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
+} from '../../../src/workloads/fit/amounts.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import {
+  atLeastNothing,
+  holds,
+  placesBeside,
+  type Space,
+  type TaskSet,
+} from '../../../src/workloads/fit/packing.ts'
+import type { Headroom } from '../../../src/workloads/headroom.ts'
+import type { Place, Template } from '../../../src/workloads/spec.ts'
+import { nextTemplateOf } from '../core/groups.ts'
+import { because } from '../core/reasons.ts'
+import { rolesOfName } from '../core/roles.ts'
+import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
 import { RemainingOffer } from './fit.ts'
 import { takesSharedRoom, usableBy, wholeOffer } from './forecast.ts'
 import { Shares, topRoleOf } from './order.ts'
-import { atLeastNothing, type Claim, holds, placesBeside, type Space } from './packing.ts'
 import type { PlacementState } from './state.ts'
 import { FRESH_MS, parentTaskOf, type Survey } from './survey.ts'
 import type { Waiter } from './waiting.ts'
@@ -203,7 +209,7 @@ export class Headrooms {
   }
 
   /** All its executors if they can ever run at once; else one, or none. */
-  #claimOf(driver: Driver, alone: Space, survey: Survey): Claim {
+  #claimOf(driver: Driver, alone: Space, survey: Survey): TaskSet {
     const task = this.#taskOf(driver, survey)
     const executors = { ...task, size: addAmounts(noAmounts(), driver.headroom) }
     const fits = (count: number) =>
@@ -211,7 +217,7 @@ export class Headrooms {
     return { ...executors, count: [driver.headroom.count, 1].find(fits) ?? 0 }
   }
 
-  #taskOf({ size, place }: Driver, survey: Survey): Claim {
+  #taskOf({ size, place }: Driver, survey: Survey): TaskSet {
     const { cx, master, maintenance } = this.#state
     const key = JSON.stringify(place)
     let agents = this.#agents.get(key)

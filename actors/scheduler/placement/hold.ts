@@ -9,11 +9,17 @@
  */
 
 import { backoff } from '../../../src/base/time.ts'
+import {
+  AMOUNT_NAMES,
+  type Amounts,
+  addAmounts,
+  excessOf,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { type Core, scheduleEvaluation } from '../core/state.ts'
-import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
 import { forecast, type Occupant, takesSharedRoom } from './forecast.ts'
 import { topRoleOf } from './order.ts'
 import type { PlacementState } from './state.ts'

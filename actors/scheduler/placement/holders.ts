@@ -7,10 +7,10 @@ import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.t
 import type { Reason } from '../../../protocol/work/index.ts'
 import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { addAmounts, amountsIn, excessOf, noAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { readList } from '../core/requests.ts'
-import { addAmounts, amountsIn, excessOf, noAmounts } from './amounts.ts'
 
 /** Whether the reader of a reason may know of a framework. */
 export type SeesFramework = (info: FrameworkInfo) => boolean
@@ -30,10 +30,7 @@ export class Holders {
 
   /** Calls `then` once they are known, or the master has not answered. */
   whenFresh(ownId: string, then: () => void): void {
-    if (this.#cx.monotonic() - this.#readMs < FRESH_MS) {
-      then()
-      return
-    }
+    if (this.#cx.monotonic() - this.#readMs < FRESH_MS) return void then()
     if (this.#readers.push(then) > 1) return
     const end = (frameworks: readonly FrameworkState[]) => {
       this.#found = holdersAmong(frameworks).filter(

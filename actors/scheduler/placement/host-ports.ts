@@ -1,8 +1,8 @@
 /** Quotas do not cover the ports of agents, so each team has a share of them on each agent. */
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
+import { allowanceOf, hasSeveralTeams, teamOf } from '../../../src/security/acl/team-shares.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { allowanceOf, hasSeveralTeams, teamOf } from '../core/team-shares.ts'
 import type { PlacementState } from './state.ts'
 
 const RESERVED_PART = 1 / 4

@@ -13,9 +13,7 @@ export function needOf(template: Template, place: Place, role: string): Need {
   const numbers = wantedPorts(template.ports)
   // The master compares attributes only, and a region or zone need not be one.
   const { region: _, zone: __, ...on } = place.on
-  return {
-    ...{ cpus, mem, disk, gpus, role, on },
-    ports: numbers.filter((number) => number === 0).length,
-    publish: numbers.filter((number) => number > 0).map((host) => ({ host, container: host })),
-  }
+  const ports = numbers.filter((number) => number === 0).length
+  const publish = numbers.filter((number) => number > 0).map((host) => ({ host, container: host }))
+  return { cpus, mem, disk, gpus, role, on, ports, publish }
 }

@@ -5,10 +5,16 @@
  */
 
 import { ancestorsOf } from '../../../src/resources/index.ts'
+import {
+  AMOUNT_NAMES,
+  type Amounts,
+  addAmounts,
+  noAmounts,
+  type SomeAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { groupsOf } from '../core/state.ts'
 import type { Workload } from '../core/workload.ts'
-import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts, type SomeAmounts } from './amounts.ts'
 import type { PlacementState } from './state.ts'
 import type { Waiter } from './waiting.ts'
 
@@ -75,7 +81,7 @@ export class Shares {
     }
   }
 
-  /** Of the role and those below it, from 0 to 1. */
+  /** The share of the role and those below it, from 0 to 1. */
   ofRole(role: string): number {
     return this.#of(role)
   }

@@ -4,8 +4,8 @@
  * siblings while a better agent has room. It waits a few seconds for the offer of that agent.
  */
 import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
+import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import { countedAttributes } from './constraints.ts'
 import type { PlacementRequest, RemainingOffer } from './fit.ts'
 import { unusedAgents } from './forecast.ts'
 import { OfferPool, SpreadWalk, siblingsOn } from './search.ts'

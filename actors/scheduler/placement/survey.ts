@@ -6,9 +6,15 @@
 import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protocol/operator/index.ts'
 import type { AgentState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import {
+  type Amounts,
+  addAmounts,
+  amountsIn,
+  noAmounts,
+  type SomeAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { PARENT_TASK_LABEL } from '../../../src/workloads/headroom.ts'
 import { readList } from '../core/requests.ts'
-import { type Amounts, addAmounts, amountsIn, noAmounts, type SomeAmounts } from './amounts.ts'
 
 export interface Survey {
   /** Those that get tasks. */

@@ -1,5 +1,12 @@
 /** Tells a plan which members of a group have no room on its host, and what would help. */
 import type { Finding } from '../../../protocol/work/index.ts'
+import {
+  AMOUNT_NAMES,
+  type Amounts,
+  addAmounts,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
@@ -10,9 +17,7 @@ import type { Colocation, Member } from '../data/colocation.ts'
 import { colocationsAfter, withSizesOf } from '../data/documents.ts'
 import { commandFor } from '../data/subjects.ts'
 import { storageNeeds } from '../data/ties.ts'
-import { AMOUNT_NAMES, type Amounts, addAmounts, noAmounts } from './amounts.ts'
 import { tryMembers } from './colocated-host.ts'
-import { Constraints, SpreadCounts } from './constraints.ts'
 import { unusedAgents } from './forecast.ts'
 import type { PlacementState } from './state.ts'
 import { FRESH_MS } from './survey.ts'

@@ -34,7 +34,7 @@ export interface Wait {
   running: number
   /** Why a task with `headroom` may not start now (headroom.ts). */
   lack?: Reason | undefined
-  /** Of such a task: whether the survey that it has caused is complete. */
+  /** Whether the survey that such a task has caused is complete. */
   isSurveyed?: boolean
   forecast?: { readonly value: Forecast | undefined; readonly atMs: number }
 }

@@ -345,7 +345,7 @@ export class Adoption {
     for (const other of service.members) {
       const isAway = this.#last.awaited.has(other.agent_id)
       if (other.index === task.index && isAway) other.state = 'unreachable'
-      // Of two that run, the service would keep the older one, which has the stale data.
+      // If both ran, the service would keep the older one, which has the stale data.
       if (
         other.index === task.index &&
         other.agent_id !== task.agent_id &&

@@ -1,12 +1,15 @@
 /** Makes tasks that started after a backup instances of the restored services. */
 
-import { formatValue, isShared } from '../../../src/resources/index.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { isPersistentVolume, isShared } from '../../../src/resources/index.ts'
 import { storageOfVolume } from '../../../src/resources/service-storage.ts'
+import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
+import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { digestOf } from '../core/labels.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Data } from '../data/subjects.ts'
-import { bindingIdOf, isVolume, volumeId } from '../data/volumes/bindings.ts'
+import { bindingIdOf, volumeId } from '../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
 import type { Service } from '../services/service.ts'
 import type { RunningTask } from './survey.ts'
@@ -34,15 +37,10 @@ export function versionRunBy(
 export function recordOf(service: Service, running: RunningTask, nowMs: number): TaskRecord {
   const { task, agent, origin } = running
   const { statuses = [], resources = [], discovery, container, health_check } = task
-  const { spread, max_per } = service.document.place
-  const { region, zone } = agent.domain?.fault_domain ?? {}
-  const attributes = new Map([
-    ['region', region?.name],
-    ['zone', zone?.name],
-    ...(agent.attributes ?? []).map((each) => [each.name, formatValue(each)] as const),
-    ['host', agent.hostname],
+  const places = countedAttributes(service.document.place).map((name) => [
+    name,
+    attributeOf(agent, name) ?? '',
   ])
-  const places = [spread, ...Object.keys(max_per)].map((name) => [name, attributes.get(name) ?? ''])
   const ports = (discovery?.ports?.ports ?? []).map(({ name, number }) => [name, number])
   const version = versionRunBy(service, running)
   // The network of a group belongs to its executor, but each task reports it.
@@ -68,22 +66,17 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
 }
 
 /** Where a task keeps its data; undefined if it has none. */
-export function ownBindingOf({ task, agent }: RunningTask): VolumeBinding | undefined {
-  const volumes = (task.resources ?? []).filter((each) => isVolume(each) && !isShared(each))
+export function ownBindingOf(running: RunningTask): VolumeBinding | undefined {
+  const volumes = (running.task.resources ?? []).filter(
+    (each) => isPersistentVolume(each) && !isShared(each),
+  )
   const [first] = volumes
   if (first === undefined) return undefined
   const { persistence, volume } = first.disk ?? {}
   const suffix = volumeId({ id: '' }, volume?.container_path ?? '')
   const id = bindingIdOf(first) ?? persistence?.id.slice(0, -suffix.length)
   const sizes = volumes.map(({ disk, scalar }) => [disk?.volume?.container_path, scalar?.value])
-  return {
-    id: id ?? '',
-    ...(persistence?.principal !== undefined && { owner: persistence.principal }),
-    agent_id: task.agent_id.value,
-    host: agent.hostname,
-    volumes: Object.fromEntries(sizes),
-    used: true,
-  }
+  return usedBinding(running, id ?? '', persistence?.principal, Object.fromEntries(sizes))
 }
 
 /** All data of a task. Its own counts only if it is an instance of a service. */
@@ -98,20 +91,22 @@ export function dataOf(running: RunningTask, service: string | undefined): Data[
 }
 
 /** The named storage that a task has, by full name. */
-export function namedBindingsOf({
-  task,
-  agent,
-}: RunningTask): Array<readonly [string, VolumeBinding]> {
-  return (task.resources ?? []).flatMap(({ disk, scalar }) => {
-    const { id = '', principal } = disk?.persistence ?? {}
-    const name = storageOfVolume(id)
-    if (name === undefined) return []
-    const binding = {
-      id: id.slice(0, -volumeId({ id: '' }, NAMED_FOLDER).length),
-      ...(principal !== undefined && { owner: principal }),
-      ...{ agent_id: task.agent_id.value, host: agent.hostname },
-      ...{ volumes: { [NAMED_FOLDER]: scalar?.value ?? 0 }, used: true },
-    }
-    return [[name, binding] as const]
+export function namedBindingsOf(running: RunningTask): Array<readonly [string, VolumeBinding]> {
+  return (running.task.resources ?? []).flatMap(({ disk, scalar }) => {
+    const { id: volume = '', principal } = disk?.persistence ?? {}
+    const name = storageOfVolume(volume)
+    const id = volume.slice(0, -volumeId({ id: '' }, NAMED_FOLDER).length)
+    const sizes = { [NAMED_FOLDER]: scalar?.value ?? 0 }
+    return name === undefined ? [] : [[name, usedBinding(running, id, principal, sizes)] as const]
   })
+}
+
+function usedBinding(
+  { task, agent }: RunningTask,
+  id: string,
+  owner: string | undefined,
+  volumes: VolumeBinding['volumes'],
+): VolumeBinding {
+  const agent_id = task.agent_id.value
+  return defined({ id, owner, agent_id, host: agent.hostname, volumes, used: true })
 }

@@ -7,11 +7,11 @@ import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Secret } from '../../../protocol/v1/resources.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
+import { secretOf, secretsIn } from '../../../src/workloads/uses.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import type { LaunchHook } from '../core/launch-hook.ts'
 import { because } from '../core/reasons.ts'
 import { formerValueFor, openSecret, type SecretsState } from './store.ts'
-import { secretOf, secretsIn } from './uses.ts'
 
 export function secretsHook(state: SecretsState): LaunchHook {
   return {

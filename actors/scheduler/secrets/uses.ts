@@ -1,30 +1,13 @@
 /** Which secrets documents and workloads use. */
 import type { Reason } from '../../../protocol/work/index.ts'
-import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { missingSecretWarning } from '../../../protocol/work/secrets.ts'
-import { tasksOf, type WithParts } from '../../../src/workloads/parts.ts'
+import type { WithParts } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
+import { secretOf, secretsIn } from '../../../src/workloads/uses.ts'
 import { because } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import type { Workload } from '../core/workload.ts'
 import type { SecretsState } from './store.ts'
-
-/** Each evaluation asks for every document. */
-const knownSecrets = new WeakMap<object, readonly string[]>()
-
-/** The names of the secrets that the tasks of a document get, without their role. */
-export function secretsIn(document: TaskDocument & WithParts): readonly string[] {
-  const names = knownSecrets.get(document) ?? [
-    ...new Set(tasksOf(document).flatMap(({ secrets }) => Object.values(secrets ?? {}))),
-  ]
-  knownSecrets.set(document, names)
-  return names
-}
-
-/** The full name of a secret that a service, a job or a run names. */
-export function secretOf(workload: string, secret: string): string {
-  return qualifyName(secret, roleOfName(workload))
-}
 
 /** By the full name of a secret, whether it is set or not. */
 export function usersOfSecrets({ workloads }: Core): Map<string, Workload[]> {

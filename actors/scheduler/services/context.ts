@@ -1,5 +1,6 @@
 /** Connects a service with the rest of the scheduler. */
 
+import { recordClaims } from '../../../src/workloads/route-claims.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { awaitedBy } from './conditions.ts'
 import { findDependencyCycle } from './dependencies.ts'
@@ -7,7 +8,6 @@ import { followHosts } from './global-hosts.ts'
 import { followDemand, retirePreempted } from './scaling/demand.ts'
 import type { Service } from './service.ts'
 import type { ServicesState } from './state.ts'
-import { recordClaims } from './traffic/route-claims.ts'
 import { reassignRoutes } from './traffic/routing.ts'
 import { renumberInstances } from './updates/versions.ts'
 import { type ServiceContext, serviceOf, servicesOf } from './workload.ts'

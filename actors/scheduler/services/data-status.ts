@@ -1,10 +1,10 @@
 /** Says why the instances of a service cannot have their data. */
 import type { Reason } from '../../../protocol/work/index.ts'
 import { causeInText } from '../../../protocol/work/older-wording.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import { because } from '../core/reasons.ts'
 import { transferClaims } from '../data/claims.ts'
 import { explainClaim, lossAdvice } from '../data/explain.ts'
-import { storageOf } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
 import { explainObstacle, ownData } from '../data/watch.ts'
 import { templateToLaunch } from './service.ts'

@@ -1,8 +1,8 @@
 /** The field `after`: services that wait for others. */
 import type { Finding } from '../../../protocol/work/index.ts'
+import { cycleAmong } from '../../../src/workloads/cycles.ts'
 import { conditionOf, dependencyName, mayComplete } from '../../../src/workloads/lifecycle.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
-import { cycleAmong } from '../core/cycles.ts'
 import { because } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import { serviceOf } from './workload.ts'

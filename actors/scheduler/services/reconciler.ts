@@ -72,7 +72,7 @@ function settleInstance(service: Service, task: TaskRecord, nowMs: number): bool
 }
 
 export function decide(service: Service, conditions: Conditions): Decision {
-  if (!isGlobal(service)) return decideReplicated(service, conditions)
+  if (!isGlobal(service)) return new ReplicatedDecision(service, conditions)
   const { nowMs, isBlocked = false } = conditions
   const { pending, kills } = decideGlobal(service, nowMs, isBlocked)
   const startMs = ({ index, version }: PendingTask) => backoffUntilMs(service, index, version)
@@ -84,123 +84,143 @@ export function decide(service: Service, conditions: Conditions): Decision {
   }
 }
 
-function decideReplicated(service: Service, conditions: Conditions): Decision {
-  const { nowMs, leaving, isBlocked = false, crowded } = conditions
-  const { count, target, update, document } = service
-  // Instances with data cannot move, and cannot run beside their replacement.
-  const isStateful = hasStorage(service)
-  // A new instance of a framework would take it over, and the old one would fail and take it back.
-  const surge =
-    isStateful || loginsOf(document).includes('framework')
-      ? 0
-      : budgetOf(document.update, count).surge
-  const normal = versionToLaunch(service)
-  const isOnTrial = normal !== target && update?.paused === undefined
-  const indexes = indexesOf(service)
-  const canaries = isOnTrial ? indexes.slice(0, document.update.canary) : []
-  const isCanary = ({ version }: TaskRecord) => canaries.length > 0 && version === target
-  const present = service.members.filter((task) => !isCanary(task))
-  const decided = new Set([service.turn?.task_id, ...(service.ending ?? [])])
-  const kills = service.members.filter((task) => task.ending !== true && decided.has(task.task_id))
-  const isEnding = (task: TaskRecord) => task.ending === true || decided.has(task.task_id)
-  const alive = present.filter((task) => !isEnding(task))
-  const isUpToDate = (task: TaskRecord) =>
-    hasWantedVersion(service, task) &&
-    (isStateful || !(leaving.has(task.agent_id) || task.moves_until_ms !== undefined))
-  const available = (task: TaskRecord) => isAvailable(service, task, nowMs)
-
-  const completed = completedInstances(service)
-
-  const pending: PendingTask[] = []
-  const replacing: number[] = []
-  let nextEvaluationMs = nextChangeMs(service, nowMs)
+/** One decision for a service that is not global. Its steps use up one budget, in their order. */
+class ReplicatedDecision implements Decision {
+  readonly pending: PendingTask[] = []
+  readonly replacing: number[] = []
+  readonly kills: TaskRecord[]
+  nextEvaluationMs: number
+  readonly #service: Service
+  readonly #conditions: Conditions
+  /** Ids of the tasks whose end was decided earlier. */
+  readonly #decided: ReadonlySet<string | undefined>
   /** How many more instances may run now. Unreachable ones do not count. */
-  let capacity = count + surge - present.filter(({ state }) => state !== 'unreachable').length
+  #capacity: number
   /** How many available instances may end now. */
-  let spare =
-    alive.filter(available).length +
-    completed.size -
-    minimumAvailable(document.update, count, surge)
-  const end = (task: TaskRecord) => {
-    if (available(task)) {
-      if (spare <= 0) return
-      spare--
-    }
-    kills.push(task)
+  #spare: number
+
+  constructor(service: Service, conditions: Conditions) {
+    const { count, target, update, document, members } = service
+    this.#service = service
+    this.#conditions = conditions
+    this.#decided = new Set([service.turn?.task_id, ...(service.ending ?? [])])
+    this.kills = members.filter((task) => task.ending !== true && this.#decided.has(task.task_id))
+    this.nextEvaluationMs = nextChangeMs(service, conditions.nowMs)
+    // An instance with data cannot run beside its replacement. A new instance of a framework would
+    // take it over, and the old one would fail and take it back.
+    const isAlone = hasStorage(service) || loginsOf(document).includes('framework')
+    const surge = isAlone ? 0 : budgetOf(document.update, count).surge
+    const isOnTrial = versionToLaunch(service) !== target && update?.paused === undefined
+    const wanted = isOnTrial ? indexesOf(service).slice(0, document.update.canary) : []
+    const isCanary = ({ version }: TaskRecord) => wanted.length > 0 && version === target
+    const present = members.filter((task) => !isCanary(task))
+    const alive = present.filter((task) => !this.#isEnding(task))
+    const completed = completedInstances(service)
+    const working = alive.filter(this.#isAvailable).length + completed.size
+    this.#capacity = count + surge - present.filter(({ state }) => state !== 'unreachable').length
+    this.#spare = working - minimumAvailable(document.update, count, surge)
+    const canaries = members.filter(isCanary)
+    this.#dropCanaries(canaries.filter(({ index }) => !wanted.includes(index)))
+    this.#replace(this.#fillSlots(alive, completed))
+    this.#tryCanaries(wanted, canaries)
   }
+
+  /** Fewer are wanted than before. One that is still needed counts as an instance. */
+  #dropCanaries(surplus: readonly TaskRecord[]): void {
+    for (const task of surplus.filter((each) => !this.#isEnding(each))) {
+      if (this.#spare >= 0 || !this.#isAvailable(task)) this.kills.push(task)
+      else this.#capacity--
+    }
+  }
+
+  /** Ends what is not wanted, and launches what is missing. Returns the outdated tasks by index. */
+  #fillSlots(alive: readonly TaskRecord[], completed: ReadonlyMap<number, unknown>) {
+    const service = this.#service
+    // Instances with data cannot move, and each waits for its turn to be replaced.
+    const isStateful = hasStorage(service)
+    const isUpToDate = (task: TaskRecord) =>
+      hasWantedVersion(service, task) &&
+      (isStateful ||
+        !(this.#conditions.leaving.has(task.agent_id) || task.moves_until_ms !== undefined))
+    const rank = (task: TaskRecord) =>
+      this.#isAvailable(task) ? 2 : Number(task.state === 'running')
+    const slots = new Map(indexesOf(service).map((index): [number, TaskRecord[]] => [index, []]))
+    // Scaling down: the highest numbers end first.
+    this.#end(alive.filter(({ index }) => !slots.has(index)).sort((a, b) => b.index - a.index))
+    for (const task of alive) slots.get(task.index)?.push(task)
+    const outdated = new Map<number, TaskRecord[]>()
+    for (const [index, members] of slots) {
+      const reachable = members.filter(({ state }) => state !== 'unreachable')
+      const [keeper] = reachable
+        .filter(isUpToDate)
+        .sort((a, b) => rank(b) - rank(a) || a.launched_ms - b.launched_ms)
+      if (completed.has(index)) this.#end(members)
+      else if (keeper !== undefined) {
+        // Its predecessors served until it was ready.
+        if (this.#isAvailable(keeper)) this.#end(members.filter((other) => other !== keeper))
+      } else if (reachable.length > 0) {
+        if (!isStateful) outdated.set(index, reachable)
+      } else if (this.#capacity > 0) {
+        this.#capacity--
+        this.#launch(index, versionToLaunch(service))
+      }
+    }
+    return outdated
+  }
+
+  #replace(outdated: ReadonlyMap<number, readonly TaskRecord[]>): void {
+    const normal = versionToLaunch(this.#service)
+    for (const [index, members] of outdated) {
+      if (this.#capacity > 0) {
+        this.#capacity--
+        // One that only moves to another host would not make room there.
+        const isReplaced = members.some(({ version }) => version !== normal)
+        if (!this.#launch(index, normal) || !isReplaced) continue
+        this.replacing.push(index)
+        if (this.#conditions.crowded?.has(index) !== true) continue
+      }
+      if (!this.#conditions.isBlocked) this.#end(members)
+    }
+  }
+
+  #tryCanaries(wanted: readonly number[], canaries: readonly TaskRecord[]): void {
+    const { target } = this.#service
+    const completed = completedIn(this.#service, target)
+    for (const index of wanted.filter((each) => !completed.has(each))) {
+      const all = canaries.filter((task) => task.index === index)
+      const staying = all.filter(
+        (task) => task.state !== 'unreachable' && !this.#conditions.leaving.has(task.agent_id),
+      )
+      const keeper = staying.find((task) => !this.#isEnding(task) && this.#isAvailable(task))
+      if (keeper) this.kills.push(...all.filter((task) => task !== keeper && !this.#isEnding(task)))
+      // Without spare capacity, canaries of an earlier update have to end first.
+      if (staying.length === 0 && this.#capacity >= 0) this.#launch(index, target)
+    }
+  }
+
+  /** As many as the budget allows. */
+  #end(tasks: readonly TaskRecord[]): void {
+    for (const task of tasks) {
+      if (this.#isAvailable(task)) {
+        if (this.#spare <= 0) continue
+        this.#spare--
+      }
+      this.kills.push(task)
+    }
+  }
+
   /** Returns false during a back-off. */
-  const launch = (index: number, version: number) => {
-    const waitMs = backoffUntilMs(service, index, version)
-    const binding = service.homes?.[index]
-    if (waitMs <= nowMs) pending.push({ index, version, ...(binding !== undefined && { binding }) })
-    else nextEvaluationMs = Math.min(nextEvaluationMs, waitMs)
-    return waitMs <= nowMs
+  #launch(index: number, version: number): boolean {
+    const untilMs = backoffUntilMs(this.#service, index, version)
+    const binding = this.#service.homes?.[index]
+    const isDue = untilMs <= this.#conditions.nowMs
+    if (isDue) this.pending.push({ index, version, ...(binding && { binding }) })
+    else this.nextEvaluationMs = Math.min(this.nextEvaluationMs, untilMs)
+    return isDue
   }
 
-  // Fewer canaries are wanted than before. One that is still needed counts as an instance.
-  for (const task of service.members.filter(isCanary)) {
-    if (isEnding(task) || canaries.includes(task.index)) continue
-    if (spare >= 0 || !available(task)) kills.push(task)
-    else capacity--
-  }
-  const slots = new Map(indexes.map((index): [number, TaskRecord[]] => [index, []]))
-  // Scaling down: the highest numbers end first.
-  for (const task of alive
-    .filter(({ index }) => !slots.has(index))
-    .sort((a, b) => b.index - a.index)) {
-    end(task)
-  }
-  for (const task of alive) slots.get(task.index)?.push(task)
-  const outdated: Array<readonly [index: number, members: TaskRecord[]]> = []
-  for (const [index, members] of slots) {
-    if (completed.has(index)) {
-      for (const task of members) end(task)
-      continue
-    }
-    const reachable = members.filter(({ state }) => state !== 'unreachable')
-    const upToDate = reachable
-      .filter(isUpToDate)
-      .sort((a, b) => rank(b) - rank(a) || a.launched_ms - b.launched_ms)
-    const [keeper] = upToDate
-    if (keeper !== undefined) {
-      // Its predecessors served until it was ready.
-      if (available(keeper)) for (const other of members) if (other !== keeper) end(other)
-    } else if (reachable.length > 0) {
-      // With storage, each waits for its turn.
-      if (!isStateful) outdated.push([index, reachable])
-    } else if (capacity > 0) {
-      capacity--
-      launch(index, normal)
-    }
-  }
-  for (const [index, members] of outdated) {
-    if (capacity > 0) {
-      capacity--
-      // One that only moves to another host would not make room there.
-      const isReplaced = members.some(({ version }) => version !== normal)
-      if (!launch(index, normal) || !isReplaced) continue
-      replacing.push(index)
-      if (crowded?.has(index) !== true) continue
-    }
-    if (!isBlocked) for (const task of members) end(task)
-  }
-  const completedCanaries = completedIn(service, target)
-  for (const index of canaries.filter((each) => !completedCanaries.has(each))) {
-    const all = service.members.filter((task) => isCanary(task) && task.index === index)
-    const staying = all.filter(
-      (task) => task.state !== 'unreachable' && !leaving.has(task.agent_id),
-    )
-    const keeper = staying.find((task) => !isEnding(task) && available(task))
-    if (keeper !== undefined)
-      kills.push(...all.filter((task) => task !== keeper && !isEnding(task)))
-    // Without spare capacity, canaries of an earlier update have to end first.
-    if (staying.length === 0 && capacity >= 0) launch(index, target)
-  }
-  return { pending, replacing, kills, nextEvaluationMs }
-
-  function rank(task: TaskRecord): number {
-    return available(task) ? 2 : task.state === 'running' ? 1 : 0
-  }
+  #isEnding = (task: TaskRecord) => task.ending === true || this.#decided.has(task.task_id)
+  #isAvailable = (task: TaskRecord) => isAvailable(this.#service, task, this.#conditions.nowMs)
 }
 
 function backoffUntilMs({ failures }: Service, index: number, version: number): number {

@@ -64,7 +64,7 @@ export interface Deployment {
 
 /** An agent that a global service has an instance on, or should have. */
 export interface GlobalHost {
-  /** Of its instance. */
+  /** The index of its instance. */
   readonly index: number
   readonly agent_id: string
   readonly host: string
@@ -88,7 +88,7 @@ export interface Service extends WorkloadRecord {
   count: number
   /** Indexes below the highest that have no instance, in ascending order (indexes.ts). */
   gaps?: readonly number[]
-  /** Of a global service, once the master has listed the agents (global-hosts.ts). */
+  /** The hosts of a global service, once the master has listed the agents (global-hosts.ts). */
   hosts?: readonly GlobalHost[]
   /** Oldest first. */
   versions: Version[]
@@ -99,7 +99,7 @@ export interface Service extends WorkloadRecord {
   update?: Update
   /** The instance with storage that the update has ended last (turns.ts). */
   turn?: { readonly index: number; readonly task_id: string; readonly started_ms: number }
-  /** Of the last update. */
+  /** How the last update ended. */
   outcome?: { readonly version: number; readonly ended_ms: number; readonly reason: string }
   /** The last ones, oldest first. */
   deployments?: readonly Deployment[]
@@ -151,7 +151,7 @@ export interface FailedTask
 
 export interface Completion
   extends Readonly<Pick<TaskRecord, 'task_id' | 'index' | 'version' | 'agent_id' | 'host'>> {
-  /** Of its version, which the history may have dropped. */
+  /** The generation of its version, which the history may have dropped. */
   readonly generation: number
   readonly ended_ms: number
   /** It has a health check, and never passed it. */

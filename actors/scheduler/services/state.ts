@@ -1,11 +1,11 @@
 /** The part that runs services. Each has its own record (service.ts). This is what they share. */
 import type { Route, UnservedPort } from '../../../protocol/routes.ts'
+import type { RouteHolders } from '../../../src/workloads/route-claims.ts'
 import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
 import type { PlacementState } from '../placement/state.ts'
 import type { SecretsState } from '../secrets/store.ts'
 import { SilentAgents } from './silent-agents.ts'
-import type { RouteHolders } from './traffic/route-claims.ts'
 
 export interface ServicesState extends Core {
   readonly data: DataState

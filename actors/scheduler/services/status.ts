@@ -11,6 +11,7 @@ import type {
   WorkVersion,
 } from '../../../protocol/work/index.ts'
 import { causeInText } from '../../../protocol/work/older-wording.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { Preemptions } from '../core/preemptions.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
@@ -83,9 +84,7 @@ export function serviceState(
     ...(repeated !== undefined && { keeps_failing: true }),
     ...(moving > 0 && { moving }),
     ...loginsState(members),
-    ...(service.preemptions !== undefined && {
-      preemptions: preemptionsState(service.preemptions),
-    }),
+    ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
     ...(demand?.wanted !== undefined && { demand: demand.wanted }),
     ...(demand?.problem !== undefined && { scaling_problem: demand.problem }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
@@ -104,11 +103,12 @@ function silenceOf([first, ...others]: readonly TaskRecord[]): Reason | undefine
   return because('AGENT_SILENT', message)
 }
 
-function preemptionsState({
-  last_ms,
-  ...rest
-}: Preemptions): NonNullable<ServiceState['preemptions']> {
+function preemptionsState({ last_ms, ...rest }: Preemptions) {
   return { ...rest, last: last_ms / 1000 }
+}
+
+function endState<T extends { host: string; ended_ms: number }>({ host, ended_ms, ...rest }: T) {
+  return { ...rest, hostname: host, ended: ended_ms / 1000 }
 }
 
 function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {
@@ -260,12 +260,7 @@ export function instances(service: Service, nowMs: number): WorkTask[] {
 }
 
 export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[] {
-  return failed_tasks.map(({ host, ended_ms, ...rest }) => ({
-    ...causeInText(rest.reason),
-    ...rest,
-    hostname: host,
-    ended: ended_ms / 1000,
-  }))
+  return failed_tasks.map((each) => ({ ...causeInText(each.reason), ...endState(each) }))
 }
 
 export function completions(service: Service): ServiceCompletion[] {
@@ -273,27 +268,13 @@ export function completions(service: Service): ServiceCompletion[] {
   const all = new Map([...completedInstances(service), ...completedIn(service, service.target)])
   return [...all.values()]
     .sort((a, b) => a.index - b.index)
-    .map(({ host, ended_ms, generation: _, ...rest }) => ({
-      ...rest,
-      hostname: host,
-      ended: ended_ms / 1000,
-    }))
+    .map(({ generation: _, ...rest }) => endState(rest))
 }
 
 export function versionState(service: Service, version: Version): WorkVersion {
-  const { number, created_ms, author, secret, outcome } = version
-  return {
-    number,
-    created: created_ms / 1000,
-    document: { ...documentOfVersion(service, version) },
-    ...(author !== undefined && { author }),
-    ...(secret !== undefined && { secret }),
-    ...(outcome !== undefined && {
-      outcome: {
-        state: outcome.state,
-        ended: outcome.ended_ms / 1000,
-        ...(outcome.reason !== undefined && { reason: outcome.reason }),
-      },
-    }),
-  }
+  const { number, created_ms, author, secret, outcome: end } = version
+  const document = { ...documentOfVersion(service, version) }
+  const outcome =
+    end && defined({ state: end.state, ended: end.ended_ms / 1000, reason: end.reason })
+  return defined({ number, created: created_ms / 1000, document, author, secret, outcome })
 }

@@ -8,6 +8,7 @@ import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { routesOf } from '../../../src/workloads/traffic.ts'
+import { secretsIn, sentAddresses } from '../../../src/workloads/uses.ts'
 import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { isPreempted, withPreemption } from '../core/preemptions.ts'
 import type { Core } from '../core/state.ts'
@@ -22,8 +23,6 @@ import {
   type Workload,
   type WorkloadRecord,
 } from '../core/workload.ts'
-import { sentAddresses } from '../files/sent-files.ts'
-import { secretsIn } from '../secrets/uses.ts'
 import { completes, recordCompletion } from './completions.ts'
 import type { Awaited } from './conditions.ts'
 import { isGlobal } from './global.ts'

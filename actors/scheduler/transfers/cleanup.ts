@@ -2,12 +2,13 @@
 import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { CloseVolumes } from '../../../protocol/volume-copies.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { bindingOf, saveHolder } from '../data/holders.ts'
 import { type DataState, removeTransfer } from '../data/state.ts'
 import type { Holder } from '../data/subjects.ts'
 import { partsOf, type Transfer } from '../data/transfer.ts'
-import { bindingIdOf, isVolume } from '../data/volumes/bindings.ts'
+import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { agentOf, idOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
 import { sideId } from './switch.ts'
@@ -97,7 +98,7 @@ function* remove(
   if (volumes.length > 0)
     yield* request(cx, {}, DestroyVolumes, { destroy_volumes: { agent_id, volumes } })
   const resources = ((yield* find()) ?? found).total_resources?.filter(
-    (each) => bindingIdOf(each) === binding.id && !isVolume(each),
+    (each) => bindingIdOf(each) === binding.id && !isPersistentVolume(each),
   )
   if (resources?.length)
     yield* request(cx, {}, UnreserveResources, { unreserve_resources: { agent_id, resources } })

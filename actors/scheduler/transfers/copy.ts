@@ -172,12 +172,10 @@ export class Copy {
       throw new TransferFailure(
         'nothing mounts it, so its files have no user: apply a service that does, with count = 0',
       )
-    yield* this.#call(found, OpenVolumes, {
-      ...{ id: found.id, mode, users, volumes: found.volumes },
-      ...mainUsers,
-      // The data of a move passes through nobody's hands.
-      trusted: this.#order.isTrusted || this.#transfer.record.kind === 'move',
-    })
+    // The data of a move passes through nobody's hands.
+    const trusted = this.#order.isTrusted || record.kind === 'move'
+    const { id, volumes } = found
+    yield* this.#call(found, OpenVolumes, { id, mode, users, volumes, ...mainUsers, trusted })
     const side = { ...found, piece: 0, calledMs: this.#state.cx.monotonic() }
     this.#sides.push(side)
     return side

@@ -1,9 +1,9 @@
 /** The instances and the named storage whose data a transfer copies. */
 import { shortName } from '../../../protocol/work/names.ts'
+import { storageOf } from '../../../src/workloads/uses.ts'
 import { servicePrefix } from '../core/workload.ts'
 import { type Colocation, Colocations } from '../data/colocation.ts'
 import { bindingOf } from '../data/holders.ts'
-import { storageOf } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
 import { type Holder, isSameHolder } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'

@@ -3,6 +3,7 @@
 import type { Offer, OfferOperation } from '../../../protocol/v1/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { resources, subtract, unallocate } from '../../../src/resources/index.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
@@ -14,7 +15,6 @@ import type { Part } from '../data/transfer.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import { tryMembers } from '../placement/colocated-host.ts'
-import { Constraints, SpreadCounts } from '../placement/constraints.ts'
 import { RemainingOffer } from '../placement/fit.ts'
 import { wholeOffer } from '../placement/forecast.ts'
 import { templateToLaunch } from '../services/service.ts'
@@ -100,11 +100,8 @@ function takeRoom(
     const { owner } = state.namedStorage.get(name) ?? {}
     const claimed = room.claimStorage([{ name, size: sizes[NAMED_FOLDER] ?? 1, newId, owner }])
     if ('text' in claimed) return claimed.text
-    return {
-      binding: claimed.bindings.get(name) as VolumeBinding,
-      operations: claimed.operations,
-      near: 0,
-    }
+    const binding = claimed.bindings.get(name) as VolumeBinding
+    return { binding, operations: claimed.operations, near: 0 }
   }
   const service = serviceOf(state, part.service)?.document
   if (service === undefined) return 'the service was removed'
@@ -114,8 +111,11 @@ function takeRoom(
   const request = {
     template: { ...whole, storage: sizes },
     features: featuresOf(whole),
-    ...{ constraints, counts: SpreadCounts.ofTasks(siblings), random: 0 },
-    ...{ newBindingId: newId, owner: service.owner },
+    constraints,
+    counts: SpreadCounts.ofTasks(siblings),
+    random: 0,
+    newBindingId: newId,
+    owner: service.owner,
   }
   const reason = room.placementFailure(request)
   if (reason !== undefined) return reason.text

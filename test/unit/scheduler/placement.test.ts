@@ -1,6 +1,5 @@
 /** Where tasks of services and jobs go. */
 
-import { Constraints, SpreadCounts } from '../../../actors/scheduler/placement/constraints.ts'
 import { type PlacementRequest, RemainingOffer } from '../../../actors/scheduler/placement/fit.ts'
 import {
   OfferPool,
@@ -11,6 +10,7 @@ import {
 } from '../../../actors/scheduler/placement/search.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { parseResources } from '../../../src/resources/index.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'

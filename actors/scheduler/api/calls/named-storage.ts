@@ -2,6 +2,7 @@
 
 import type { WorkStorage } from '../../../../protocol/work/index.ts'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { LABEL, LABEL_TAKES } from '../../../../src/workloads/storage.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
@@ -43,10 +44,8 @@ export const namedStorageCalls: Handlers<
     if (state.namedStorage.has(name))
       return answer.refused(conflict(`the storage ${name} exists already`))
     const nowMs = state.cx.now()
-    const storage: NamedStorage = {
-      ...{ name, size, created_ms: nowMs, external: true },
-      ...(caller && { owner: caller.principal }),
-    }
+    const owner = caller?.principal
+    const storage: NamedStorage = defined({ name, size, created_ms: nowMs, external: true, owner })
     const body = { create_storage: { storage: describer(state)(storage) } }
     if (id !== undefined)
       recordAnswer(storage, { id, at_ms: nowMs, answer: { type: 'CREATE_STORAGE', ...body } })
@@ -93,8 +92,10 @@ function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
         .sort()
     const services = namesOf(true)
     const location = binding && {
-      ...{ id: binding.id, volume: volumeId(binding, NAMED_FOLDER) },
-      ...{ agent_id: binding.agent_id, hostname: binding.host },
+      id: binding.id,
+      volume: volumeId(binding, NAMED_FOLDER),
+      agent_id: binding.agent_id,
+      hostname: binding.host,
     }
     return {
       name,

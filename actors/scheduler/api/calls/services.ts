@@ -1,6 +1,7 @@
 /** Calls about services. */
 
 import type { Failure } from '../../../../protocol/errors.ts'
+import type { workServiceCalls } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { invalid, notFound } from '../../core/reasons.ts'
@@ -31,19 +32,8 @@ import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
 
-type Types =
-  | 'GET_SERVICES'
-  | 'GET_SERVICE'
-  | 'GET_VERSIONS'
-  | 'GET_INSTANCES'
-  | 'GET_INSTANCE_PORTS'
-  | 'RETRY_SERVICE'
-  | 'SCALE_SERVICE'
-  | 'PROMOTE_SERVICE'
-  | 'REVERT_SERVICE'
-  | 'CANCEL_DEPLOYMENT'
-  | 'RESTART_SERVICE'
-  | 'REBALANCE_SERVICE'
+type Elsewhere = 'REMOVE_SERVICE' | 'GET_ROUTES' | 'SHARE_TRAFFIC' | `${string}_STORAGE`
+type Types = Exclude<(typeof workServiceCalls)[number]['name'], Elsewhere>
 
 export const serviceCalls: Handlers<ServicesState, Types> = {
   GET_SERVICES(state, _call, answer, caller) {

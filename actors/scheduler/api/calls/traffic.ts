@@ -1,10 +1,10 @@
 /** Calls about traffic. */
 
 import { entries } from '../../../../src/paging/index.ts'
+import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { invalid } from '../../core/reasons.ts'
 import type { ServicesState } from '../../services/state.ts'
-import { shadowedClaims } from '../../services/traffic/route-claims.ts'
 import { publishRoute, routeHolders } from '../../services/traffic/routing.ts'
 import { hearProxy, proxyCount, unservedPorts } from '../../services/traffic/unserved.ts'
 import { servicesOf } from '../../services/workload.ts'

@@ -1,5 +1,6 @@
 /** Calls that save, restore and move data. */
 import type { WorkTransfer } from '../../../../protocol/work/index.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { mayDo } from '../../../../src/security/acl/index.ts'
 import { notFound } from '../../core/reasons.ts'
 import type { DataState } from '../../data/state.ts'
@@ -41,11 +42,6 @@ function rightsOf(caller: Caller | undefined) {
 function transferState({ record, bytes, total }: Transfer): WorkTransfer {
   const { id, index, phase, failure, stopped_seconds, notes } = record
   const { source, target } = partsOf(record).find((part) => part.source ?? part.target) ?? {}
-  return {
-    ...{ id, index, phase, bytes, total, notes },
-    ...(source && { from: source.host }),
-    ...(target && { to: target.host }),
-    ...(failure && { failure }),
-    ...(stopped_seconds !== undefined && { stopped_seconds }),
-  }
+  const [from, to] = [source?.host, target?.host]
+  return defined({ id, index, phase, bytes, total, notes, from, to, failure, stopped_seconds })
 }

@@ -8,7 +8,15 @@
 import { createHash } from 'node:crypto'
 import type { Offer, OfferOperation, Resource } from '../../../../protocol/v1/index.ts'
 import { homeLabel } from '../../../../protocol/work/index.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { operations, type Room } from '../../../../src/framework/index.ts'
+import { isPersistentVolume } from '../../../../src/resources/index.ts'
+import {
+  AMOUNT_NAMES,
+  addAmounts,
+  amountsIn,
+  noAmounts,
+} from '../../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
@@ -20,8 +28,6 @@ export interface BoundVolumes {
   readonly resources: readonly Resource[]
   readonly operations: readonly OfferOperation[]
 }
-
-const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const
 
 /** The id of the binding that a resource is reserved for. */
 export function bindingIdOf({ reservations = [] }: Resource): string | undefined {
@@ -101,6 +107,7 @@ export function bindVolumes(
   const own = ownResources(offer, known)
   const id = known !== undefined && (known.used || own.length > 0) ? known.id : newId
   const owner = known?.id === id ? known.owner : newOwner
+  const used = known?.id === id && known.used
   const principal = owner === undefined ? {} : { principal: owner }
   const role = offer.allocation_info?.role as string
   const resources: Resource[] = []
@@ -112,9 +119,9 @@ export function bindVolumes(
     if (claimed !== taken) reserved.push(claimed)
     return claimed
   }
-  for (const name of AMOUNTS) {
+  for (const name of AMOUNT_NAMES) {
     let left = launchAmounts(template)[name] ?? 0
-    for (const resource of own.filter((each) => each.name === name && !isVolume(each))) {
+    for (const resource of own.filter((each) => each.name === name && !isPersistentVolume(each))) {
       const value = Math.min(left, amountOf(resource))
       if (value > 0) resources.push(allocated({ ...resource, scalar: { value } }, role))
       left = rounded(left - value)
@@ -142,14 +149,14 @@ export function bindVolumes(
     volumes[folder] = megabytes
   }
   return {
-    binding: {
+    binding: defined({
       id,
-      ...(owner !== undefined && { owner }),
+      owner,
       agent_id: offer.agent_id.value,
       host: offer.hostname,
       volumes,
-      used: known?.id === id && known.used,
-    },
+      used,
+    }),
     resources,
     operations: [
       ...(reserved.length > 0 ? [operations.reserve(reserved)] : []),
@@ -186,25 +193,10 @@ function volumeIn(resources: readonly Resource[], id: string): Resource | undefi
 
 /** What the instance needs beyond its reservations. */
 function missingAmounts(template: Template, own: readonly Resource[]) {
-  const missing = (name: (typeof AMOUNTS)[number]) => {
-    const there = own.filter((each) => each.name === name && !isVolume(each))
-    return Math.max(
-      0,
-      rounded(
-        (launchAmounts(template)[name] ?? 0) - there.reduce((sum, each) => sum + amountOf(each), 0),
-      ),
-    )
-  }
-  return {
-    cpus: missing('cpus'),
-    mem: missing('mem'),
-    disk: missing('disk'),
-    gpus: missing('gpus'),
-  }
-}
-
-export function isVolume({ disk }: Resource): boolean {
-  return disk?.persistence !== undefined
+  const reserved = amountsIn(own.filter((each) => !isPersistentVolume(each)))
+  const missing = addAmounts(addAmounts(noAmounts(), launchAmounts(template)), reserved, -1)
+  for (const name of AMOUNT_NAMES) missing[name] = Math.max(0, rounded(missing[name]))
+  return missing
 }
 
 export function isReserved({ reservations, role }: Resource): boolean {

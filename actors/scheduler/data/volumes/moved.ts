@@ -3,6 +3,7 @@
  * anew after maintenance, after it was marked gone, and after a reboot with other settings.
  */
 import type { Offer } from '../../../../protocol/v1/index.ts'
+import { isPersistentVolume } from '../../../../src/resources/index.ts'
 import { namedStoragePrefix, storageOfVolume } from '../../../../src/resources/service-storage.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
 import { askAgent } from '../../core/requests.ts'
@@ -13,11 +14,11 @@ import { bindingOf, tasksOfHolders } from '../holders.ts'
 import { saveNamed } from '../named.ts'
 import type { DataState } from '../state.ts'
 import { type Holder, holderText, nameOf } from '../subjects.ts'
-import { holdsVolumes, isVolume } from './bindings.ts'
+import { holdsVolumes } from './bindings.ts'
 
 /** Looks in the offers for the volumes of waiting instances, of their groups, and of named storage. */
 export function followVolumes(state: DataState, all: readonly Offer[]): void {
-  const offers = all.filter(({ resources = [] }) => resources.some(isVolume))
+  const offers = all.filter(({ resources = [] }) => resources.some(isPersistentVolume))
   if (offers.length === 0) return
   const follow = (holder: Holder, binding: VolumeBinding, among = offers) => {
     const offer = among.find(

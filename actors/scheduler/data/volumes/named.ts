@@ -2,6 +2,7 @@
 import type { Offer, OfferOperation, Resource } from '../../../../protocol/v1/index.ts'
 import { namedStoragePath } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { operations, type Room } from '../../../../src/framework/index.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
 import type { Misfit } from '../../core/misfit.ts'
@@ -100,10 +101,8 @@ export class NamedVolumes {
     }
     if (!isReserved(taken)) steps.push(operations.reserve([reserved]))
     steps.push(operations.create([volume]))
-    const binding = {
-      ...{ id, ...(owner && { owner }), agent_id: agent_id.value, host },
-      ...{ volumes: { [NAMED_FOLDER]: size }, used: false },
-    }
+    const volumes = { [NAMED_FOLDER]: size }
+    const binding = defined({ id, owner, agent_id: agent_id.value, host, volumes, used: false })
     this.#created.set(name, [binding, volume])
     return [binding, volume]
   }

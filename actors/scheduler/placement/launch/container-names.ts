@@ -6,7 +6,7 @@ import { shortName } from '../../../../protocol/work/names.ts'
 import { hasContainerNames } from '../../../../src/workloads/host-names.ts'
 import type { PlacedTask } from './placed.ts'
 
-/** Of one label in DNS. */
+/** The length of one label in DNS. */
 const LABEL_MAX = 63
 
 /** All tasks of an instance get the same names, because they share a network. */

@@ -14,7 +14,7 @@ export interface PlacedTask extends GroupTask {
   /** The id of the instance's main task. */
   readonly taskId: string
   readonly placed: Placement
-  /** Of the whole instance. */
+  /** The template of the whole instance. */
   readonly template: Template
   /** The template itself for the main task, else the init task or sidecar. */
   readonly task: TaskDocument

@@ -9,12 +9,13 @@ import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { isPersistentVolume, isShared } from '../../../../src/resources/index.ts'
 import { networkOf } from '../../../../src/workloads/network.ts'
 import { type Amounts, EXECUTOR_AMOUNTS, partsOf } from '../../../../src/workloads/parts.ts'
+import { networkInfo } from '../../../../src/workloads/port-info.ts'
 import { namedMounts } from '../../../../src/workloads/storage.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
 import { volumeId } from '../../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../../data/volumes/named.ts'
 import type { PlacedTask } from './placed.ts'
-import { networkInfo, taskInfoOf } from './task-info.ts'
+import { taskInfoOf } from './task-info.ts'
 
 /** @param finish completes each task */
 export function launchOf(

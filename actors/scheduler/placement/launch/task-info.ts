@@ -1,7 +1,6 @@
 /** Describes tasks to the master. */
 
-import type { NetworkInfo } from '../../../../protocol/v1/container.ts'
-import type { CommandInfo, HealthCheck, TaskInfo } from '../../../../protocol/v1/index.ts'
+import type { TaskInfo } from '../../../../protocol/v1/index.ts'
 import { sentFileOf } from '../../../../protocol/work/files.ts'
 import { nodeNameOf, partTaskId } from '../../../../protocol/work/names.ts'
 import { volumeOfFiles } from '../../../../protocol/work/task-files.ts'
@@ -13,15 +12,15 @@ import {
   needsReadyFile,
   READY_FILE,
 } from '../../../../src/workloads/module.ts'
-import {
-  isPrivate,
-  networkOf,
-  ownPorts,
-  protocolOf,
-  tcpPortNames,
-} from '../../../../src/workloads/network.ts'
+import { networkOf, ownPorts, protocolOf, tcpPortNames } from '../../../../src/workloads/network.ts'
 import { partsOf } from '../../../../src/workloads/parts.ts'
-import type { HealthDocument, TaskDocument, Template } from '../../../../src/workloads/spec.ts'
+import {
+  healthCheck,
+  hostPortVariables,
+  networkInfo,
+  portVariables,
+} from '../../../../src/workloads/port-info.ts'
+import type { TaskDocument } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { longForm } from '../../../../src/workloads/task-files.ts'
 import {
@@ -33,8 +32,6 @@ import {
 import { COMPOSE_PROJECT_LABEL } from '../../../../src/workloads/task-spec.ts'
 import { enteringWorkdir } from '../../../../src/workloads/workdir.ts'
 import type { TaskGroup } from '../../core/groups.ts'
-import { hostPortVariables } from '../../core/variables.ts'
-import type { Placement } from '../fit.ts'
 import { containerNamesOf } from './container-names.ts'
 import type { PlacedTask } from './placed.ts'
 
@@ -146,60 +143,6 @@ function killPolicy({
       ...(drainsLast && { drain_last: true }),
     },
   }
-}
-
-export function networkInfo(
-  template: Template,
-  ports: Placement['ports'],
-): NetworkInfo | undefined {
-  const name = networkOf(template)
-  const private_ports = Object.entries(ports)
-    .filter(([port]) => isPrivate(template.ports[port]))
-    .map(([port, host_port]) => ({ host_port, protocol: protocolOf(template.ports[port]) }))
-  const closed = private_ports.length > 0 ? { private_ports } : undefined
-  if (name === undefined) return closed && { name: 'host', ...closed }
-  const own = ownPorts(template.ports, ports)
-  const port_mappings = Object.entries(ports).map(([port, host_port]) => ({
-    host_port,
-    container_port: own[port] ?? host_port,
-    ...(protocolOf(template.ports[port]) === 'udp' && { protocol: 'udp' }),
-  }))
-  return { name, ...(port_mappings.length > 0 && { port_mappings }), ...closed }
-}
-
-function healthCheck(
-  health: HealthDocument,
-  ports: Placement['ports'],
-  environment: NonNullable<CommandInfo['environment']>,
-): HealthCheck {
-  const { http, tcp, command, port, interval, start_interval, timeout, failures, grace } = health
-  const number = ports[tcp ?? port ?? ''] ?? Object.values(ports)[0] ?? 0
-  return {
-    delay_seconds: 0,
-    interval_seconds: interval,
-    ...(start_interval !== undefined && { start_interval_seconds: start_interval }),
-    timeout_seconds: timeout,
-    // An executor would kill the task at its first failure for 0 too, as in Mesos.
-    consecutive_failures: failures || 2 ** 32 - 1,
-    grace_period_seconds: grace,
-    ...(http !== undefined && { type: 'HTTP', http: { port: number, path: http } }),
-    ...(tcp !== undefined && { type: 'TCP', tcp: { port: number } }),
-    ...(command !== undefined && {
-      type: 'COMMAND',
-      command: { ...commandOf(command), environment },
-    }),
-  }
-}
-
-/** `PORT` and `PORT0` for the first port, `PORT1` for the second, and `PORT_HTTP` by name. */
-function portVariables(ports: Readonly<Record<string, number>>): Record<string, string> {
-  const variables: Record<string, string> = {}
-  for (const [index, [name, number]] of Object.entries(ports).entries()) {
-    if (index === 0) variables.PORT = String(number)
-    variables[`PORT${index}`] = String(number)
-    variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(number)
-  }
-  return variables
 }
 
 /** The task of a document with a `module`: `meseta start` of its agent. */

@@ -112,10 +112,8 @@ function resize(
   done: Done,
 ): void {
   const { count, document } = workload.document
-  if (wanted < count && document.scale?.retire !== undefined) {
-    shrink(state, workload, demand, wanted, done)
-    return
-  }
+  if (wanted < count && document.scale?.retire !== undefined)
+    return void shrink(state, workload, demand, wanted, done)
   if (wanted !== count) change(state, workload, (service) => setCount(service, wanted))
   done()
 }
@@ -132,10 +130,7 @@ function shrink(
   if (vacant.length > 0) change(state, workload, () => dropInstances(service, vacant))
   const surplus = service.count - wanted
   const asked = retirable(service)
-  if (surplus === 0 || asked.length === 0) {
-    done()
-    return
-  }
+  if (surplus === 0 || asked.length === 0) return void done()
   demand.isRetiring = true
   askToRetire(state, workload, asked, surplus, (retired, problem) => {
     demand.isRetiring = false

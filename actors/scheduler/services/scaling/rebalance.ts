@@ -5,11 +5,11 @@
 
 import type { AgentState } from '../../../../protocol/v1/state.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
+import { Constraints, SpreadCounts } from '../../../../src/workloads/fit/constraints.ts'
 import { needsOf, Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
 import type { Core } from '../../core/state.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
-import { Constraints, SpreadCounts } from '../../placement/constraints.ts'
 import type { Service } from '../service.ts'
 import { documentOf } from '../updates/versions.ts'
 

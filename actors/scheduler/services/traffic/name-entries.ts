@@ -8,7 +8,7 @@ import {
 } from '../../../../src/workloads/network.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { isReady, type Service, versionOf } from '../service.ts'
-import { weightsOf } from './traffic.ts'
+import { sharesOf, weightsOf } from './traffic.ts'
 
 /** Whether a version that runs, or should run, has a port that clients can reach by name. */
 export function hasNamedPort(service: Service): boolean {
@@ -51,16 +51,14 @@ export function entriesOf(service: Service): NameEntry[] {
 
 /** Without shares all get 1, so that one more instance does not change the entries of the others. */
 function taskWeights(service: Service): Map<TaskRecord, number> {
-  const { members, update, document, target } = service
+  const { members } = service
   const ready = members.filter((task) => isReady(service, task))
   // If nothing else is left, try unreachable ones: perhaps only the master cannot reach them.
   const serving =
     ready.length > 0
       ? ready
       : members.filter(({ state, healthy }) => state === 'unreachable' && healthy !== false)
-  const { traffic } = document.update
-  const isTested = update?.promoted === false && traffic !== undefined
-  const shares = service.shares ?? (isTested ? { [target]: traffic } : undefined)
+  const shares = sharesOf(service)
   const weights = shares && weightsOf(serving, shares)
   return new Map(serving.map((task) => [task, weights?.get(task.version) ?? 1]))
 }

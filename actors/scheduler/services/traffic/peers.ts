@@ -5,8 +5,8 @@
 import { hostNameOf } from '../../../../protocol/domains.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
+import { hostPortVariables, variablePart } from '../../../../src/workloads/port-info.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
-import { hostPortVariables, variablePart } from '../../core/variables.ts'
 import { isReady, type Service } from '../service.ts'
 import { namedInstances } from './name-entries.ts'
 

@@ -1,12 +1,12 @@
 /** Tells proxies when the route of a service changes. */
 import type { Route } from '../../../../protocol/routes.ts'
+import { holdersOf, type RouteHolders } from '../../../../src/workloads/route-claims.ts'
 import { portClaim } from '../../../../src/workloads/traffic.ts'
 import { publishEvent } from '../../core/requests.ts'
 import type { Workload } from '../../core/workload.ts'
 import type { ServicesState } from '../state.ts'
 import { ServiceWorkload, servicesOf } from '../workload.ts'
 import { tlsOf } from './certificates.ts'
-import { holdersOf, type RouteHolders } from './route-claims.ts'
 import { routeOf } from './traffic.ts'
 
 export function routeHolders(state: ServicesState): RouteHolders {
@@ -35,10 +35,7 @@ export function publishRoute(state: ServicesState, workload: Workload): void {
   const route = routeOf(workload.document, before?.revision ?? 0, routeHolders(state), (each) =>
     tlsOf(state, name, each),
   )
-  if (route === undefined) {
-    forgetRoute(state, name)
-    return
-  }
+  if (route === undefined) return void forgetRoute(state, name)
   if (before !== undefined && JSON.stringify(route) === JSON.stringify(before)) return
   const changed: Route = { ...route, revision: nextRevision(state, before) }
   state.routes.set(name, changed)

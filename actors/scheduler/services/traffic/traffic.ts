@@ -4,10 +4,10 @@
  * An instance gets traffic from the moment it is ready until it is to end.
  */
 import type { Route, RouteRule, RouteTarget, RouteTls } from '../../../../protocol/routes.ts'
+import { heldRoute, type RouteHolders } from '../../../../src/workloads/route-claims.ts'
 import { portOfRoute, type RouteDocument, routesOf } from '../../../../src/workloads/traffic.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { isReady, type Service } from '../service.ts'
-import { heldRoute, type RouteHolders } from './route-claims.ts'
 
 /** Undefined: the service has no routes, or others hold all of them. */
 export function routeOf(
@@ -62,7 +62,7 @@ function targetsOf(service: Service, route: RouteDocument): RouteTarget[] {
     return named ?? (routesOf(document).length > 1 ? undefined : Object.values(ports)[0])
   }
   const reached = serving.filter((task) => portOf(task) !== undefined)
-  const weights = weightsOf(reached, sharesOf(service))
+  const weights = weightsOf(reached, sharesOf(service) ?? {})
   return reached.map((task) => {
     const { task_id, index, version, host, address = host } = task
     const port = portOf(task) ?? 0
@@ -71,12 +71,10 @@ function targetsOf(service: Service, route: RouteDocument): RouteTarget[] {
 }
 
 /** Percentages by version, set by an operator or for canaries. */
-function sharesOf({ shares, update, document, target }: Service): Readonly<Record<string, number>> {
-  if (shares !== undefined) return shares
+export function sharesOf({ shares, update, document, target }: Service): Service['shares'] {
   const { traffic } = document.update
-  return update === undefined || update.promoted || traffic === undefined
-    ? {}
-    : { [target]: traffic }
+  const isTested = update?.promoted === false && traffic !== undefined
+  return shares ?? (isTested ? { [target]: traffic } : undefined)
 }
 
 /**

@@ -3,14 +3,20 @@
 import type { Finding, Reason } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
+import {
+  holdersOf,
+  type RouteHolders,
+  recordClaims,
+  shadowedClaims,
+} from '../../../../src/workloads/route-claims.ts'
 import { serviceToRunIn } from '../../../../src/workloads/scale.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
+import { storageOf } from '../../../../src/workloads/uses.ts'
 import { because, maybe, refusalAbout } from '../../core/reasons.ts'
 import { addWorkload, saveWorkload } from '../../core/state.ts'
 import type { Change } from '../../core/workload.ts'
-import { storageOf } from '../../data/mounts.ts'
 import { adoptRetainedVolumes, forgetRetainedVolumes } from '../../data/retained.ts'
 import type { DataState } from '../../data/state.ts'
 import { serviceContext } from '../context.ts'
@@ -18,12 +24,6 @@ import { conditionRefusals } from '../dependencies.ts'
 import { type Service, versionOf } from '../service.ts'
 import type { ServicesState } from '../state.ts'
 import { problemOfCount } from '../state-replicas.ts'
-import {
-  holdersOf,
-  type RouteHolders,
-  recordClaims,
-  shadowedClaims,
-} from '../traffic/route-claims.ts'
 import { reassignRoutes } from '../traffic/routing.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
 import { trackDeployments } from './deployments.ts'

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { shortName } from '../../../../protocol/work/names.ts'
 import type { Encrypted } from '../../../../src/security/secrets/index.ts'
+import { secretOf, secretsIn } from '../../../../src/workloads/uses.ts'
 import { saveWorkload, whenSaved } from '../../core/state.ts'
 import {
   type FormerValue,
@@ -14,7 +15,6 @@ import {
   type StoredSecret,
   saveSecret,
 } from '../../secrets/store.ts'
-import { secretOf, secretsIn } from '../../secrets/uses.ts'
 import { activeVersions, type Service, versionOf } from '../service.ts'
 import type { ServicesState } from '../state.ts'
 import { type ServiceWorkload, serviceOf, serviceWorkloads } from '../workload.ts'

@@ -81,10 +81,9 @@ export function applyDocument(
 export function restart(service: Service, nowMs: number, author?: string): void {
   const { document, count } = service
   const { template } = versionOf(service) as Version
-  const { number } = addVersion(service, {
-    ...{ ...stamp(nowMs, author), template, settings: settingsOf(document, count) },
-    ...(tasksOf(template).some(({ image }) => image !== undefined) && { fresh: true }),
-  })
+  const content = { ...stamp(nowMs, author), template, settings: settingsOf(document, count) }
+  const hasImage = tasksOf(template).some(({ image }) => image !== undefined)
+  const { number } = addVersion(service, { ...content, ...(hasImage && { fresh: true }) })
   putInEffect(service, document, count)
   moveTo(service, number, nowMs, true)
 }

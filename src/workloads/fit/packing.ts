@@ -2,7 +2,7 @@
 import { AMOUNT_NAMES, type Amounts, addAmounts, excessOf, noAmounts } from './amounts.ts'
 
 /** Tasks of one size. */
-export interface Claim {
+export interface TaskSet {
   readonly size: Amounts
   readonly count: number
   /** Ids of the agents that may run them. */
@@ -12,12 +12,12 @@ export interface Claim {
 export interface Space {
   /** By agent id. */
   readonly free: ReadonlyMap<string, Amounts>
-  /** Of all tasks together. */
+  /** The most that all tasks together may have. */
   readonly limit: Amounts
 }
 
 /** Places the claims with the least choice first, so it may miss a way that exists. */
-export function holds({ free, limit }: Space, claims: readonly Claim[]): boolean {
+export function holds({ free, limit }: Space, claims: readonly TaskSet[]): boolean {
   const total = claims.reduce((sum, { size, count }) => addAmounts(sum, size, count), noAmounts())
   if (excessOf(total, atLeastNothing(limit)) !== undefined) return false
   const rests = new Map<string, Amounts>()
@@ -47,8 +47,8 @@ export function holds({ free, limit }: Space, claims: readonly Claim[]): boolean
  */
 export function placesBeside(
   space: Space,
-  task: Claim,
-  claims: readonly Claim[],
+  task: TaskSet,
+  claims: readonly TaskSet[],
 ): (agentId: string) => boolean {
   // Most agents are alike, and one trial does for all of a kind.
   const known = new Map<string, boolean>()

@@ -1,7 +1,7 @@
 /** Sums of the resources that tasks request. */
 import type { Resource } from '../../../protocol/v1/index.ts'
-import { lastingAmounts } from '../../../src/workloads/parts.ts'
-import type { Template } from '../../../src/workloads/spec.ts'
+import { lastingAmounts } from '../parts.ts'
+import type { Template } from '../spec.ts'
 
 export const AMOUNT_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const
 export type Amounts = Record<(typeof AMOUNT_NAMES)[number], number>

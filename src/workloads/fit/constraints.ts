@@ -1,14 +1,20 @@
 /** The field `place` of a document: where tasks may run. Pure. */
 
-import type { Pattern } from '../../../src/input/regex.ts'
-import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
-import type { Place } from '../../../src/workloads/spec.ts'
-import type { TaskRecord } from '../core/task-records.ts'
+import type { Pattern } from '../../input/regex.ts'
+import type { Place } from '../spec.ts'
+import { attributePattern } from './attributes.ts'
 
 /** A place for a task. */
 interface Candidate {
   readonly region: string | undefined
   valueOf(attribute: string): string | undefined
+}
+
+interface Sibling {
+  /** The attributes of its agent. */
+  readonly places: Readonly<Record<string, string>>
+  readonly state: string
+  readonly ending?: boolean
 }
 
 /** Counts the tasks of a service or run by the attributes of their agents. */
@@ -17,7 +23,7 @@ export class SpreadCounts {
   #ending: SpreadCounts | undefined
 
   /** A task that is about to end no longer spreads its group, but still counts for `max_per`. */
-  static ofTasks(tasks: readonly TaskRecord[]): SpreadCounts {
+  static ofTasks(tasks: readonly Sibling[]): SpreadCounts {
     const counts = new SpreadCounts(tasks.filter(({ ending }) => ending !== true))
     counts.#ending = new SpreadCounts(
       tasks.filter(({ ending, state }) => ending && state !== 'unreachable'),
@@ -25,7 +31,7 @@ export class SpreadCounts {
     return counts
   }
 
-  constructor(all: Iterable<{ readonly places: Readonly<Record<string, string>> }>) {
+  constructor(all: Iterable<Pick<Sibling, 'places'>>) {
     for (const { places } of all) this.add(places)
   }
 

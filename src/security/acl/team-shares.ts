@@ -4,9 +4,8 @@
  * neither hold nor have reserved. docs/share/teams.md lists the totals.
  */
 import { roleOfName } from '../../../protocol/work/names.ts'
-import type { Acls } from '../../../src/security/acl/index.ts'
-import { ownerOfRole } from '../../../src/security/acl/owners.ts'
-import type { WorkloadRoles } from './roles.ts'
+import type { Acls } from './index.ts'
+import { ownerOfRole } from './owners.ts'
 
 export interface Capacity {
   readonly total: number
@@ -40,7 +39,7 @@ export function hasSeveralTeams(teams: Teams): boolean {
 
 /** The team of a service, a job or a secret, by its full name. */
 export function teamOfName(
-  { roles }: { readonly roles: WorkloadRoles },
+  { roles }: { readonly roles: { readonly main: string } },
   teams: Teams,
   name: string,
 ): string | undefined {

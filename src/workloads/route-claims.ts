@@ -2,7 +2,7 @@
  * Decides which service gets a port, or a host name and path, that several routes claim. The first
  * claim wins, and shadows the later ones. Pure.
  */
-import type { ShadowedRoute } from '../../../../protocol/routes.ts'
+import type { ShadowedRoute } from '../../protocol/routes.ts'
 import {
   claimsOf,
   hostClaim,
@@ -10,10 +10,15 @@ import {
   type RouteDocument,
   type Routed,
   routesOf,
-} from '../../../../src/workloads/traffic.ts'
-import type { Service } from '../service.ts'
+} from './traffic.ts'
 
-type Claimant = Pick<Service, 'name' | 'created_ms' | 'claimed_ms' | 'document'>
+interface Claimant {
+  readonly name: string
+  readonly created_ms: number
+  readonly document: Routed
+  /** When it made each claim. Default: `created_ms`. */
+  claimed_ms?: Readonly<Record<string, number>>
+}
 
 /** The name of the service that holds each claim. */
 export type RouteHolders = ReadonlyMap<string, string>
