@@ -117,7 +117,8 @@ export function agent(args: AgentArgs): ChildSpec {
 
 export { endAll } from './life/end-all.ts'
 export { AgentOptions } from './options.ts'
-export { type AgentArgs, prepareAgent } from './start/prepare.ts'
+export type { AgentArgs } from './start/args.ts'
+export { prepareAgent } from './start/prepare.ts'
 
 export default nodeModule({
   name: 'agent',
