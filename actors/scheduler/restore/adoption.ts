@@ -224,7 +224,7 @@ export class Adoption {
     this.#volumes.take(found, isFirst)
     this.#checkTasks()
     for (const running of this.#orphans.values())
-      if (!state.workloads.has(this.#recordOf(running) ?? '')) checkSuccessor(state, running, found)
+      checkSuccessor(state, running, state.workloads.get(this.#recordOf(running) ?? ''), found)
     const unchecked = found.agents.filter(
       ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
     )

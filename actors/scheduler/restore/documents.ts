@@ -38,17 +38,23 @@ export function checkTask(state: DataState, workload: Workload, running: Running
 }
 
 /**
- * Call this with a task of a workload that the backup lacks. It may be one of the backup's under a new
- * name. One that runs beside the task shares the data on purpose.
+ * Call this with a task that the records lack, and its workload if they have that. It may have taken
+ * over the data of another, as after a rename. One that runs beside the task shares the data on purpose.
  */
-export function checkSuccessor(state: DataState, running: RunningTask, { tasks }: Survey): void {
+export function checkSuccessor(
+  state: DataState,
+  running: RunningTask,
+  own: Workload | undefined,
+  { tasks }: Survey,
+): void {
+  const described = own === undefined ? [] : wantedData(own)
   const paths = (running.task.container?.volumes ?? []).flatMap(({ host_path, mode }) =>
     host_path && mode === 'RW' ? host_path : [],
   )
   const used = [
     ...namedBindingsOf(running).map(([name]) => name),
     ...writtenPaths({ volumes: paths }).map(({ path }) => path),
-  ]
+  ].filter((data) => !described.includes(data))
   for (const workload of used.length > 0 ? state.workloads.values() : []) {
     const data = wantedData(workload).find((each) => used.includes(each))
     if (data === undefined || !isUnconfirmed(workload)) continue
