@@ -84,6 +84,21 @@ test('her plan names what exceeds her quota', slow, async () => {
   assert.not.match(await plan({ job: { many } }), 'quota')
 })
 
+test('with -o json, her plan gives warnings and refusals with their codes', slow, async () => {
+  const file = join(up.directory, 'work.json')
+  const plan = async (fields: object) => {
+    writeFileSync(file, JSON.stringify({ service: { web: { command: 'true', ...fields } } }))
+    const { code, stdout } = await meseta(['plan', '-f', file, '-o', 'json'], configOf('bob'))
+    return { code, printed: JSON.parse(stdout) }
+  }
+  const [warning] = (await plan({ secrets: { PW: 'pw' } })).printed[0].findings
+  assert.equal([warning.code, warning.secret], ['SECRET_MISSING', 'lab/pw'])
+  const { code, printed } = await plan({ user: 'root' })
+  assert.equal([code, printed.error.code], [5, 'DENIED'])
+  const [refusal] = printed.error.details.refusals
+  assert.equal([refusal.code, refusal.name, refusal.field], ['NOT_PERMITTED', 'lab/web', 'user'])
+})
+
 test('commands that are not for members name those that are', slow, async () => {
   assert.match(await as('bob', 'run -- true', 5), /member.*meseta job run --wait/s)
   assert.match(await as('bob', 'events', 5), /member.*web UI/s)
