@@ -181,15 +181,13 @@ export class Activation {
     if (instance === undefined || this.#isDropped) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
-    // In a full state, a timer that adds variables would fail each attempt to make room.
-    const [first] = this.#queue
-    const isRemoval = first !== undefined && 'attempt' in first && first.attempt.message === REMOVE
-    const overdue = (instance.problem || isRemoval ? [] : record.timers)
+    const overdue = (instance.problem ? [] : record.timers)
       .filter(({ at_ms }) => at_ms !== undefined && at_ms <= nowMs)
       .sort((a, b) => a.at_ms! - b.at_ms!)
     while (this.#change?.hasRoom !== false) {
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
-      const timer = overdue.shift()
+      // In a full state, a timer that adds variables would fail each attempt to make room.
+      const timer = isRemoval(this.#queue[0]) ? undefined : overdue.shift()
       if (timer !== undefined) {
         if (record.timers.includes(timer)) instance.fire(timer, this.#open())
         continue
@@ -411,6 +409,10 @@ export class Activation {
 
 function sizeOf({ attempt }: Request): number {
   return attempt.body.length + 1_000
+}
+
+function isRemoval(next: Request | Mail | InvocationEvent | undefined): boolean {
+  return next !== undefined && 'attempt' in next && next.attempt.message === REMOVE
 }
 
 function sizeOfMail({ value }: Mail): number {
