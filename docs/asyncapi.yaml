@@ -391,6 +391,8 @@ channels:
         $ref: "#/components/messages/workCall.SET_SECRET"
       REMOVE_SECRET:
         $ref: "#/components/messages/workCall.REMOVE_SECRET"
+      LEASE_LOGIN:
+        $ref: "#/components/messages/workCall.LEASE_LOGIN"
       GET_QUEUE:
         $ref: "#/components/messages/workCall.GET_QUEUE"
       GET_SCHEDULER:
@@ -789,6 +791,8 @@ channels:
         $ref: "#/components/messages/workCall.SET_SECRET.reply"
       workCall.REMOVE_SECRET.reply:
         $ref: "#/components/messages/workCall.REMOVE_SECRET.reply"
+      workCall.LEASE_LOGIN.reply:
+        $ref: "#/components/messages/workCall.LEASE_LOGIN.reply"
       workCall.GET_QUEUE.reply:
         $ref: "#/components/messages/workCall.GET_QUEUE.reply"
       workCall.GET_SCHEDULER.reply:
@@ -2792,6 +2796,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.REMOVE_SECRET.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.LEASE_LOGIN:
+    action: "receive"
+    summary: "A login that reaches the actors of a service's role, for those who may start its tasks. It ends 30 seconds after the last call."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/LEASE_LOGIN"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.LEASE_LOGIN.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_QUEUE:
     action: "receive"
@@ -7703,6 +7720,10 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Change"
+              warnings:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Finding"
     workCall.GET_SERVICES:
       name: "GET_SERVICES"
       summary: "The services and their status."
@@ -9501,6 +9522,50 @@ components:
           type:
             type: "string"
             const: "REMOVE_SECRET"
+    workCall.LEASE_LOGIN:
+      name: "LEASE_LOGIN"
+      summary: "A login that reaches the actors of a service's role, for those who may start its tasks. It ends 30 seconds after the last call."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "lease_login"
+        properties:
+          type:
+            type: "string"
+            const: "LEASE_LOGIN"
+          lease_login:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              renew:
+                type: "boolean"
+    workCall.LEASE_LOGIN.reply:
+      name: "LEASE_LOGIN reply"
+      summary: "Answers LEASE_LOGIN."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "lease_login"
+        properties:
+          type:
+            type: "string"
+            const: "LEASE_LOGIN"
+          lease_login:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+              credentials:
+                type: "string"
     workCall.GET_QUEUE:
       name: "GET_QUEUE"
       summary: "The waiting work in its order, and why it waits."
@@ -10730,6 +10795,8 @@ components:
                 type: "string"
               missing:
                 type: "string"
+              switched_off:
+                type: "boolean"
     AgentInfo.Capability:
       type: "object"
       properties:
@@ -11546,6 +11613,8 @@ components:
         start_interval_seconds:
           type: "number"
           minimum: 0
+        needs_ready_file:
+          type: "boolean"
         type:
           $ref: "#/components/schemas/CheckType"
         command:
@@ -13467,10 +13536,60 @@ components:
           type: "number"
         reason:
           type: "string"
+        unhealthy:
+          type: "boolean"
+        failed_part:
+          type: "string"
+        missing_volume:
+          type: "string"
         exit_code:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+    Work.Finding:
+      type: "object"
+      required:
+        - "code"
+        - "message"
+      properties:
+        code:
+          type: "string"
+        message:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        task_id:
+          type: "string"
+        host:
+          type: "string"
+        path:
+          type: "string"
+        service:
+          type: "string"
+        services:
+          type: "array"
+          items:
+            type: "string"
+        job:
+          type: "string"
+        secret:
+          type: "string"
+        storage:
+          type: "string"
+        project:
+          type: "string"
+        kind:
+          enum:
+            - "service"
+            - "job"
+        name:
+          type: "string"
+        field:
+          type: "string"
+        action:
+          type: "string"
     Work.Home:
       type: "object"
       required:
@@ -13709,6 +13828,44 @@ components:
           type: "number"
         reason:
           type: "string"
+        reasons:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.Reason"
+    Work.Reason:
+      type: "object"
+      required:
+        - "code"
+        - "message"
+      properties:
+        code:
+          type: "string"
+        message:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        task_id:
+          type: "string"
+        host:
+          type: "string"
+        path:
+          type: "string"
+        service:
+          type: "string"
+        services:
+          type: "array"
+          items:
+            type: "string"
+        job:
+          type: "string"
+        secret:
+          type: "string"
+        storage:
+          type: "string"
+        project:
+          type: "string"
     Work.Route:
       type: "object"
       required:
@@ -13902,6 +14059,10 @@ components:
           type: "number"
         reason:
           type: "string"
+        reasons:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.Reason"
         failures:
           type: "integer"
           minimum: 0
@@ -14054,6 +14215,12 @@ components:
           maximum: 4294967295
         reason:
           type: "string"
+        unhealthy:
+          type: "boolean"
+        failed_part:
+          type: "string"
+        missing_volume:
+          type: "string"
         exit_code:
           type: "integer"
           minimum: 0
@@ -14169,6 +14336,10 @@ components:
             - "stopped"
         reason:
           type: "string"
+        reasons:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.Reason"
         failing:
           type: "integer"
           minimum: 0

@@ -1,7 +1,11 @@
 /** The logins of tasks on a server of `meseta init`. The test uses them in place of their programs. */
-import { writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, credsAuthenticator, JSONCodec, type NatsConnection } from 'nats'
+import Type from 'typebox'
+import { message } from '../../protocol/message.ts'
+import { connectActors } from '../../src/framework/index.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -159,6 +163,57 @@ asRoot('each login lists the nodes that it may see, and is told of the others', 
     greeter.child.kill()
     await greeter.ended
   }
+})
+
+const Where = message('WHERE', 'Names the node.', Type.Object({}), Type.String())
+const module = `
+  import { child, nodeModule, singleton, table, Type } from 'meseta/runtime'
+  const WHERE = (_state: unknown, _body: unknown, cx: any) => cx.reply(cx.node)
+  function init(_args: unknown, cx: any) {
+    for (let i = 0; i < 20; i++) cx.send(cx.self, { name: 'WHERE' }, {})
+  }
+  const behaviour = table({ label: 'till', messages: [], init, handlers: { WHERE } })
+  const children = () => [singleton(child({ id: 'till', behaviour, mailboxMax: 5 }))]
+  export default nodeModule({ name: 'tills', summary: 'Sells.', options: Type.Object({}), children })`
+
+asRoot("a member asks her team's actors from her own program, and no others", slow, async () => {
+  writeFileSync(join(home, 'tills.ts'), module)
+  writeFileSync(join(home, 'tills.toml'), '[service.tills]\nmodule = "./tills.ts"')
+  await asAnn(`apply -f ${join(home, 'tills.toml')}`)
+  const login = readdirSync(home).find((name) => name !== 'task.creds' && name.endsWith('.creds'))
+  const servers = tasks['shop/a'].env.MESETA_NATS_URL.split(',')
+  const hers = { servers, credentialsFile: join(home, login) }
+  const refusal = (options: object) =>
+    connectActors({ ...hers, ...options }).catch((error) => error)
+  assert.match((await refusal({})).message, "connectActors({ service: 'shop' })")
+  assert.is((await refusal({ service: 'lab/a' })).code, 'DENIED')
+  const ofTask = (name: string) => {
+    const credentialsFile = join(home, `${name.replace('/', '-')}.login`)
+    writeFileSync(credentialsFile, tasks[name].credentials)
+    return connectActors({ servers, credentialsFile })
+  }
+  const all = [await connectActors({ ...hers, service: 'tills' })]
+  try {
+    all.push(await ofTask('shop/a'), await ofTask('lab/a'))
+    const [member, ownTask, otherTask] = all
+    const where = await member.ask({ singleton: 'till' }, Where, {}, { timeoutMs: 120_000 })
+    assert.match(where, /^shop:tills-0-/)
+    const till = pid('till', where)
+    assert.is(await ownTask.ask(till, Where, {}, { timeoutMs: 60_000 }), where)
+    const outside = await otherTask.ask(till, Where, {}).catch(({ code }) => code)
+    assert.match(outside, /^(DISCONNECTED|TIMEOUT)$/)
+  } finally {
+    await Promise.all(all.map((each) => each.close()))
+  }
+})
+
+asRoot('doctor tells of a full mailbox, although it cannot reach that node', slow, async () => {
+  const warning = /dropped 15 messages, the last one to till@shop:tills-0-/
+  await until(async () => warning.test((await server.try('doctor')).stdout), {
+    what: 'the warning',
+    ...patiently,
+  })
+  await asAnn('service rm tills --yes')
 })
 
 function call(type: string, body: object, id = tasks['shop/f'].env.MESETA_FRAMEWORK_ID) {
