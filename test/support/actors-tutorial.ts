@@ -48,7 +48,8 @@ export async function followActorsTutorial([host]: readonly Host[]): Promise<voi
       return true
     }
     // A reader is slower than the nodes, and would repeat these.
-    if (/^meseta (entity ask|entity get|service ls)/.test(text)) await until(step, { what: text, ...patiently })
+    if (/^meseta (entity ask|entity get|service ls)/.test(text))
+      await until(step, { what: text, ...patiently })
     else await step()
   }
 }
