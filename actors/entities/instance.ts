@@ -104,7 +104,7 @@ export class Instance {
         throw new TypeError('migrate must return the new state')
       turn.snapshot = encodeData(migrated)
     }
-    logic.adopt(turn)
+    logic.adopt(turn, record.version < version)
     turn.requireLimits()
     const { snapshot, timers, running } = turn
     Object.assign(record, { version, snapshot, timers, running })

@@ -4,6 +4,7 @@
  */
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import { type Admission, admissionOf } from '../../src/runtime/actor/accepted.ts'
+import { decodeData, encodeData } from './data.ts'
 import type { EntityContext } from './definition.ts'
 import type { Timer } from './record.ts'
 import { type Event, isEnd, Tree } from './tree.ts'
@@ -98,7 +99,8 @@ export class MachineLogic implements Logic {
   }
 
   /** XState names an `after` by its delay, so a changed delay is another timer. It counts from the same start. */
-  adopt(turn: Turn): void {
+  adopt(turn: Turn, isOlder: boolean): void {
+    if (isOlder) fitInvocations(this.#machine, turn)
     const tree = new Tree(this.#machine, turn)
     for (const actor of tree.actors().keys()) {
       const { _nodes: states = [], machine, context, status } = actor.getSnapshot()
@@ -120,6 +122,44 @@ export class MachineLogic implements Logic {
     }
     tree.save()
   }
+}
+
+interface StoredChild {
+  readonly src: string
+  readonly snapshot: object
+}
+
+/**
+ * XState names an `invoke` by its state, so it would ignore the result of one whose state has been renamed. Such a
+ * one gets its new name and keeps its input. One that is gone ends, and a new one starts.
+ */
+function fitInvocations(machine: AnyStateMachine, turn: Turn): void {
+  const stored = decodeData(turn.snapshot!, turn.cx) as { children?: Record<string, StoredChild> }
+  const { _nodes: states, context, status } = machine.resolveState(stored as never)
+  const wanted = status === 'active' ? states.flatMap((state) => state.invoke) : []
+  const children = { ...stored.children }
+  const isInline = (src: unknown) => String(src).startsWith('xstate.invoke.')
+  const gone = Object.entries(children).filter(
+    ([id, { src }]) =>
+      (/^\d+\./.test(id) || isInline(src)) && !wanted.some((each) => each.id === id),
+  )
+  for (const [id] of gone) delete children[id]
+  for (const { id, src, input, systemId, onSnapshot } of wanted.filter(
+    ({ id }) => !(id in children),
+  )) {
+    const at = gone.findIndex(([, old]) => old.src === src || (isInline(old.src) && isInline(src)))
+    const given = () =>
+      typeof input === 'function'
+        ? input({ context, event: { type: 'xstate.init' } } as never)
+        : input
+    const snapshot =
+      at < 0
+        ? { status: 'active', input: given(), run: turn.cx.newId() }
+        : gone.splice(at, 1)[0]![1].snapshot
+    const child = { src: src as string, snapshot, systemId, syncSnapshot: onSnapshot !== undefined }
+    children[id] = child
+  }
+  turn.snapshot = encodeData({ ...stored, children })
 }
 
 /** A machine without lists in `meta` accepts what it has a transition or a handler for. */

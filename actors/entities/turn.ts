@@ -45,7 +45,7 @@ export interface Logic {
   take(turn: Turn, message: MessageEvent): Admission
   defers?(turn: Turn, message: MessageEvent): boolean
   /** Checks that a stored state fits this version, and sets the timers that it now needs. */
-  adopt(turn: Turn): void
+  adopt(turn: Turn, isOlder: boolean): void
 }
 
 /** A type of entity as its host sees it. */

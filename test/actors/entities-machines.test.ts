@@ -167,6 +167,40 @@ test('a promise resumes without any request, and is aborted when its state is le
   await e.w.stop()
 })
 
+test('a new version keeps the promise of a renamed state, and starts one that it adds', async () => {
+  const inputs = []
+  const actors = {
+    slow: fromPromise(() => new Promise(() => {})),
+    quick: fromPromise(async ({ input }) => inputs.push(input)),
+  }
+  const machineOf = (name: string, logic, input: string, packing = {}) =>
+    setup({ actors: { charge: logic } }).createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { PAY: name, SHIP: 'packing' } },
+        [name]: { invoke: { src: 'charge', input, onDone: 'done' } },
+        packing,
+        done: {},
+      },
+    })
+  const e = await entityWorld([order(machineOf('waiting', actors.slow, 'first key'))])
+  await e.ask('x', Pay)
+  await e.ask('y', Ship)
+  const added = { invoke: { src: actors.quick, input: () => 'added', onDone: 'done' } }
+  const migrate = (old) => ({ ...old, value: old.value === 'waiting' ? 'charging' : old.value })
+  await e.restart('a', [
+    order(machineOf('charging', actors.quick, 'second key', added), { version: 2, migrate }),
+  ])
+  await e.w.advance(8000)
+  await stateOf(e, 'y')
+  await e.w.advance(1000)
+  assert.equal(
+    [(await stateOf(e)).value, (await stateOf(e, 'y')).value, inputs],
+    ['done', 'done', ['first key', 'added']],
+  )
+  await e.w.stop()
+})
+
 test('a rejection reaches onError, and without that the promise runs again', async () => {
   for (const onError of ['open', undefined]) {
     const { calls, type } = charging(onError)
