@@ -100,7 +100,7 @@ export class MachineLogic implements Logic {
 
   /** XState names an `after` by its delay, so a changed delay is another timer. It counts from the same start. */
   adopt(turn: Turn, isOlder: boolean): void {
-    if (isOlder) fitInvocations(this.#machine, turn)
+    if (isOlder || turn.running.length > 0) fitInvocations(this.#machine, turn, isOlder)
     const tree = new Tree(this.#machine, turn)
     for (const actor of tree.actors().keys()) {
       const { _nodes: states = [], machine, context, status } = actor.getSnapshot()
@@ -133,16 +133,19 @@ interface StoredChild {
  * XState names an `invoke` by its state, so it would ignore the result of one whose state has been renamed. Such a
  * one gets its new name and keeps its input. One that is gone ends, and a new one starts.
  */
-function fitInvocations(machine: AnyStateMachine, turn: Turn): void {
+function fitInvocations(machine: AnyStateMachine, turn: Turn, isOlder: boolean): void {
   const stored = decodeData(turn.snapshot!, turn.cx) as { children?: Record<string, StoredChild> }
   const { _nodes: states, context, status } = machine.resolveState(stored as never)
   const wanted = status === 'active' ? states.flatMap((state) => state.invoke) : []
   const children = { ...stored.children }
   const isInline = (src: unknown) => String(src).startsWith('xstate.invoke.')
-  const gone = Object.entries(children).filter(
-    ([id, { src }]) =>
-      (/^\d+\./.test(id) || isInline(src)) && !wanted.some((each) => each.id === id),
-  )
+  const gone = Object.entries(children).filter(([id, { src }]) => {
+    const same = wanted.find((each) => each.id === id)
+    // Any other child may have been spawned.
+    return same === undefined ? /^\d+\./.test(id) || isInline(src) : same.src !== src
+  })
+  // In the same version, a missing child is one that the machine has stopped.
+  if (!isOlder && gone.length === 0) return
   for (const [id] of gone) delete children[id]
   for (const { id, src, input, systemId, onSnapshot } of wanted.filter(
     ({ id }) => !(id in children),

@@ -1,5 +1,7 @@
 /** Requests to actors from a separate program, which joins the cluster as a node with a single actor. */
+import Type from 'typebox'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { splitAddresses } from '../adapters/nats/address.ts'
 import { type Actors, Asker, type Target } from '../runtime/asking.ts'
 import {
   CallError,
@@ -9,6 +11,9 @@ import {
   startNode,
   TransportError,
 } from '../runtime/index.ts'
+import { readConfigFile } from '../settings/config-file.ts'
+import { resolveSettings, section } from '../settings/settings.ts'
+import { connectionSettings } from '../settings/shared-settings.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
 import { type LeasedLogin, leaseLogin } from './leased-login.ts'
 
@@ -39,7 +44,7 @@ export interface ActorsClient extends Actors {
  * await actors.close()
  */
 export async function connectActors(options: ActorsConnectOptions = {}): Promise<ActorsClient> {
-  const { ports, cluster } = clusterOf(options)
+  const { ports, cluster } = clusterOf({ ...configured(options), ...options })
   const { name, service } = options
   if (service === undefined) {
     const { asker, close } = await join({ ports, cluster, name }).catch(explainDenial)
@@ -65,6 +70,22 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
   } catch (error) {
     await leave()
     throw error
+  }
+}
+
+/** What `meseta join` has stored, unless the program or its environment names a broker or a login. */
+function configured({ ports, servers, credentialsFile }: ClusterOptions): ClusterOptions {
+  const { env } = process
+  if (ports || servers || credentialsFile || env.MESETA_NATS_URL || env.MESETA_NATS_CREDENTIALS)
+    return {}
+  const sources = { flags: new Map(), env, file: readConfigFile(undefined, env) }
+  if (sources.file === undefined) return {}
+  const found = resolveSettings(section(undefined, Type.Object(connectionSettings)), sources)
+  return {
+    servers: splitAddresses(found.nats_url),
+    credentialsFile: found.nats_credentials,
+    tls: { ca: found.nats_ca, cert: found.nats_cert, key: found.nats_key },
+    cluster: found.cluster,
   }
 }
 

@@ -201,6 +201,33 @@ test('a new version keeps the promise of a renamed state, and starts one that it
   await e.w.stop()
 })
 
+test('a result goes to its own invoke, although another is put before it', async () => {
+  const never = fromPromise(() => new Promise(() => {}))
+  const machineOf = (charge, ...before) =>
+    setup({ actors: { charge, mail: never } }).createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { PAY: 'busy' } },
+        busy: { invoke: [...before, { src: 'charge', onDone: 'charged' }] },
+        mailed: {},
+        charged: {},
+      },
+    })
+  const e = await entityWorld([order(machineOf(never))])
+  await e.ask('x', Pay)
+  await e.restart('a', [
+    order(
+      machineOf(
+        fromPromise(async () => {}),
+        { src: 'mail', onDone: 'mailed' },
+      ),
+    ),
+  ])
+  await e.w.advance(8000)
+  assert.is((await stateOf(e)).value, 'charged')
+  await e.w.stop()
+})
+
 test('a rejection reaches onError, and without that the promise runs again', async () => {
   for (const onError of ['open', undefined]) {
     const { calls, type } = charging(onError)

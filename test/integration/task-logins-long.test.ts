@@ -192,7 +192,12 @@ asRoot("a member asks her team's actors from her own program, and no others", sl
     writeFileSync(credentialsFile, tasks[name].credentials)
     return connectActors({ servers, credentialsFile })
   }
-  const all = [await connectActors({ ...hers, service: 'tills' })]
+  // As after `meseta join`: the program finds her login by itself.
+  const before = process.env.MESETA_CONFIG
+  process.env.MESETA_CONFIG = join(home, 'config.toml')
+  const connecting = connectActors({ service: 'tills' })
+  process.env.MESETA_CONFIG = before ?? '/dev/null'
+  const all = [await connecting]
   try {
     all.push(await ofTask('shop/a'), await ofTask('lab/a'))
     const [member, ownTask, otherTask] = all
