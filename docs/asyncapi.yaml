@@ -9545,6 +9545,9 @@ components:
                 maxLength: 320
               renew:
                 type: "boolean"
+              purpose:
+                type: "string"
+                maxLength: 500
     workCall.LEASE_LOGIN.reply:
       name: "LEASE_LOGIN reply"
       summary: "Answers LEASE_LOGIN."

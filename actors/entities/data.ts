@@ -37,6 +37,10 @@ function tagged(value: unknown, depth: number): unknown {
   if (depth >= DEPTH_MAX) throw unstorable(`a value with a cycle or over ${DEPTH_MAX} levels`)
   if (Array.isArray(value)) return [...value].map((item) => tagged(item, depth + 1))
   const as = (tag: string, content?: unknown) => ({ [TAG]: tag, value: tagged(content, depth + 1) })
+  if (typeof (value as { getInitialSnapshot?: unknown }).getInitialSnapshot === 'function')
+    throw new TypeError(
+      'an inline actor cannot be stored: name it in setup({ actors }), and spawn that name',
+    )
   const prototype = Object.getPrototypeOf(value)
   if (prototype === Object.prototype || prototype === null) {
     // The decoder would rename `__proto__`.

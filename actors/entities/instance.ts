@@ -354,6 +354,8 @@ export class Instance {
     let state: unknown
     try {
       state = snapshot && decodeData(snapshot)
+      // The author of a migration needs all of it.
+      if (state && !this.problem) state = this.#type.logic.shown?.(state) ?? state
     } catch {
       // `problem` has the reason.
     }

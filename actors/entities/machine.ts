@@ -68,6 +68,11 @@ export class MachineLogic implements Logic {
     return admit(snapshot, message, this.#handlers.has(message.type)) === 'deferred'
   }
 
+  shown(state: unknown): unknown {
+    const { status, value, context, output } = state as AnyMachineSnapshot
+    return { status, value, context, output }
+  }
+
   fire(turn: Turn, timer: Timer): void {
     const tree = new Tree(this.#machine, turn)
     const { at_ms, failures, error, ...fired } = timer

@@ -44,6 +44,8 @@ export interface Logic {
   create(turn: Turn): void
   take(turn: Turn, message: MessageEvent): Admission
   defers?(turn: Turn, message: MessageEvent): boolean
+  /** The part of a state that callers see. Default: all. */
+  shown?(state: unknown): unknown
   /** Checks that a stored state fits this version, and sets the timers that it now needs. */
   adopt(turn: Turn, isOlder: boolean): void
 }

@@ -13,6 +13,8 @@ export const LeaseLogin = answered(
       name,
       /** Only extends the caller's login, without an audit record. NOT_FOUND if it has ended. */
       renew: Type.Optional(Type.Boolean()),
+      /** What the caller says that it will do, for the audit record. */
+      purpose: Type.Optional(Type.String({ maxLength: 500 })),
     }),
   },
   {

@@ -17,6 +17,7 @@ import {
   transportOf,
   withCluster,
 } from './connection.ts'
+import { unixUser } from './unix-user.ts'
 
 /** The scheduler answers when the brokers accept the new login. */
 const leaseTimeoutMs = 25_000
@@ -32,6 +33,8 @@ export const serviceSetting = {
 
 export interface ServiceOptions extends ConnectionOptions {
   readonly service: string
+  /** The change that the command makes, for the audit log. */
+  readonly purpose?: string
 }
 
 export interface Reach {
@@ -66,8 +69,12 @@ export async function withActors<T>(
       if (!isLeased) return enter(client, ports, options.service)
       const own = await connectAsker(ports, options.cluster, { reachable: false })
       closers.push(own.close)
-      const login = await leaseLogin(ports, options.cluster, options.service, (...call) =>
-        own.request(...call, leaseTimeoutMs),
+      const login = await leaseLogin(
+        ports,
+        options.cluster,
+        options.service,
+        (...call) => own.request(...call, leaseTimeoutMs),
+        { purpose: options.purpose, unix_user: unixUser() },
       )
       closers.push(login.stop)
       const leased = await connectCluster(options, login.transport)

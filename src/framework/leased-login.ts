@@ -22,10 +22,12 @@ export async function leaseLogin(
   cluster: string,
   name: string,
   request: Carrier['request'],
+  stated: { readonly purpose?: string | undefined; readonly unix_user?: string } = {},
 ): Promise<LeasedLogin> {
   const carrier: Carrier = { request, refused: (...parts) => new CallError(...parts) }
   const lease = async (renew: boolean) => {
-    const call = { type: 'LEASE_LOGIN', lease_login: { name, renew } }
+    const { purpose, unix_user } = stated
+    const call = { type: 'LEASE_LOGIN', lease_login: { name, renew, purpose }, unix_user }
     const answer = await askOnce(carrier, subjects(cluster).workCall, call)
     return (answer as Reply<typeof LeaseLogin>).lease_login
   }

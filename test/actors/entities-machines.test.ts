@@ -361,7 +361,7 @@ test('an invoked promise can ask another entity', async () => {
   const e = await entityWorld([order(machine), Stock], { names: ['a', 'b', 'c'] })
   await e.ask('x', Open)
   await e.w.advance(1000)
-  assert.equal((await stateOf(e)).context, { left: 4 })
+  assert.equal(await stateOf(e), { status: 'active', value: 'reserved', context: { left: 4 } })
   await e.w.stop()
 })
 
@@ -371,6 +371,21 @@ test('entities do not share a context that is written as an object', async () =>
     order(machine, { handlers: { PAY: ({ items }, _body, cx) => cx.reply(items.push(1)) } }),
   ])
   assert.equal([await e.ask('x', Pay), await e.ask('x', Pay), await e.ask('y', Pay)], [1, 2, 1])
+  await e.w.stop()
+})
+
+test('a child that is spawned without a name is refused', async () => {
+  const spawning = assign({ child: ({ spawn }) => spawn(createMachine({})) })
+  const e = await entityWorld([order(createMachine({ on: { OPEN: { actions: spawning } } }))])
+  assert.match(
+    await e.w.run(
+      e
+        .get('x')
+        .ask(Open, {})
+        .catch(({ message }) => message),
+    ),
+    /inline.* actor cannot be/,
+  )
   await e.w.stop()
 })
 

@@ -57,5 +57,6 @@ export async function restoreAsMember([host]: readonly Host[]): Promise<void> {
   await asAnn('meseta task kill --grace-ms 0 --yes copy-0')
   await shows('meseta task exec copy-0 -- meseta actor ask greeter GREET', 'hello')
   assert.match(await host.run('meseta audit'), /REMOVE_ENTITY +ok +lock, door in locks/)
+  assert.match(await host.run('meseta audit --by ann -o json'), /purpose=\W*SET_VARIABLE greeting/)
   await asAnn('meseta service rm copy')
 }

@@ -128,7 +128,7 @@ export function command<
       built.action(async () => {
         try {
           const given = invocation(flagsFor(built))
-          const code = await recorded(fullName(built), given, () => spec.run(given)).catch(
+          const code = await recorded(fullName(built), given, (own) => spec.run(own)).catch(
             (error) => {
               printRefusals(error, given)
               throw error

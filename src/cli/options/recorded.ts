@@ -25,23 +25,32 @@ export const recordedCommands: Readonly<Record<string, readonly [call: string, o
     'meseta node log': ['SET_LOGGING_LEVEL', 1],
   }
 
+interface Arguments {
+  readonly options: object
+  readonly operands: readonly string[]
+}
+
 /** The command has not reached the cluster, or no record could. */
 const unrecorded = ['USAGE', 'CONNECTION_FAILED', 'DENIED']
 /** The masters restart after a restore. */
 const restartMs = 15_000
 
-export async function recorded<T>(
+export async function recorded<Given extends Arguments, T>(
   command: string,
-  given: { readonly options: object; readonly operands: readonly string[] },
-  run: () => Promise<T>,
+  given: Given,
+  run: (given: Given) => Promise<T>,
 ): Promise<T> {
   const [call, count] = recordedCommands[command] ?? []
   const options = given.options as ConnectionOptions & { level?: string; service?: string }
-  if (call === undefined || (call === 'SET_LOGGING_LEVEL' && !options.level)) return run()
+  if (call === undefined || (call === 'SET_LOGGING_LEVEL' && !options.level)) return run(given)
+  const objects = given.operands.slice(0, count).join(', ')
+  // A member cannot report records. That of the login that she leases says what it is for.
+  const purpose = `${call} ${objects}`.slice(0, 500)
+  const stating = options.service ? { ...given, options: { ...options, purpose } } : given
   const report = async (refused?: string) => {
     const { reportAudit, reportedRecords } = await import('../../cluster/audit.ts')
     const where = options.service ? ` in ${options.service}` : ''
-    const of = given.operands.slice(0, count).join(', ') + where
+    const of = objects + where
     const records = reportedRecords([{ call, of, refused }])
     const endMs = performance.now() + (call.startsWith('RESTORE_') && !refused ? restartMs : 0)
     // These commands also serve clusters that have no masters.
@@ -51,7 +60,7 @@ export async function recorded<T>(
       await new Promise((resolve) => setTimeout(resolve, 200))
     }
   }
-  const outcome = await run().catch(async (error: unknown) => {
+  const outcome = await run(stating).catch(async (error: unknown) => {
     if (!unrecorded.includes(codeOf(error))) await report(codeOf(error))
     throw error
   })
