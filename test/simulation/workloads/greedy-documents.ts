@@ -80,7 +80,12 @@ const part = { ...tiny, ...image, shared: '/shared', storage: named }
 
 const ofBoth = (bytes: number): Document[] => [
   ...ofTasks(bytes),
-  { command: undefined, module: 'a.mjs', files: { 'a.mjs': { content: long(bytes) } } },
+  {
+    command: undefined,
+    module: 'a.mjs',
+    hang_timeout: FOREVER,
+    files: { 'a.mjs': { content: long(bytes) } },
+  },
   { gpus: 1000, login: ['actors', 'framework'], class: 'preferred', kill_grace: FOREVER },
   { ports: many(bytes, (id) => id).slice(0, 30_000) },
   { ports: manyOf(bytes, { host: 31_000, service: 65_535, protocol: 'udp', private: true }) },
