@@ -4,9 +4,9 @@
  */
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import { type Admission, admissionOf } from '../../src/runtime/actor/accepted.ts'
-import { decodeData, encodeData } from './data.ts'
 import type { EntityContext } from './definition.ts'
 import type { Timer } from './record.ts'
+import { fitInvokes } from './stored-invokes.ts'
 import { type Event, isEnd, Tree } from './tree.ts'
 import {
   type InvocationEvent,
@@ -105,8 +105,9 @@ export class MachineLogic implements Logic {
 
   /** XState names an `after` by its delay, so a changed delay is another timer. It counts from the same start. */
   adopt(turn: Turn, isOlder: boolean): void {
-    if (isOlder || turn.running.length > 0) fitInvocations(this.#machine, turn, isOlder)
+    fitInvokes(this.#machine, turn, isOlder)
     const tree = new Tree(this.#machine, turn)
+    tree.requireInvokes()
     for (const actor of tree.actors().keys()) {
       const { _nodes: states = [], machine, context, status } = actor.getSnapshot()
       const own = [...tree.timers].flatMap(([timer, { source }]) =>
@@ -127,47 +128,6 @@ export class MachineLogic implements Logic {
     }
     tree.save()
   }
-}
-
-interface StoredChild {
-  readonly src: string
-  readonly snapshot: object
-}
-
-/**
- * XState names an `invoke` by its state, so it would ignore the result of one whose state has been renamed. Such a
- * one gets its new name and keeps its input. One that is gone ends, and a new one starts.
- */
-function fitInvocations(machine: AnyStateMachine, turn: Turn, isOlder: boolean): void {
-  const stored = decodeData(turn.snapshot!, turn.cx) as { children?: Record<string, StoredChild> }
-  const { _nodes: states, context, status } = machine.resolveState(stored as never)
-  const wanted = status === 'active' ? states.flatMap((state) => state.invoke) : []
-  const children = { ...stored.children }
-  const isInline = (src: unknown) => String(src).startsWith('xstate.invoke.')
-  const gone = Object.entries(children).filter(([id, { src }]) => {
-    const same = wanted.find((each) => each.id === id)
-    // Any other child may have been spawned.
-    return same === undefined ? /^\d+\./.test(id) || isInline(src) : same.src !== src
-  })
-  // In the same version, a missing child is one that the machine has stopped.
-  if (!isOlder && gone.length === 0) return
-  for (const [id] of gone) delete children[id]
-  for (const { id, src, input, systemId, onSnapshot } of wanted.filter(
-    ({ id }) => !(id in children),
-  )) {
-    const at = gone.findIndex(([, old]) => old.src === src || (isInline(old.src) && isInline(src)))
-    const given = () =>
-      typeof input === 'function'
-        ? input({ context, event: { type: 'xstate.init' } } as never)
-        : input
-    const snapshot =
-      at < 0
-        ? { status: 'active', input: given(), run: turn.cx.newId() }
-        : gone.splice(at, 1)[0]![1].snapshot
-    const child = { src: src as string, snapshot, systemId, syncSnapshot: onSnapshot !== undefined }
-    children[id] = child
-  }
-  turn.snapshot = encodeData({ ...stored, children })
 }
 
 /** A machine without lists in `meta` accepts what it has a transition or a handler for. */

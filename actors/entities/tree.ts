@@ -38,6 +38,8 @@ interface Child extends Actor {
 }
 
 interface Persisted {
+  /** The paths of the invoked children that the machine has stopped by itself. */
+  readonly stopped?: readonly string[]
   readonly historyValue?: object
   readonly children?: Readonly<
     Record<string, { readonly src: string; readonly snapshot: Persisted }>
@@ -53,6 +55,7 @@ export class Tree {
   readonly #events: Event[] = []
   readonly #deferred: Array<() => void> = []
   #bySystemId: Map<string, Actor> | undefined
+  readonly #stopped: Persisted['stopped']
   #hasChildren = false
   #steps = 0
   /** `restoring`: children report their snapshots as if these were new. `creating`: actions wait for the snapshot. */
@@ -63,6 +66,7 @@ export class Tree {
     this.#machine = machine
     this.#turn = turn
     const stored = turn.snapshot && (this.decode(turn.snapshot) as Persisted)
+    this.#stopped = stored?.stopped
     this.#phase = stored === undefined ? 'creating' : 'restoring'
     if (stored === undefined)
       this.#advance(machine.getInitialSnapshot(this as never, { id: cx.id, cx }))
@@ -98,6 +102,24 @@ export class Tree {
     return [...this.actors().keys()].find((actor) => runOf(actor) === run) as Child | undefined
   }
 
+  /** @throws Error if a result could get lost, or go to another `invoke` */
+  requireInvokes(): void {
+    const [wrong] = this.#missing().filter((path) => !this.#stopped?.includes(path))
+    if (wrong === undefined) return
+    throw new Error(
+      `its stored children do not fit the invoke ${wrong.slice(1)}. Give each invoke an id, raise version, and rename them in migrate. Or migrate to another state`,
+    )
+  }
+
+  /** The paths of the invokes of active states that have no child. */
+  #missing(): string[] {
+    return [...this.actors()].flatMap(([actor, path]) => {
+      const { _nodes: states = [], status, children } = actor.getSnapshot()
+      const invokes = status === 'active' ? states.flatMap((state) => state.invoke) : []
+      return invokes.flatMap(({ id, src }) => (children[id]?.src === src ? [] : `${path}/${id}`))
+    })
+  }
+
   enqueue(event: Event): void {
     if (this.#turn.isOver)
       throw new TypeError('an invocation reaches its entity only with sendBack or its result')
@@ -113,11 +135,15 @@ export class Tree {
       this.#advance(this.#machine.transition(this.snapshot, event, this as never))
     }
     const { status, value, context, output, historyValue } = this.snapshot
-    const isPlain = !this.#hasChildren && isEmpty(historyValue)
+    const isPlain = !this.#hasChildren && !this.#stopped && isEmpty(historyValue)
+    const stopped = isPlain ? [] : this.#missing()
     turn.snapshot = encodeData(
       isPlain
         ? { status, output, value, historyValue, context, children: {} }
-        : this.#machine.getPersistedSnapshot(this.snapshot),
+        : Object.assign(
+            this.#machine.getPersistedSnapshot(this.snapshot),
+            stopped[0] && { stopped },
+          ),
     )
     if (isPlain && this.timers.size + turn.timers.length + turn.running.length === 0) return
     const paths = this.actors()

@@ -1,6 +1,6 @@
 /** Entities that are XState machines: timers, invocations, children and deferring. */
 import Type from 'typebox'
-import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate'
+import { assign, createMachine, fromCallback, fromPromise, sendTo, setup, stopChild } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
@@ -215,16 +215,72 @@ test('a result goes to its own invoke, although another is put before it', async
     })
   const e = await entityWorld([order(machineOf(never))])
   await e.ask('x', Pay)
-  await e.restart('a', [
-    order(
-      machineOf(
-        fromPromise(async () => {}),
-        { src: 'mail', onDone: 'mailed' },
-      ),
-    ),
-  ])
+  const newer = machineOf(
+    fromPromise(async () => {}),
+    { src: 'mail', onDone: 'mailed' },
+  )
+  await e.restart('a', [order(newer)])
+  assert.is(await stateOf(e), 'ENTITY_UNREADABLE')
+  await e.restart('a', [order(newer, { version: 2 })])
   await e.w.advance(8000)
   assert.is((await stateOf(e)).value, 'charged')
+  await e.w.stop()
+})
+
+test('invokes that cannot be told apart stop the entity, and those with ids can', async () => {
+  const inputs = []
+  const pending = () => fromPromise(({ input }) => new Promise(() => inputs.push(input)))
+  const machineOf = (...invoke) =>
+    setup({ actors: { call: pending() } }).createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { PAY: 'busy' } },
+        busy: { invoke, on: { OPEN: { actions: stopChild('a') } } },
+      },
+    })
+  const child = (id: string) => ({ src: createMachine({ id, invoke: { src: pending() } }) })
+  const [inline, named] = [{ src: pending() }, { src: 'call' }]
+  for (const [before, after, expected] of [
+    [[inline], [inline, inline], 'ENTITY_UNREADABLE'],
+    [[named], [named, named], 'ENTITY_UNREADABLE'],
+    [[{ ...named, id: 'a' }], [{ ...named, id: 'b' }], 'ENTITY_UNREADABLE'],
+    [[child('one')], [child('two')], 'ENTITY_UNREADABLE'],
+    [[], [child('one')], 'ENTITY_UNREADABLE'],
+    [
+      [
+        { ...inline, input: 1 },
+        { ...inline, input: 2 },
+      ],
+      [inline, inline],
+      [1, 2],
+    ],
+    [[{ ...named, input: 1 }], [{ ...named, id: 'a', input: 2 }], [1]],
+    [
+      [{ ...inline, id: 'a', input: 1 }],
+      [
+        { ...inline, id: 'b', input: 2 },
+        { ...inline, id: 'a' },
+      ],
+      [1, 2],
+    ],
+  ]) {
+    const e = await entityWorld([order(machineOf(...before))])
+    await e.ask('x', Pay)
+    await e.restart('a', [order(machineOf(...after), { version: 2 })])
+    inputs.length = 0
+    const state = await stateOf(e)
+    await e.w.advance(1000)
+    assert.equal(state.value === 'busy' ? inputs.sort() : state, expected)
+    await e.w.stop()
+  }
+
+  const e = await entityWorld([order(machineOf({ ...named, id: 'a' }))])
+  for (const step of [Pay, Open, Open]) await e.ask('x', step)
+  await e.restart()
+  assert.equal(
+    [(await stateOf(e)).value, (await e.outcome(e.get('x').inspect())).invocations],
+    ['busy', 0],
+  )
   await e.w.stop()
 })
 
