@@ -169,11 +169,12 @@ const Where = message('WHERE', 'Names the node.', Type.Object({}), Type.String()
 const module = `
   import { child, nodeModule, singleton, table, Type } from 'meseta/runtime'
   const WHERE = (_state: unknown, _body: unknown, cx: any) => cx.reply(cx.node)
-  function init(_args: unknown, cx: any) {
-    for (let i = 0; i < 20; i++) cx.send(cx.self, { name: 'WHERE' }, {})
+  function init(flood: number, cx: any) {
+    for (let i = 0; i < flood; i++) cx.send(cx.self, { name: 'WHERE' }, {})
   }
   const behaviour = table({ label: 'till', messages: [], init, handlers: { WHERE } })
-  const children = () => [singleton(child({ id: 'till', behaviour, mailboxMax: 5 }))]
+  const drawer = child({ id: 'drawer', behaviour, args: 20, mailboxMax: 5 })
+  const children = () => [singleton(drawer), singleton(child({ id: 'till', behaviour, args: 0 }))]
   export default nodeModule({ name: 'tills', summary: 'Sells.', options: Type.Object({}), children })`
 
 asRoot("a member asks her team's actors from her own program, and no others", slow, async () => {
@@ -213,7 +214,7 @@ asRoot("a member asks her team's actors from her own program, and no others", sl
 })
 
 asRoot('doctor tells of a full mailbox, although it cannot reach that node', slow, async () => {
-  const warning = /dropped 15 messages, the last one to till@shop:tills-0-/
+  const warning = /dropped 15 messages, the last one to drawer@shop:tills-0-/
   await until(async () => warning.test((await server.try('doctor')).stdout), {
     what: 'the warning',
     ...patiently,
