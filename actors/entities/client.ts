@@ -42,7 +42,7 @@ export interface Entities<Ms extends readonly Message[] = readonly Message[], St
 }
 
 export interface EntitiesOfOptions {
-  /** Needed only if several services have an entity with this label. With its role, as in `eng/shop`. Default: that of this node, if it hosts the type. */
+  /** Needed only if several services have an entity with this label. With its role, as in `eng/shop`. Default: this node's service, if it hosts the type. */
   readonly service?: string | undefined
 }
 

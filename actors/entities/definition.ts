@@ -97,7 +97,7 @@ export interface TableEntityOptions<State, Ms extends readonly Message[]>
   readonly handlers: EntityHandlers<State, Ms>
 }
 
-/** XState's types are classes, so a machine from a project's own copy is no `AnyStateMachine`. */
+/** XState's types are classes, so a machine from a project's own copy is not an `AnyStateMachine`. */
 export interface MachineLike {
   readonly root: object
   readonly getInitialSnapshot: (...args: never[]) => unknown

@@ -74,7 +74,7 @@ const EntityRecord = Type.Object({
   /** The latest `sent_ms` of the callers that it has forgotten, and of those among them that have repeated a request. */
   forgotten_ms: Type.Tuple([Type.Number(), Type.Number()]),
   keys: Type.Array(Key),
-  /** The number of the first page of keys, and that of the next one. */
+  /** The numbers of the first page of keys, and of the next new page. */
   pages: Type.Tuple([Type.Integer(), Type.Integer()]),
 })
 export type EntityRecord = Omit<Static<typeof EntityRecord>, 'snapshot' | 'due_ms'> & {
@@ -153,7 +153,7 @@ export function receiverOfMail(name: string): EntityAddress {
   return { entity, id: id.slice(id.indexOf(':') + 1) }
 }
 
-/** With the length, the folder of the id `a` does not contain that of `a/b`. */
+/** With the length, the folder of the id `a/b` is not inside the folder of `a`. */
 function folderOf({ entity, id }: EntityAddress): string {
   return `${entity}/${id.length}:${id}/`
 }

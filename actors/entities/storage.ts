@@ -41,7 +41,7 @@ export interface Commit {
   /** Whether it may add variables. */
   readonly mayGrow: boolean
   readonly done: (version: string) => void
-  /** With a text, the change may or may not be stored. With an error, it is not, and trying again is no use. */
+  /** With a text, the change may or may not be stored. With an error, it is not, and a retry would fail too. */
   readonly failed: (why: string | AskError) => void
 }
 

@@ -90,7 +90,7 @@ export async function agentNamed(
   return { id: { value: id }, name: names[0] ?? id }
 }
 
-/** None if the master does not tell: a warning is no reason to hold up a change. */
+/** None if the master does not tell: a warning must not hold up a change. */
 export async function visibleAgents(client: ClusterClient): Promise<readonly AgentState[]> {
   try {
     return await agentsOf(client)

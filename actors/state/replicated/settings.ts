@@ -16,7 +16,7 @@ export interface ReplicatedStateOptions {
 }
 
 export interface Settings {
-  /** The same on all nodes that share the state: that of their service, or of their first replica. */
+  /** The same on all nodes that share the state: the name of their service, or of their first replica. */
   readonly name: string
   readonly variablesMax: number | undefined
   readonly node: string

@@ -44,7 +44,7 @@ export async function recorded<Given extends Arguments, T>(
   const options = given.options as ConnectionOptions & { level?: string; service?: string }
   if (call === undefined || (call === 'SET_LOGGING_LEVEL' && !options.level)) return run(given)
   const objects = given.operands.slice(0, count).join(', ')
-  // A member cannot report records. That of the login that she leases says what it is for.
+  // A member cannot report records. So the record of her lease says what the login is for.
   const purpose = `${call} ${objects}`.slice(0, 500)
   const stating = options.service ? { ...given, options: { ...options, purpose } } : given
   const report = async (refused?: string) => {

@@ -1,5 +1,5 @@
 /**
- * `--hang-timeout-ms`: kills this process when its event loop stands still, so that whoever runs it can replace it.
+ * `--hang-timeout-ms`: kills this process when its event loop stands still, so that its supervisor can replace it.
  * A stopped process has no thread that could notice, so a shell listens to its pulse.
  */
 import { spawn } from 'node:child_process'
