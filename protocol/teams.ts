@@ -15,6 +15,8 @@ export const teamUids = { first: 1_900_000_000, count: 100_000_000 } as const
 export const teamSettings = {
   /** Whether its tasks run as the team's user, unless they name another. */
   own_user: Type.Boolean(),
+  /** Whether a member's tasks run as the account that has her login's name, in place of the team's user. */
+  member_users: Type.Optional(Type.Boolean()),
   /** Other users that its members may name, `root` included. */
   users: Type.Array(Type.String({ minLength: 1 })),
   /** Whether its tasks may gain privileges, as through a setuid program. */
@@ -29,6 +31,8 @@ export const teamSettings = {
   processes: Type.Integer({ minimum: 0, maximum: 4_194_304 }),
   /** Its part of the files that the scheduler stores, MiB. Absent: an equal part for each team. */
   files_mib: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** Seconds after which a one-off job that has ended is removed. Absent or 0: never. */
+  job_ttl: Type.Optional(Type.Integer({ minimum: 0 })),
   /** Host names, or patterns such as `*.shop.example`, that only its services may route. */
   hosts: Type.Array(Type.String({ minLength: 1 })),
 }

@@ -30,14 +30,20 @@ export function hasTeamDocuments({ roles }: Core, call: WorkCall): boolean {
 }
 
 /**
- * Writes the user of a team into its documents that do not name one. It is stored with them, so no
- * later change of the team can make their tasks run as the scheduler's default user, which may be root.
+ * Writes the user of a team, or the member's own, into documents that name none. It is stored with them,
+ * so no later change of the team can make their tasks run as the scheduler's default user, which may be root.
  * @param call with resolved names
  */
-export function withTeamUsers(call: WorkCall, acls: Acls, defaultRole: string): WorkCall {
+export function withTeamUsers(
+  call: WorkCall,
+  acls: Acls,
+  defaultRole: string,
+  principal = '',
+): WorkCall {
   if (acls.teamRoles.size === 0) return call
   const ofTeam = (name: string, document: unknown) => {
     const team = teamOfRole(acls, roleOfName(name) ?? defaultRole)
+    if (team?.member_users && acls.teams.has(principal)) return withUser(document, principal)
     return team?.own_user ? withUser(document, team.user.name) : document
   }
   if (call.type === 'START_JOB' && call.start_job.document !== undefined) {
