@@ -16,6 +16,11 @@ import { isWithin } from '../security/acl/index.ts'
 import { callScheduler, inAllRoles, roleOf } from './client.ts'
 import { exactName } from './planning.ts'
 
+type Kind = 'service' | 'job'
+
+/** The names that exist, for a command that looks up several. */
+export type KnownNames = Awaited<ReturnType<typeof knownNames>>
+
 /**
  * The full name for a name or a unique prefix. It looks in one role only: that in the name, else
  * that of `--role`, else that of the login's team, else the default role. A role in the name may
@@ -26,11 +31,32 @@ import { exactName } from './planning.ts'
  */
 export async function resolveWorkload(
   client: ClusterClient,
-  kind: 'service' | 'job',
+  kind: Kind,
   given: string,
   caution?: Caution<{ readonly id: string }>,
+  known?: KnownNames,
 ): Promise<string> {
-  const { names, namespaces } = await listNames(inAllRoles(client), kind)
+  return lookUp(client, kind, given, known ?? (await knownNames(client, kind)), caution)
+}
+
+/** The same without prefixes, for a command that stops or changes work. */
+export async function exactWorkload(
+  client: ClusterClient,
+  kind: Kind,
+  given: string,
+  known?: KnownNames,
+): Promise<string> {
+  return lookUp(client, kind, given, known ?? (await knownNames(client, kind)), 'exact')
+}
+
+async function lookUp(
+  client: ClusterClient,
+  kind: Kind,
+  typed: string,
+  { names, namespaces }: KnownNames,
+  caution: Caution<{ readonly id: string }> | 'exact' | undefined,
+): Promise<string> {
+  const given = withoutKind(kind, typed, names)
   const [named, own] = [roleOfName(given), namespaceOf(roleOf(client), namespaces)]
   const hasNames = (role: string | undefined) => names.some((name) => roleOfName(name) === role)
   const whole = named === undefined ? own : namespaceOf(named, namespaces)
@@ -43,7 +69,8 @@ export async function resolveWorkload(
   const namespace = isBelow ? below : whole
   const candidates = names.filter((name) => roleOfName(name) === namespace).map((id) => ({ id }))
   const wanted = qualifyName(shortName(given), namespace)
-  if (shortName(given) === '' || !candidates.some(({ id }) => id.startsWith(wanted))) {
+  const matches = (id: string) => (caution === 'exact' ? id === wanted : id.startsWith(wanted))
+  if (shortName(given) === '' || !candidates.some(({ id }) => matches(id))) {
     const error = notFound(kind, wanted, candidates)
     const [, service = ''] = /^(.+)-\d+$/.exec(wanted) ?? []
     if (kind === 'service' && names.includes(service))
@@ -60,9 +87,19 @@ export async function resolveWorkload(
   const { id } = resolveId(kind, wanted, candidates)
   // A login outside the teams can use any role, so it may have meant the one that it typed.
   const isGuess = isBelow && namespaces.login_role === undefined
-  if (caution !== undefined) await confirmMatch(kind, isGuess ? given : wanted, { id }, caution)
+  if (typeof caution === 'object') {
+    await confirmMatch(kind, wanted, { id }, caution)
+    if (isGuess && !caution.yes) await confirmMatch(kind, given, { id }, caution)
+  }
   // Later calls must not move a name of the default role into that of --role.
   return own === undefined ? id : qualifyName(id, '*')
+}
+
+/** `-o name` prints the changes of documents as `job/NAME`. A role may be called `job` too. */
+function withoutKind(kind: Kind, typed: string, names: readonly string[]): string {
+  if (!typed.startsWith(`${kind}/`)) return typed
+  const isRole = names.some((name) => roleOfName(name) === roleOfName(typed))
+  return isRole ? typed : typed.slice(kind.length + 1)
 }
 
 /** Without any given name, all. */
@@ -85,14 +122,14 @@ export async function namesInRole(
   kind: 'service' | 'job',
   role: string,
 ): Promise<string[]> {
-  const { names, namespaces } = await listNames(inAllRoles(client), kind)
+  const { names, namespaces } = await knownNames(client, kind)
   return names.filter((name) => roleOfName(name) === namespaceOf(role, namespaces)).map(shortName)
 }
 
-async function listNames(client: ClusterClient, kind: 'service' | 'job') {
+export async function knownNames(client: ClusterClient, kind: Kind) {
   const answer = await (kind === 'job'
-    ? callScheduler(client, GetJobs, {})
-    : callScheduler(client, GetServices, {}))
+    ? callScheduler(inAllRoles(client), GetJobs, {})
+    : callScheduler(inAllRoles(client), GetServices, {}))
   const all = 'get_jobs' in answer ? answer.get_jobs.jobs : answer.get_services.services
   return { names: all.map(({ name }) => name), namespaces: answer as Namespaces }
 }
