@@ -114,9 +114,10 @@ export async function runApplication(submission: Submission, channel: Channel): 
       const what = [`${hostname}: ${status.message ?? status.state}`, ...output].join('\n    ')
       if (!isHopeless) return note(`an executor did not start on ${what}`)
       if (status.reason?.endsWith('_UNAUTHORIZED')) return fail(new CommandError('DENIED', what))
-      const advice = what.includes('there is no user')
-        ? 'Choose a user of the agents with --user.'
-        : `Each agent needs Java and the same release of Spark, and must reach the driver at ${settings.driverUrl.split('@')[1]}. See docs/run/spark.md.`
+      const advice =
+        status.reason === 'REASON_CONTAINER_LAUNCH_FAILED'
+          ? 'Each agent must have the user of the executors, and reach their archives. Choose a user of the agents with --user.'
+          : `Each agent needs Java and the same release of Spark, and must reach the driver at ${settings.driverUrl.split('@')[1]}. See docs/run/spark.md.`
       fail(
         new CommandError('START_FAILED', `executors do not start; the last one on ${what}`, advice),
       )

@@ -22,11 +22,10 @@ export async function checkBrokers(authority: Authority, now: Date): Promise<Fin
     const check = 'broker-files'
     const who = `the broker ${broker.host}:${broker.port}`
     const files = authority.brokerDirectory(broker)
-    const names = `${revision.change.includes('"security init"') ? 'nats.conf, ' : ''}accounts.conf, cert.pem and ca.pem`
     const copy =
       broker.directory === undefined
         ? ''
-        : `Copy ${names} from ${files} to ${broker.directory} on its host. `
+        : `Copy accounts.conf, cert.pem and ca.pem from ${files} to ${broker.directory} on its host, and nats.conf if the list of brokers has changed. `
     const bad = (what: string): Finding => ({
       check,
       level: 'bad',
