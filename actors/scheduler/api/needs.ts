@@ -179,6 +179,8 @@ class Needs {
   toStart = (present: ExistingWorkload): Need[] => {
     const { name = '', tasks } = present
     const ofRun = this.#other ? [...this.toRead(present), ...this.#toRun(name, this.#other)] : []
+    // A teammate may have replaced the job's document with one that runs as her own account.
+    if (this.#other && isInTeam(this.#caller)) return ofRun
     return [...this.toStop(present), ...this.#toRun(name, ...tasks), ...ofRun]
   }
 

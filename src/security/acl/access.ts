@@ -9,7 +9,7 @@
 
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
 import { type TaskPrincipal, taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { loginTags } from '../../../protocol/teams.ts'
+import { loginTags, type Team } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { readJsonSetting } from '../../input/json-setting.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
@@ -123,7 +123,8 @@ function mayMemberDo(
   if (role !== undefined && role !== 'services') return isWithin(open, role)
   // A member who may run tasks as root by a rule may also enter them.
   const followed = followedActions.get(action)
-  return (followed !== undefined && ruling(followed)) || isOfTeam(acls, open, action, object)
+  if (followed !== undefined && ruling(followed)) return true
+  return isOfTeam(acls, principal, open, action, object)
 }
 
 /**
@@ -152,12 +153,18 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
 }
 
 /** The default permissions of a login in a team. The role of the object is checked separately. */
-function isOfTeam(acls: Acls, team: readonly string[], action: Action, object?: string): boolean {
+function isOfTeam(
+  acls: Acls,
+  login: string | undefined,
+  team: readonly string[],
+  action: Action,
+  object?: string,
+): boolean {
   switch (actions.get(action)) {
     case 'roles':
       return action !== 'update_quotas' && action !== 'update_weights'
     case 'users':
-      return /^(view|access|wait)_/.test(action) || isUserOfTeam(acls, team, object ?? 'root')
+      return /^(view|access|wait)_/.test(action) || isUserOfTeam(acls, login, team, object ?? 'root')
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':
@@ -177,18 +184,30 @@ function rolesOfLogin({ teams }: Acls, principal = ''): readonly string[] {
 
 /**
  * A team with a user of its own has only that one, and those that an admin has added. Any other team
- * has all users except those of teams, and root, who could read the sandboxes and secrets of all.
+ * has all users except those of teams, and root, who could read the sandboxes and secrets of all. With
+ * `member_users`, a member has her own account instead, and no list gives her that of another member.
  */
-function isUserOfTeam(acls: Acls, roles: readonly string[], user: string): boolean {
+function isUserOfTeam(
+  acls: Acls,
+  login: string | undefined,
+  roles: readonly string[],
+  user: string,
+): boolean {
   const teams = [...acls.teamRoles.values()].filter((team) => team !== undefined)
   const nearest = roles.map((role) => teamOfRole(acls, role))
   const own = teams.filter((team) => isWithin(roles, team.name) || nearest.includes(team))
-  if (own.some((team) => team.user.name === user || team.users.includes(user))) return true
+  const isGiven = (team: Team) =>
+    team.member_users
+      ? team.users.includes(user) && !acls.teams.has(user)
+      : team.user.name === user || team.users.includes(user)
+  if (own.some(isGiven)) return true
   const [name] = user.split(':')
   const isOfAnother = teams.some(
     (team) => team.user.name === name || team.user.uid === Number(name),
   )
-  return !isOfAnother && nearest.some((team) => !team?.own_user) && isOwn('', 'run_tasks', user)
+  const isOpen = nearest.some((team) => !team?.own_user && !team?.member_users)
+  const isHers = user === login && own.some((team) => team.member_users)
+  return !isOfAnother && (isOpen || isHers) && isOwn('', 'run_tasks', user)
 }
 
 /**
