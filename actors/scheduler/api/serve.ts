@@ -161,7 +161,7 @@ function checkAndDispatch(
   const person = personOf(principal, value)
   const send = audited(resolved.ok ? resolved.value : given, person, respond, state.audit)
   if (!resolved.ok) return void send(resolved)
-  const call = acls ? withTeamUsers(resolved.value, acls, defaultRole) : resolved.value
+  const call = acls ? withTeamUsers(resolved.value, acls, defaultRole, principal) : resolved.value
   const decide = () => {
     const denial =
       caller &&

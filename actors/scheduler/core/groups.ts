@@ -39,6 +39,8 @@ export interface TaskGroup {
   template(version: number): Template
   /** Ids of the agents that get this task only if no other fits. */
   agentsToAvoid?(pendingTask: PendingTask): readonly string[]
+  /** Until this time, the task would rather wait for a busy agent than go to one of those. */
+  avoidsUntilMs?(pendingTask: PendingTask): number
   /** Whether its image must not come from the agent's store. */
   isFresh?(version: number): boolean
   /** Versions of one generation share their instances, and the values of their secrets. */

@@ -54,6 +54,8 @@ export interface TaskRecord {
   launched_with?: { readonly mem: number; readonly task_time_limit?: number }
   /** The brokers accept it until the task ends. */
   login?: TaskLogin
+  /** An operator has stopped this task of an array, so it does not start again. */
+  stopped?: boolean
   /** It is about to end. */
   ending?: boolean
 }

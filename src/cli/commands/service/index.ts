@@ -19,7 +19,7 @@ import {
 } from '../../../settings/shared-settings.ts'
 import { applyWork, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
-import { resolveWorkload } from '../../../submit/names.ts'
+import { exactWorkload, resolveWorkload } from '../../../submit/names.ts'
 import { fromSubmitter } from '../../../submit/submitter.ts'
 import { documentHints, documentSettings, readOptions } from '../../../submit/tasks/document.ts'
 import { wordsOf } from '../../../submit/variables.ts'
@@ -125,7 +125,7 @@ const scale = command({
       throw usage(`the count must be a number up to 10000, not ${text}`)
     }
     return withCluster(options, async (client) => {
-      const name = await resolveWorkload(client, 'service', given)
+      const name = await exactWorkload(client, 'service', given)
       const before = (await describeService(client, name)).service.count
       await callScheduler(client, ScaleService, { scale_service: { name, count } })
       terminal.out(`scaled ${name} from ${before} to ${count} instances\n`)

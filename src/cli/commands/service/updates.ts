@@ -18,7 +18,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
-import { resolveWorkload } from '../../../submit/names.ts'
+import { exactWorkload } from '../../../submit/names.ts'
 import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
@@ -151,7 +151,7 @@ export const promote = clusterCommand({
   examples: [['meseta service promote web', 'all instances are updated']],
   shared: roleSetting,
   async run({ operands, client, terminal }) {
-    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const name = await exactWorkload(client, 'service', operands[0]!)
     const { version } = (await describeService(client, name)).service
     await callScheduler(client, PromoteService, { promote_service: { name } })
     terminal.out(`updating all instances of ${name} to version ${version}\n`)
@@ -169,7 +169,7 @@ export const revert = clusterCommand({
     const version = text === undefined ? undefined : Number(text)
     if (version !== undefined && !Number.isInteger(version))
       throw usage(`the version must be a number, not ${text}`)
-    const name = await resolveWorkload(client, 'service', given)
+    const name = await exactWorkload(client, 'service', given)
     const before = await describeService(client, name)
     const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
       .get_versions
@@ -204,7 +204,7 @@ export const restart = clusterCommand({
   examples: [['meseta service restart web', 'after a push of the same image tag']],
   shared: roleSetting,
   async run({ operands, client, terminal }) {
-    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const name = await exactWorkload(client, 'service', operands[0]!)
     const warn = await checkRoom(client, name, (await describeService(client, name)).document)
     await callScheduler(client, RestartService, {
       restart_service: { name, author: localAuthor() },
@@ -223,7 +223,7 @@ export const rebalance = clusterCommand({
   examples: [['meseta service rebalance web', 'after hosts have joined']],
   shared: roleSetting,
   async run({ operands, client, terminal }) {
-    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const name = await exactWorkload(client, 'service', operands[0]!)
     const earlier = (await describeService(client, name)).service.outcome?.ended
     const answer = await callScheduler(client, RebalanceService, { rebalance_service: { name } })
     if (answer.rebalance_service.moving === 0) {
