@@ -133,6 +133,8 @@ function answerOperator(state: ApiState, request: Incoming): void {
   // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
   if (
     principal === undefined &&
+    // The tasks of a team's framework get the team's user.
+    call.type !== 'LEASE_LOGIN' &&
     !hasTeamDocuments(state, call) &&
     !mayMeetTeams(state.services, call)
   )
