@@ -7,6 +7,7 @@
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import type { OffersResult } from '../src/bench/frameworks.ts'
+import { usualRuns } from '../src/bench/repeats.ts'
 import { measurePlan, printReport } from './support/plans.ts'
 
 const { values: flags } = parseArgs({
@@ -36,7 +37,9 @@ const cases = agentCounts.flatMap((agents) =>
   ),
 )
 const durationMs = quick ? 400 : 5000
-const report = await measurePlan({ benchmark: 'offers', cases, durationMs }, flags.profile)
+const runs = quick || flags.profile ? 1 : usualRuns
+const plan = { benchmark: 'offers', cases, durationMs } as const
+const report = await measurePlan(plan, flags.profile, 'master', runs)
 
 if (json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`)
 else {

@@ -1,6 +1,7 @@
 /** Runs the benchmarks of `meseta bench`. */
 import type { Profile } from '../../src/bench/hosts.ts'
 import { type CaseResult, type Plan, runPlan } from '../../src/bench/plan.ts'
+import { inRounds, mediansOf } from '../../src/bench/repeats.ts'
 import { onThisHost } from '../../src/bench/testbed.ts'
 import { type Report, renderReport, reportOf } from '../../src/cli/commands/bench/report.ts'
 import { freePort } from '../../src/host/up/occupied.ts'
@@ -11,20 +12,21 @@ export async function measurePlan(
   plan: Plan,
   directory?: string,
   part: Profile['part'] = 'master',
+  runs = 1,
 ): Promise<Report> {
   const results: CaseResult[] = []
   const profile = directory === undefined ? undefined : { part, directory }
   await onThisHost({ profile }, (testbed) =>
     runPlan(
       testbed,
-      plan,
+      inRounds(plan, runs),
       () => freePort(0),
       (event) => {
         if ('result' in event) results.push(event.result)
       },
     ),
   )
-  return reportOf(plan, results)
+  return reportOf(plan, mediansOf(plan, results))
 }
 
 export function printReport(report: Report): void {

@@ -6,6 +6,8 @@ export interface BarChart {
   /** The conditions of the measurement. */
   readonly subtitle: string
   readonly groups: readonly BarGroup[]
+  /** Sentences below the bars. */
+  readonly notes?: readonly string[]
 }
 
 export interface BarGroup {
@@ -17,6 +19,8 @@ export interface BarGroup {
     /** Grey, because it is there for comparison. */
     readonly isReference: boolean
   }>
+  /** A line below its bars. */
+  readonly remark?: string
 }
 
 const longestBar = 350
@@ -26,6 +30,7 @@ const firstGroup = 88
 const groupGap = 42
 /** A little more than the average of common fonts. */
 const letterWidth = 9.5
+const linePitch = 23
 
 const style = `
   .reference + text { fill: #59636e }
@@ -38,11 +43,11 @@ const style = `
   }
 `
 
-export function drawBars({ title, subtitle, groups }: BarChart): string {
+export function drawBars({ title, subtitle, groups, notes = [] }: BarChart): string {
   const largest = Math.max(...groups.flatMap(({ bars }) => bars.map(({ value }) => value)))
   const lines: string[] = []
   let y = firstGroup
-  for (const { name, bars } of groups) {
+  for (const { name, bars, remark } of groups) {
     lines.push(text(margin, y + 14, 'name', name))
     y += 22
     for (const { value, label, isReference } of bars) {
@@ -54,9 +59,21 @@ export function drawBars({ title, subtitle, groups }: BarChart): string {
       )
       y += barPitch
     }
+    if (remark !== undefined) {
+      lines.push(text(margin, y + 14, 'subtitle', remark))
+      y += linePitch
+    }
     y += groupGap - barPitch
   }
   const letters = Math.max(subtitle.length, ...groups.map(({ name }) => name.length))
-  const needed = Math.ceil(2 * margin + letters * letterWidth)
-  return drawPage({ title, subtitle, width: Math.max(width, needed), height: y, style }, lines)
+  const wide = Math.max(width, Math.ceil(2 * margin + letters * letterWidth))
+  const wrapped = new RegExp(`\\S.{0,${Math.floor((wide - 2 * margin) / letterWidth) - 1}}(?= |$)`, 'g')
+  for (const note of notes) {
+    for (const [line] of note.matchAll(wrapped)) {
+      lines.push(text(margin, y + 14, 'note', line))
+      y += linePitch
+    }
+    y += 10
+  }
+  return drawPage({ title, subtitle, width: wide, height: y, style }, lines)
 }

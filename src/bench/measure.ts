@@ -112,9 +112,11 @@ export async function measure(
   record()
   const [count, seconds] = [load.count() - first, (performance.now() - beginMs) / 1000]
   const cpu = cpuBetween(before, await cpuMsOf(testbed, part), seconds, count)
+  // If all windows were empty, the count came after them.
+  const fastest = Math.max(...rates, count / seconds)
   return {
     ...{ unit, count, seconds, per_second: count / seconds },
-    spread: (Math.max(...rates) - Math.min(...rates)) / 2 / (count / seconds),
+    spread: (fastest - Math.min(...rates)) / 2 / (count / seconds),
     ...(latenciesMs && { latency_ms: latencyOf(histogram) }),
     cpu,
   }

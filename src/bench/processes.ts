@@ -93,6 +93,8 @@ export class Processes {
     const child = spawn(process.execPath, [...process.execArgv, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc', this.#remover.stdin],
       env: environmentFor(url),
+      // Ctrl-C in the terminal must not end it before its last figures are read.
+      detached: true,
     })
     const log = keepLog(child)
     const exited = new Promise<string>((resolve) => {

@@ -81,27 +81,37 @@ function checkFigures(result: CaseResult, parts: string): void {
   if (unit !== 'messages') assert.ok(ms && ms.p50 > 0 && ms.p50 <= ms.p99 && ms.p99 <= ms.max)
 }
 
-test('offers has a rate, latencies, CPU times, the bare limit and a chart', slow, async () => {
-  const chart = join(temporaryDirectory('chart'), 'offers.svg')
-  const bench = new Bench(
-    `offers --agents 20 --frameworks 2 --duration 200ms -o json --chart ${chart}`,
-  )
-  const { results } = await bench.document()
+test('offers has a median rate, latencies, CPU times, a comparison and a chart', slow, async () => {
+  const [chart, saved] = ['svg', 'json'].map((type) => join(temporaryDirectory(type), `a.${type}`))
+  const line = 'offers --agents 20 --frameworks 2 --duration 200ms -o json'
+  const bench = new Bench(`${line} --chart ${chart} --save ${saved}`)
+  const { results, warnings } = await bench.document()
   assert.is(results.length, 1)
   checkFigures(results[0], 'agents broker frameworks master')
-  assert.match(bench.stderr, /^20 agents: measuring/m)
+  assert.is(results[0].per_second, results[0].runs.toSorted((a: number, b: number) => a - b)[1])
+  assert.match(bench.stderr, /^\[3\/3] 20 agents: measuring/m)
   assert.match(readFileSync(chart, 'utf8'), /^<svg .*>20 agents<.* offers\/s<.* bare NATS</s)
+  assert.ok(results[0].seconds >= 3 || /too short/.test(warnings[0]))
+  const again = await new Bench(`${line} --runs 1 --compare ${saved}`).document()
+  assert.is(again.results[0].compared.per_second, results[0].per_second)
+})
+
+test('a run in whose time nothing is counted does not look steady', slow, async () => {
+  const line = 'offers --agents 1 --interval 2s --duration 100ms --runs 1 -o json'
+  const { results, warnings } = await new Bench(line).document()
+  assert.ok(results[0].spread >= 0.5)
+  assert.match(warnings[0], 'too short')
 })
 
 test('tasks finish over HTTP', slow, async () => {
-  const line = 'tasks --agents 5 --in-flight 10 --transport protobuf --duration 200ms -o json'
+  const line = 'tasks --agents 5 --in-flight 10 --transport protobuf --duration 200ms --runs 1 -o json'
   const { results } = await new Bench(line).document()
   checkFigures(results[0], 'agents broker frameworks gateway master')
 })
 
 test('actors exchange messages and requests between two nodes', slow, async () => {
   const { results } = await new Bench(
-    'actors --nodes 2 --in-flight 5 --duration 100ms -o json',
+    'actors --nodes 2 --in-flight 5 --duration 100ms --runs 1 -o json',
   ).document()
   assert.equal(
     results.map(({ unit }: CaseResult) => unit),
@@ -165,6 +175,15 @@ test("a user's framework gets simulated agents, and its result and exit code", s
     [counts.accepts, counts.tasks_launched, counts.tasks_finished, counts.tasks_failed],
     [1, 1, 1, 0],
   )
+})
+
+test('Ctrl-C takes a last sample of a framework', slow, async () => {
+  const waiting = framework.replace('process.exit(7)', "console.log('finished')")
+  const program = [process.execPath, '--input-type=module', '--eval', waiting]
+  const bench = new Bench('framework --agents 3 -o json --', ...program)
+  await bench.says(/^finished$/m)
+  bench.child.kill('SIGINT')
+  assert.is((await bench.document(130)).counts.tasks_finished, 1)
 })
 
 test.run()

@@ -6,7 +6,7 @@ import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
 const manual = readFileSync(join(import.meta.dirname, '../../docs/develop/bench.md'), 'utf8')
-const small = 'export MESETA_BENCH_OFFERS_AGENTS=20 MESETA_BENCH_OFFERS_DURATION=500ms'
+const small = 'export MESETA_BENCH_OFFERS_AGENTS=20 MESETA_BENCH_OFFERS_DURATION=500ms MESETA_BENCH_OFFERS_RUNS=1'
 
 /**
  * Types the command of the manual on the first host, and checks its result and that nothing remains.
@@ -20,7 +20,7 @@ export async function benchAcrossHosts(hosts: readonly Host[]): Promise<void> {
 
   const placed = /^Hosts: broker and agents on (\S+), master on (\S+), frameworks on (\S+)\.$/m
   assert.equal(placed.exec(printed)?.slice(1).sort(), hosts.map(({ name }) => name).sort(), printed)
-  assert.match(printed, /^20 agents +[1-9][\d,]* +±[\d.]+% +[1-9][\d,]* +[\d.]+%$/m)
+  assert.match(printed, /^20 agents +[1-9][\d,]* +- +±[\d.]+% +[1-9][\d,]* +[\d.]+%$/m)
   assert.match(
     printed,
     /^ +AGENTS +BROKER +FRAMEWORKS +MASTER\n20 agents( +[\d.,]+ µs \([\d.]+%\)){4}$/m,

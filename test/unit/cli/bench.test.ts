@@ -1,14 +1,19 @@
 /** The options and the report of `meseta bench`. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { createColors } from 'picocolors'
 import Type from 'typebox'
 import Value from 'typebox/value'
 import type { OffersResult } from '../../../src/bench/frameworks.ts'
+import { inRounds, mediansOf } from '../../../src/bench/repeats.ts'
+import { readSaved } from '../../../src/cli/commands/bench/comparison.ts'
 import { placementOf } from '../../../src/cli/commands/bench/orders.ts'
 import { actorsPlan, offersPlan } from '../../../src/cli/commands/bench/plans.ts'
-import { renderReport, reportOf } from '../../../src/cli/commands/bench/report.ts'
+import { drawReport, renderReport, reportOf } from '../../../src/cli/commands/bench/report.ts'
 import { actorsSettings, offersSettings } from '../../../src/cli/commands/bench/settings.ts'
 import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
+import { temporaryDirectory } from '../../support/temp.ts'
 
 const test = suite('bench: options and report')
 const offers = (given: object) =>
@@ -53,6 +58,8 @@ for (const [line, problem] of [
   ['offers --sweep --agents 5', /--sweep sets --agents/],
   ['offers --nats nats://127.0.0.1:1', /--nats applies only to --on-cluster/],
   ['offers --chart /no/such/a.svg', /--chart: cannot write/],
+  ['offers --save /no/such/a.json', /--save: cannot write/],
+  ['offers --compare /no/such/a.json', /--compare: cannot read/],
   ['tasks --frameworks 10 --in-flight 5', /5 is too few for 10 frameworks/],
   ['actors --bytes 60k --in-flight 1k', /at most 16 MiB/],
   ['worker', /runs only as a task/],
@@ -69,27 +76,46 @@ test('each part has its own host if there are enough, and the frameworks always 
   assert.equal(['abcd', 'abc', 'ab', 'a'].map(on), ['abcd', 'abac', 'aaab', 'aaaa'])
 })
 
+const result = (agents: number, per_second: number, more = {}): OffersResult => ({
+  ...{ agents, frameworks: 1, transport: 'nats', interval_ms: 10, unit: 'offers' },
+  ...{ count: 10 * per_second, seconds: 10, per_second, spread: 0.05 },
+  latency_ms: { p50: 10, p90: 12.34, p99: 20, max: 1500, samples: 9 },
+  cpu: { master: { seconds: 5, cores: 0.5, microseconds_each: 8 } },
+  bare_nats: { per_second: 100_000, ratio: per_second / 100_000 },
+  ...{ offers_per_event: 1, bytes_per_event: 1 },
+  registration: { seconds: 1, master_bytes: 1, master_bytes_per_agent: 1 },
+  ...more,
+})
+const plan = offers({ agents: '100,1k' })
+const screen = { color: createColors(false), columns: () => 52 }
+/** @param rates of 100 and of 1,000 agents in turn */
+const medians = (...rates: number[]) =>
+  mediansOf(
+    plan,
+    rates.map((rate, at) => result(at % 2 === 0 ? 100 : 1000, rate)),
+  )
+const warningsOn = (...results: OffersResult[]) => reportOf(plan, mediansOf(plan, results)).warnings
+
+test('cases alternate, and each has the figures of its median run', () => {
+  assert.equal(inRounds(plan, 2).cases, [...plan.cases, ...plan.cases])
+  // The last run was interrupted.
+  assert.equal(medians(30, 700, 10, 500, 20), [
+    { ...result(100, 20), runs: [30, 10, 20] },
+    { ...result(1000, 500), runs: [700, 500] },
+  ])
+})
+
 test('the report names what differs, and says where the interval is the limit', () => {
-  const result = (agents: number, per_second: number): OffersResult => ({
-    ...{ agents, frameworks: 1, transport: 'nats', interval_ms: 10, unit: 'offers' },
-    ...{ count: per_second, seconds: 1, per_second, spread: 0.05 },
-    latency_ms: { p50: 10, p90: 12.34, p99: 20, max: 1500, samples: 9 },
-    cpu: { master: { seconds: 0.5, cores: 0.5, microseconds_each: 8 } },
-    bare_nats: { per_second: 100_000, ratio: per_second / 100_000 },
-    ...{ offers_per_event: 1, bytes_per_event: 1 },
-    registration: { seconds: 1, master_bytes: 1, master_bytes_per_agent: 1 },
-  })
-  const report = reportOf(offers({}), [result(100, 9000), result(1000, 50_000)], ['h1'])
-  const text = renderReport(report, { color: createColors(false), columns: () => 52 })
+  const report = reportOf(plan, medians(9100, 50_000, 9000, 40_000, 8000, 55_000), ['h1'])
   assert.is(
-    text,
+    renderReport(report, screen),
     `Benchmark of offers: 1 framework, NATS, interval 10 ms
 All parts ran on h1.
 
-Rate
-              PER SECOND  SPREAD  BARE NATS  RATIO
-100 agents         9,000     ±5%    100,000     9%
-1,000 agents      50,000     ±5%    100,000    50%
+Rate, median of 3 runs
+              PER SECOND          ALL RUNS  SPREAD  BARE NATS  RATIO
+100 agents         9,000    8,000 to 9,100     ±5%    100,000     9%
+1,000 agents      50,000  40,000 to 55,000     ±5%    100,000    50%
 
 Latency from a decline to the next offer of that agent, ms
               P50   P90  P99    MAX
@@ -101,15 +127,62 @@ CPU time for each offer, and share of a core
 100 agents    8 µs (50%)
 1,000 agents  8 µs (50%)
 
-100 agents    ██ 9,000 offers/s
-              ░░░░░░░░░░░░░░░░░░░ 100,000 bare NATS
-1,000 agents  ██████████ 50,000 offers/s
-              ░░░░░░░░░░░░░░░░░░░ 100,000 bare NATS
+100 agents    ████ 9,000 offers/s
+1,000 agents  █████████████████████ 50,000 offers/s
 
 With 100 agents, the interval allows only 10,000 offers/s.
 For the master's limit, use more --agents or a shorter --interval.
 `,
   )
+})
+
+test('a run that is too short or unsteady says so, as do ratios that cannot be compared', () => {
+  const only = (more: object) => warningsOn(result(1000, 10, more)).join('\n')
+  assert.is(only({}), '')
+  assert.match(only({ seconds: 1 }), /^The run is too short .* --duration 3s or more\.$/)
+  assert.match(only({ interval_ms: 1000 }), /^The run is too short .* --duration 20s or more\.$/)
+  assert.match(only({ spread: 0.6 }), /^With 1,000 agents, the rate varied by ±60%/)
+  const [mixed] = warningsOn(result(1000, 10), result(1000, 10, { transport: 'json' }))
+  assert.match(mixed ?? '', 'compare their rates, not their ratios')
+})
+
+test('our fastest bar fills the chart, which has the warnings of the terminal', () => {
+  const report = reportOf(plan, mediansOf(plan, [result(100, 9000, { seconds: 1 })]))
+  const chart = drawReport(report)
+  assert.equal(chart.match(/(?<=<rect class="(?:bar|reference)" .*? width=")\d+/g), ['350'])
+  assert.is(report.warnings.length, 2)
+  const notes = chart.match(/(?<=class="note".*>).*(?=<)/g)?.join(' ')
+  assert.is(notes, ['Each bar: one run. Agents are simulated.', ...report.warnings].join(' '))
+})
+
+function savedFile(document: object): string {
+  const file = join(temporaryDirectory('saved'), 'saved.json')
+  writeFileSync(file, JSON.stringify(document))
+  return file
+}
+
+test('a comparison tells a change from noise', () => {
+  const before = reportOf(plan, medians(1000, 20_000, 900, 21_000, 1200, 19_000), ['h1'])
+  const saved = readSaved(savedFile(before), plan)
+  const now = medians(1100, 10_000, 1150, 11_000, 1000, 9000)
+  const report = reportOf(plan, now, ['h1'], saved)
+  assert.equal(report.warnings, [])
+  const text = renderReport(report, screen)
+  assert.match(text, /^100 agents +1,000 +1,100 +\+10%, within the noise$/m)
+  assert.match(text, /^1,000 agents +20,000 +10,000 +-50%$/m)
+  assert.match(reportOf(plan, now, ['h2'], saved).warnings.join(), 'other hosts')
+})
+
+test('a result of 0.4.0 can be compared, but not one of other options', () => {
+  const old = { benchmark: 'offers', version: '0.4.0', hosts: {}, results: [result(100, 1000)] }
+  const { results } = reportOf(plan, medians(2000, 5000), ['h1'], readSaved(savedFile(old), plan))
+  assert.equal(
+    results.map(({ compared }) => compared),
+    [{ per_second: 1000, ratio: 2, within_noise: false }, undefined],
+  )
+  assert.throws(() => readSaved(savedFile(old), offers({})), /only other options: 100 agents with/)
+  for (const other of [{ ...old, benchmark: 'tasks' }, { results: 7 }])
+    assert.throws(() => readSaved(savedFile(other), plan), /is not a result of "meseta bench offers"/)
 })
 
 test.run()

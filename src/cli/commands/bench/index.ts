@@ -27,7 +27,7 @@ function lazily<Options>(
 
 const shared = { ...connectionSettings, ...roleSetting, ...outputSetting }
 const apart =
-  'It starts its own broker and processes, and removes them at the end. The options for the connection to a cluster apply only to --on-cluster. Options with a LIST take values separated by commas, and each combination is measured.'
+  'It starts its own broker and processes, and removes them at the end. The options for the connection to a cluster apply only to --on-cluster. Options with a LIST take values separated by commas, and each combination is measured three times. The result is that of the median run.'
 
 const offers = command({
   name: 'offers',
@@ -38,6 +38,7 @@ const offers = command({
     ['meseta bench offers --agents 10k --frameworks 100', 'a large cluster'],
     ['meseta bench offers --transport nats,json,protobuf', "NATS beside Mesos' HTTP API"],
     ['meseta bench offers --sweep --chart offers.svg', 'three sizes, and a chart'],
+    ['meseta bench offers --compare before.json', 'beside a run that had --save before.json'],
     ['meseta bench offers --on-cluster', 'across the hosts of your cluster'],
   ],
   shared,

@@ -30,7 +30,7 @@ export async function untilInterrupted(
     await run(controller.signal)
     return true
   } catch (error) {
-    // The other processes get the terminal's signal too, and may be the first to end.
+    // A signal to all processes may end the others first.
     if (controller.signal.aborted) return false
     throw error instanceof BenchError
       ? new CommandError(error.code, error.message, error.advice)

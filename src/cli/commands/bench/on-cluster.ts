@@ -18,9 +18,9 @@ import { followTask } from '../../../submit/task-output.ts'
 import { amountsOf } from '../../../terminal/amounts.ts'
 import { version } from '../../../version.ts'
 import { job as jobField } from '../../../workloads/spec.ts'
+import { several } from './names.ts'
 import { hostsWanted, type Orders, ordersVariable, tokenVariable } from './orders.ts'
 import type { Progress } from './progress.ts'
-import { several } from './report.ts'
 
 export interface Watcher {
   readonly signal: AbortSignal

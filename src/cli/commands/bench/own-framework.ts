@@ -12,10 +12,10 @@ import { renderJson, renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { Invocation, Outcome } from '../../options/command.ts'
 import { untilInterrupted } from './interruption.ts'
+import { percent, several } from './names.ts'
 import { Program } from './own-program.ts'
 import { agentsMax, countOf, durationOf, intervalOf, timeOf } from './plans.ts'
 import { Progress } from './progress.ts'
-import { percent, several } from './report.ts'
 import type { frameworkSettings, outputSetting } from './settings.ts'
 
 type Options = Values<typeof frameworkSettings> & Values<typeof outputSetting>
@@ -45,6 +45,8 @@ export async function framework({ options, operands, terminal }: Invocation<Opti
   let program: Program | undefined
   let summary: Summary | undefined
   let exitCode: number | undefined
+  const start = new AbortController()
+  let stop = () => start.abort()
   const run = async (testbed: Testbed) => {
     const httpPort = options.http_port || (await freePort(0))
     await startCluster(testbed, { agents, intervalMs, taskMs, httpPort })
@@ -70,13 +72,19 @@ export async function framework({ options, operands, terminal }: Invocation<Opti
     const ended = program?.ended.then((code) => {
       exitCode = code
     })
-    await watch(ended ?? new Promise(() => {}))
+    // From here on, Ctrl-C leaves the cluster running for a last sample.
+    const stopped = new Promise<void>((resolve) => {
+      stop = resolve
+    })
+    await watch(Promise.race([stopped, ended ?? stopped]))
     await program?.stop()
   }
   const show = (step: string, detail?: string) => progress.show(step, detail)
-  const isComplete = await untilInterrupted(terminal, (signal) =>
-    onThisHost({ signal, progress: show, openPort: options.port }, run),
-  ).finally(() => {
+  const isComplete = await untilInterrupted(terminal, async (signal) => {
+    signal.addEventListener('abort', () => stop())
+    await onThisHost({ signal: start.signal, progress: show, openPort: options.port }, run)
+    signal.throwIfAborted()
+  }).finally(() => {
     progress.clear()
     return program?.stop()
   })

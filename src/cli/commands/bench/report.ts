@@ -1,13 +1,20 @@
 /** The results of a benchmark as tables and charts. */
 import { hostname } from 'node:os'
+import { isDeepStrictEqual } from 'node:util'
 import { drawBars } from '../../../bench/bar-chart.ts'
 import type { Cpu } from '../../../bench/measure.ts'
-import type { Case, CaseResult, Plan } from '../../../bench/plan.ts'
+import type { Plan } from '../../../bench/plan.ts'
+import type { MedianResult } from '../../../bench/repeats.ts'
 import { figure } from '../../../bench/testbed.ts'
 import { renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { version } from '../../../version.ts'
+import { type Comparison, compare, type Saved } from './comparison.ts'
+import { namesOf, percent } from './names.ts'
 import { placementOf } from './orders.ts'
+import { warningsOf } from './warnings.ts'
+
+type Result = MedianResult & { readonly compared?: Comparison }
 
 /** As in `-o json`. */
 export interface Report {
@@ -15,16 +22,29 @@ export interface Report {
   readonly version: string
   /** Part -> the host that ran it. */
   readonly hosts: Readonly<Record<string, string>>
-  readonly results: readonly CaseResult[]
+  readonly results: readonly Result[]
+  /** The release of the saved run. */
+  readonly compared_version?: string
+  readonly warnings: readonly string[]
 }
 
-/** @param hosts those of the tasks, in their order */
+/** @param names the hosts of the tasks, in their order */
 export function reportOf(
   plan: Plan,
-  results: readonly CaseResult[],
-  hosts: readonly string[] = [hostname()],
+  medians: readonly MedianResult[],
+  names: readonly string[] = [hostname()],
+  saved?: Saved,
 ): Report {
-  return { benchmark: plan.benchmark, version, hosts: placementOf(plan, hosts), results }
+  const hosts = placementOf(plan, names)
+  const results = medians.map((result) => {
+    const compared = saved && compare(result, saved)
+    return { ...result, ...(compared && { compared }) }
+  })
+  const warnings = warningsOf(results)
+  if (saved && !isDeepStrictEqual(saved.hosts, hosts))
+    warnings.push('The saved run was on other hosts, which may explain a change.')
+  const ofSaved = saved && { compared_version: saved.version }
+  return { benchmark: plan.benchmark, version, hosts, results, ...ofSaved, warnings }
 }
 
 type Screen = Pick<Terminal, 'color' | 'columns'>
@@ -36,56 +56,14 @@ const latencies = {
   entities: 'from a request to its answer',
 }
 
-export function several(count: number, word: string): string {
-  return `${figure(count)} ${word}${count === 1 ? '' : 's'}`
-}
-
-function wordsOf(given: Case): string[] {
-  const inFlight = 'in_flight' in given ? [`${figure(given.in_flight ?? 0)} in flight`] : []
-  if ('entities' in given) {
-    const { entities, bytes } = given
-    return [
-      entities === 1 ? '1 entity' : `${figure(entities)} entities`,
-      `${figure(bytes)} B`,
-      ...inFlight,
-    ]
-  }
-  if ('nodes' in given)
-    return [several(given.nodes, 'node'), `${figure(given.bytes)} B`, inFlight[0] ?? 'one way']
-  const { agents, frameworks, transport, interval_ms } = given
-  const way = {
-    nats: 'NATS',
-    'nats-json': 'NATS with JSON',
-    json: 'HTTP with JSON',
-    protobuf: 'HTTP with protobuf',
-  }[transport]
-  const cluster = [several(agents, 'agent'), several(frameworks, 'framework')]
-  return [...cluster, way, `interval ${figure(interval_ms)} ms`, ...inFlight]
-}
-
-/** What all cases have in common, and what sets each apart. The first word names a single case. */
-export function namesOf(cases: readonly Case[]): {
-  readonly common: string
-  readonly own: string[]
-} {
-  const words = cases.map(wordsOf)
-  const [first = []] = words
-  const differs = first.map((word, at) => words.some((each) => each[at] !== word))
-  if (!differs.includes(true)) differs[0] = true
-  return {
-    common: first.filter((_, at) => !differs[at]).join(', '),
-    own: words.map((each) => each.filter((_, at) => differs[at]).join(', ')),
-  }
-}
-
 export function renderReport(report: Report, screen: Screen): string {
-  const { benchmark, results } = report
+  const { benchmark, results, compared_version, warnings } = report
   const { common, own } = namesOf(results)
   const { bold, dim } = screen.color
   const table = (
     title: string,
     head: readonly string[],
-    cells: (result: CaseResult) => string[] | undefined,
+    cells: (result: Result) => string[] | undefined,
   ) => {
     const rows = results.flatMap((result, at) => {
       const row = cells(result)
@@ -105,10 +83,11 @@ export function renderReport(report: Report, screen: Screen): string {
   return [
     `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n`,
     table(
-      'Rate',
-      ['PER SECOND', 'SPREAD', 'BARE NATS', 'RATIO'],
-      ({ per_second, spread, bare_nats }) => [
+      `Rate, ${statisticOf(results)}`,
+      ['PER SECOND', 'ALL RUNS', 'SPREAD', 'BARE NATS', 'RATIO'],
+      ({ per_second, runs, spread, bare_nats }) => [
         figure(per_second),
+        runs.length > 1 ? `${figure(Math.min(...runs))} to ${figure(Math.max(...runs))}` : '-',
         `±${percent(spread)}`,
         bare_nats ? figure(bare_nats.per_second) : '-',
         bare_nats ? percent(bare_nats.ratio) : '-',
@@ -124,9 +103,28 @@ export function renderReport(report: Report, screen: Screen): string {
       parts.map((part) => part.toUpperCase()),
       ({ cpu }) => parts.map((part) => cpuText(cpu[part])),
     ),
+    ...(compared_version === undefined
+      ? []
+      : [table(`Beside the saved run of ${compared_version}`, ['SAVED', 'NOW', 'CHANGE'], changeOf)]),
     renderChart(results, screen),
-    ...adviceOn(results),
+    ...warnings.map((warning) => `${warning.replaceAll('. ', '.\n')}\n`),
   ].join('\n')
+}
+
+/** After an interruption, the last cases have a run less. */
+function statisticOf(results: readonly Result[]): string {
+  const counts = [...new Set(results.map(({ runs }) => runs.length))].sort((a, b) => a - b)
+  return counts.at(-1) === 1 ? 'one run' : `median of ${counts.join(' or ')} runs`
+}
+
+function changeOf({ per_second, compared }: Result): string[] {
+  if (compared === undefined) return ['-', figure(per_second), '-']
+  return [figure(compared.per_second), figure(per_second), changeText(compared)]
+}
+
+function changeText({ ratio, within_noise }: Comparison): string {
+  const change = `${ratio < 1 ? '-' : '+'}${percent(Math.abs(ratio - 1))}`
+  return within_noise ? `${change}, within the noise` : change
 }
 
 function hostsText({ hosts }: Report): string {
@@ -136,53 +134,35 @@ function hostsText({ hosts }: Report): string {
   return `Hosts: ${names.map((name) => `${partsOn(name).join(' and ')} on ${name}`).join(', ')}.`
 }
 
-/** A rate near agents / interval says nothing about the master. */
-function adviceOn(results: readonly CaseResult[]): string[] {
-  const { own } = namesOf(results)
-  const lines = results.flatMap((result, at) => {
-    if (!('offers_per_event' in result)) return []
-    const most = (result.agents * 1000) / result.interval_ms
-    if (result.per_second < 0.7 * most) return []
-    return `With ${own[at]}, the interval allows only ${figure(most)} offers/s.\n`
-  })
-  return lines.length === 0
-    ? []
-    : [`${lines.join('')}For the master's limit, use more --agents or a shorter --interval.\n`]
-}
-
 function cpuText(cpu: Cpu | undefined): string {
   if (cpu === undefined || !Number.isFinite(cpu.cores)) return '-'
   return `${rounded(cpu.microseconds_each)} µs (${percent(cpu.cores)})`
-}
-
-export function percent(fraction: number): string {
-  return `${(100 * fraction).toFixed(fraction > 0 && fraction < 0.01 ? 1 : 0)}%`
 }
 
 function rounded(value: number): string {
   return value >= 1000 ? figure(value) : value.toLocaleString('en', { maximumSignificantDigits: 3 })
 }
 
-function groupsOf(results: readonly CaseResult[]) {
+/** Bare NATS has no bar, because it would dwarf the others. */
+function groupsOf(results: readonly Result[]) {
   const { own } = namesOf(results)
-  return results.map(({ per_second, bare_nats, unit }, at) => ({
-    name: own[at]!,
-    bars: [
-      { value: per_second, label: `${figure(per_second)} ${unit}/s`, isReference: false },
-      ...(bare_nats === undefined
-        ? []
-        : [
-            {
-              value: bare_nats.per_second,
-              label: `${figure(bare_nats.per_second)} bare NATS`,
-              isReference: true,
-            },
-          ]),
-    ],
-  }))
+  return results.map(({ per_second, bare_nats, unit, compared }, at) => {
+    const bars = [{ value: per_second, label: `${figure(per_second)} ${unit}/s`, isReference: false }]
+    if (compared !== undefined) {
+      const label = `${figure(compared.per_second)} saved`
+      bars.push({ value: compared.per_second, label, isReference: true })
+    }
+    const remark = [
+      compared && changeText(compared),
+      bare_nats && `${percent(bare_nats.ratio)} of bare NATS`,
+    ]
+      .filter(Boolean)
+      .join('; ')
+    return { name: own[at]!, bars, ...(remark && { remark }) }
+  })
 }
 
-function renderChart(results: readonly CaseResult[], { color, columns }: Screen): string {
+function renderChart(results: readonly Result[], { color, columns }: Screen): string {
   const groups = groupsOf(results)
   const all = groups.flatMap(({ bars }) => bars)
   const largest = Math.max(...all.map(({ value }) => value))
@@ -200,13 +180,18 @@ function renderChart(results: readonly CaseResult[], { color, columns }: Screen)
 }
 
 /** The text of an SVG file. */
-export function drawReport({ benchmark, results }: Report): string {
+export function drawReport({ benchmark, results, warnings }: Report): string {
   const what = {
     offers: 'Offers',
     tasks: 'Tasks',
     actors: 'Messages and requests',
     entities: 'Turns',
   }[benchmark]
-  const subtitle = namesOf(results).common
-  return drawBars({ title: `${what} per second`, subtitle, groups: groupsOf(results) })
+  const agents = results.some((each) => 'agents' in each) ? ' Agents are simulated.' : ''
+  return drawBars({
+    title: `${what} per second`,
+    subtitle: namesOf(results).common,
+    groups: groupsOf(results),
+    notes: [`Each bar: ${statisticOf(results)}.${agents}`, ...warnings],
+  })
 }

@@ -3,17 +3,20 @@ import { accessSync, constants, statSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { type CaseResult, type Plan, type RunEvent, runPlan } from '../../../bench/plan.ts'
+import { inRounds, mediansOf } from '../../../bench/repeats.ts'
 import { figure, onThisHost } from '../../../bench/testbed.ts'
 import { type ConnectionOptions, withCluster } from '../../../cluster/connection.ts'
 import { freePort } from '../../../host/up/occupied.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Invocation, Outcome } from '../../options/command.ts'
+import { readSaved } from './comparison.ts'
 import { untilInterrupted } from './interruption.ts'
+import { namesOf } from './names.ts'
 import { runOnCluster } from './on-cluster.ts'
 import { actorsPlan, entitiesPlan, offersPlan, tasksPlan } from './plans.ts'
 import { Progress } from './progress.ts'
-import { drawReport, namesOf, renderReport, reportOf } from './report.ts'
+import { drawReport, renderReport, reportOf } from './report.ts'
 import type {
   actorsSettings,
   entitiesSettings,
@@ -26,7 +29,10 @@ export { framework } from './own-framework.ts'
 export { worker } from './worker.ts'
 
 interface Common extends ConnectionOptions, Values<typeof outputSetting> {
+  readonly runs: number
   readonly chart: string
+  readonly save: string
+  readonly compare: string
   readonly on_cluster: boolean
 }
 
@@ -57,10 +63,13 @@ async function run(plan: Plan, { options, terminal, sources }: Invocation<Common
       `${misplaced} applies only to --on-cluster`,
       'A benchmark always has its own broker and master. With --on-cluster, they run on the hosts of your cluster.',
     )
-  if (options.chart !== '') checkWritable(options.chart)
+  if (options.chart !== '') checkWritable('--chart', options.chart)
+  if (options.save !== '') checkWritable('--save', options.save)
+  const saved = options.compare === '' ? undefined : readSaved(options.compare, plan)
+  const rounds = inRounds(plan, options.runs)
   const progress = new Progress(terminal)
   const results: CaseResult[] = []
-  const { own } = namesOf(plan.cases)
+  const { own } = namesOf(rounds.cases)
   const hear = (event: RunEvent) => {
     const number = own.length > 1 ? `[${results.length + 1}/${own.length}] ` : ''
     const name = `${number}${own[results.length]}`
@@ -77,29 +86,30 @@ async function run(plan: Plan, { options, terminal, sources }: Invocation<Common
     const isComplete = await untilInterrupted(terminal, (signal) =>
       options.on_cluster
         ? withCluster(options, (client) =>
-            runOnCluster(client, plan, { signal, progress, placed, hear }),
+            runOnCluster(client, rounds, { signal, progress, placed, hear }),
           )
-        : onThisHost({ signal }, (testbed) => runPlan(testbed, plan, () => freePort(0), hear)),
+        : onThisHost({ signal }, (testbed) => runPlan(testbed, rounds, () => freePort(0), hear)),
     )
     return isComplete ? exitCodes.ok : exitCodes.interrupted
   } finally {
     progress.clear()
     // What was measured before a failure is still worth having.
     if (results.length > 0) {
-      const report = reportOf(plan, results, hosts)
+      const report = reportOf(plan, mediansOf(plan, results), hosts, saved)
       terminal.out(options.output === 'json' ? renderJson(report) : renderReport(report, terminal))
       if (options.chart !== '') writeFileSync(options.chart, drawReport(report))
+      if (options.save !== '') writeFileSync(options.save, renderJson(report))
     }
   }
 }
 
 /** Before the run, which may be long. */
-function checkWritable(path: string): void {
+function checkWritable(flag: string, path: string): void {
   try {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found?.isDirectory()) throw new Error('it is a directory')
     accessSync(found ? path : dirname(resolve(path)), constants.W_OK)
   } catch (error) {
-    throw usage(`--chart: cannot write ${path}: ${(error as Error).message}`)
+    throw usage(`${flag}: cannot write ${path}: ${(error as Error).message}`)
   }
 }

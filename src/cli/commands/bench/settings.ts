@@ -1,5 +1,6 @@
 /** The options of the benchmarks. */
 import Type from 'typebox'
+import { usualRuns } from '../../../bench/repeats.ts'
 
 /** A string, so that a flag, a variable and a key of the file all take `1,10,100`. */
 const list = (description: string, standard: string) =>
@@ -10,6 +11,8 @@ const time = (description: string, standard: string) =>
 
 const port = (description: string) =>
   Type.Integer({ description, default: 0, minimum: 0, maximum: 65_535, placeholder: 'PORT' })
+
+const file = (description: string) => Type.String({ description, default: '', placeholder: 'FILE' })
 
 export const outputSetting = {
   output: Type.Enum(['table', 'wide', 'json', 'name'], {
@@ -22,12 +25,16 @@ export const outputSetting = {
 
 const ofAll = (duration: string, sweep: string) => ({
   duration: time('how long each measurement lasts', duration),
-  sweep: Type.Boolean({ description: `measure with ${sweep}`, default: false }),
-  chart: Type.String({
-    description: 'also write the chart to this SVG file',
-    default: '',
-    placeholder: 'FILE',
+  runs: Type.Integer({
+    description: 'how often each combination is measured; the median run counts',
+    default: usualRuns,
+    minimum: 1,
+    maximum: 25,
   }),
+  sweep: Type.Boolean({ description: `measure with ${sweep}`, default: false }),
+  chart: file('also write the chart to this SVG file'),
+  save: file('also write the result to this JSON file'),
+  compare: file('compare with the result in this file, from --save or -o json'),
   on_cluster: Type.Boolean({
     description: 'run the parts as tasks on different hosts of the cluster',
     default: false,

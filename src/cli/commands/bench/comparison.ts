@@ -1,0 +1,74 @@
+/** Compares results with those of a saved run. */
+import { readFileSync } from 'node:fs'
+import Type, { type Static } from 'typebox'
+import Value from 'typebox/value'
+import { usage } from '../../../base/command-error.ts'
+import type { Case, Plan } from '../../../bench/plan.ts'
+import { namesOf, wordsOf } from './names.ts'
+
+const Rate = Type.Object({
+  per_second: Type.Number({ exclusiveMinimum: 0 }),
+  spread: Type.Number(),
+  /** Absent in the results of 0.4.0. */
+  runs: Type.Optional(Type.Array(Type.Number())),
+})
+type Measured = Omit<Static<typeof Rate>, 'runs'> & { readonly runs?: readonly number[] }
+
+const Saved = Type.Object({
+  benchmark: Type.String(),
+  version: Type.String(),
+  hosts: Type.Record(Type.String(), Type.String()),
+  results: Type.Array(Rate),
+})
+export type Saved = Static<typeof Saved>
+
+/** As in `-o json`. */
+export interface Comparison {
+  /** Of the saved run. */
+  readonly per_second: number
+  /** The new rate as a multiple of that. */
+  readonly ratio: number
+  /** Whether the ranges of the two measurements overlap. */
+  readonly within_noise: boolean
+}
+
+/** @throws CommandError USAGE unless the file has a result for a case of the plan */
+export function readSaved(path: string, { benchmark, cases }: Plan): Saved {
+  const refusal = (problem: string) =>
+    usage(`--compare: ${problem}`, `To save a run: meseta bench ${benchmark} --save FILE`)
+  let saved: unknown
+  try {
+    saved = JSON.parse(readFileSync(path, 'utf8'))
+  } catch (error) {
+    throw refusal(`cannot read ${path}: ${(error as Error).message}`)
+  }
+  if (!Value.Check(Saved, saved) || saved.benchmark !== benchmark || saved.results.length === 0)
+    throw refusal(`${path} is not a result of "meseta bench ${benchmark}"`)
+  if (cases.some((each) => resultFor(saved, each))) return saved
+  const { own, common } = namesOf(saved.results as unknown as Case[])
+  throw refusal(`${path} has only other options: ${own.join('; ')}${common && ` with ${common}`}`)
+}
+
+/** Undefined if the saved run has no result with the same options. */
+export function compare(
+result: Case & Measured, saved: Saved): Comparison | undefined {
+  const before = resultFor(saved, result)
+  if (before === undefined) return undefined
+  const [then, now] = [rangeOf(before), rangeOf(result)]
+  return {
+    per_second: before.per_second,
+    ratio: result.per_second / before.per_second,
+    within_noise: now.low <= then.high && then.low <= now.high,
+  }
+}
+
+function resultFor({ results }: Saved, wanted: Case): Measured | undefined {
+  const words = wordsOf(wanted).join()
+  return results.find((each) => wordsOf(each as unknown as Case).join() === words)
+}
+
+/** From the slowest run to the fastest. A single run has only its windows. */
+function rangeOf({ per_second, spread, runs = [] }: Measured) {
+  const rates = runs.length > 1 ? runs : [per_second * (1 - spread), per_second * (1 + spread)]
+  return { low: Math.min(...rates), high: Math.max(...rates) }
+}
