@@ -22,7 +22,7 @@ export interface SchedulerCallbacks {
   /** Accept or decline every offer; otherwise it is held until it is rescinded. */
   offers?(offers: readonly Offer[], driver: Driver): void
   /**
-   * No agent can ever satisfy these needs of `driver.request`. They stay valid, because a suitable
+   * No agent can ever satisfy these needs of `driver.want`. They stay valid, because a suitable
    * agent may join.
    */
   unsatisfiable?(all: readonly Unsatisfiable[], driver: Driver): void
@@ -67,7 +67,7 @@ export interface SchedulerOptions {
   readonly reuseId?: boolean
   readonly suppressedRoles?: readonly string[]
   /**
-   * Needs of the first tasks, so that the first offers have the right size. Use `driver.request`
+   * Needs of the first tasks, so that the first offers have the right size. Use `driver.want`
    * later.
    */
   readonly needs?: readonly Need[]

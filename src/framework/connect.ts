@@ -1,14 +1,13 @@
 /** Runs a scheduler on its own node: everything that a framework's program needs. */
 
 import { defaultCluster } from '../../protocol/subjects.ts'
-import { frameworkVariables } from '../../protocol/task-logins.ts'
-import { ownerLabel } from '../../protocol/usage.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
 import { type TlsFiles, tlsOption } from '../adapters/nats/tls-files.ts'
 import { type Ports, startNode } from '../runtime/index.ts'
 import { CallError, type Driver } from './driver.ts'
+import { readLogin, underLogin } from './login.ts'
 import {
   SCHEDULER_ID,
   type SchedulerCallbacks,
@@ -42,6 +41,8 @@ export interface SchedulerConnectOptions extends SchedulerOptions, ClusterOption
 export interface Connected {
   readonly driver: Driver
   readonly frameworkId: string
+  /** What its reservations and volumes must name: `framework.principal`, else the name of its login. */
+  readonly principal?: string
   /**
    * Resolves when the framework was torn down or closed. Rejects with a CallError when the master
    * ended it, or with an exception of a callback. The connection is then closed, so that the
@@ -69,6 +70,8 @@ export interface Connected {
  */
 export async function connectScheduler(options: SchedulerConnectOptions): Promise<Connected> {
   const { ports, cluster } = clusterOf(options)
+  const login = options.ports ? undefined : await readLogin(ports, credentialsOf(options, ports))
+  const allowed = await underLogin(options, login, ports, cluster)
   let settle: { resolve(): void; reject(error: unknown): void } | undefined
   const ended = new Promise<void>((resolve, reject) => {
     settle = { resolve, reject }
@@ -78,7 +81,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
   let driver: Driver | undefined
   const thrown: unknown[] = []
   const callbacks = noting(options.callbacks, (error) => thrown.push(error))
-  const spec = scheduler({ ...asTask(options, ports.host.env()), callbacks }, (started) => {
+  const spec = scheduler({ ...allowed, callbacks }, (started) => {
     driver = started
   })
   let crash = () => {}
@@ -124,25 +127,8 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
     await leave()
     settle?.resolve()
   }
-  return { driver, frameworkId: driver.frameworkId, ended, close }
-}
-
-/** The login of a task is for one id and one role, so these are the defaults there. */
-function asTask(
-  options: SchedulerOptions,
-  env: Readonly<Record<string, string | undefined>>,
-): SchedulerOptions {
-  const [id, role] = [env[frameworkVariables.id], env[frameworkVariables.role]]
-  const { framework } = options
-  if (!id || !role || framework.id !== undefined) return options
-  const isMultiRole = framework.capabilities?.some(({ type }) => type === 'MULTI_ROLE')
-  const hasRole = framework.role !== undefined || framework.roles !== undefined
-  const own = hasRole ? {} : isMultiRole ? { roles: [role] } : { role }
-  const owner = env[frameworkVariables.owner]
-  const labels = [...(framework.labels?.labels ?? []), { key: ownerLabel, value: owner ?? '' }]
-  const info = { ...framework, id: { value: id }, ...own, ...(owner && { labels: { labels } }) }
-  // An earlier instance may have torn it down.
-  return { reuseId: true, ...options, framework: info }
+  const principal = options.framework.principal ?? login?.name
+  return { driver, frameworkId: driver.frameworkId, ended, close, ...(principal && { principal }) }
 }
 
 /** The same callbacks, which also record their exceptions. */
@@ -172,19 +158,21 @@ export function clusterOf({ cluster, ports: given, ...broker }: ClusterOptions):
   return { ports, cluster: cluster ?? ports.host.env().MESETA_CLUSTER ?? defaultCluster }
 }
 
-function realPorts({ servers, credentialsFile, tls }: ClusterOptions): Ports {
-  const log = { level: 'warn' } as const
-  const login = (path: string | undefined) => (path ? { credentialsFile: path } : {})
-  const transport = natsTransport({
-    servers: servers ?? [],
-    ...login(credentialsFile),
-    ...tlsOption(tls ?? {}),
-  })
-  const ports = systemPorts({ transport, log })
-  if (servers !== undefined) return ports
-  const env = ports.host.env()
+function realPorts(options: ClusterOptions): Ports {
+  const { servers, tls } = options
+  // The environment is a port too, so the transport is replaced once that can be read.
+  const ports = systemPorts({ transport: natsTransport({ servers: [] }), log: { level: 'warn' } })
+  const env = servers === undefined ? ports.host.env() : {}
   const files = { ca: env.MESETA_NATS_CA, cert: env.MESETA_NATS_CERT, key: env.MESETA_NATS_KEY }
-  const given = { servers: splitAddresses(env.MESETA_NATS_URL ?? ''), ...tlsOption(tls ?? files) }
-  const path = credentialsFile ?? env.MESETA_NATS_CREDENTIALS
-  return { ...ports, transport: natsTransport({ ...given, ...login(path) }) }
+  const credentialsFile = credentialsOf(options, ports)
+  const transport = natsTransport({
+    servers: servers ?? splitAddresses(env.MESETA_NATS_URL ?? ''),
+    ...tlsOption(tls ?? files),
+    ...(credentialsFile && { credentialsFile }),
+  })
+  return { ...ports, transport }
+}
+
+function credentialsOf({ servers, credentialsFile }: ClusterOptions, { host }: Ports) {
+  return credentialsFile ?? (servers === undefined ? host.env().MESETA_NATS_CREDENTIALS : undefined)
 }

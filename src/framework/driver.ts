@@ -14,7 +14,7 @@ import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
-import { documentOf, type Need, type Unsatisfiable } from './needs.ts'
+import { asksForMore, documentOf, type Need, type Unsatisfiable } from './needs.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
@@ -37,7 +37,10 @@ export class Driver {
   readonly #callSubject: string
   readonly #tasks: KnownTasks
   readonly #operations: KnownOperations
+  readonly #roles: readonly string[]
   #needs: readonly Need[] | undefined
+  /** The needs of `want`, until the author suppresses or revives by hand. */
+  #wanted: readonly Need[] | undefined
   #wantsWholeOffers = false
   #turn = false
   #enter: RunInTurn | undefined
@@ -51,7 +54,9 @@ export class Driver {
     callSubject: string,
     tasks: KnownTasks,
     operations: KnownOperations,
+    roles: readonly string[] = ['*'],
   ) {
+    this.#roles = roles
     this.#cx = cx
     this.frameworkId = frameworkId
     this.#callSubject = callSubject
@@ -114,10 +119,47 @@ export class Driver {
   }
 
   /**
-   * Describes the next tasks. The framework is then offered only agents with room for one of them,
-   * and no more than all of them can use. Call it again after changes, such as a launch. `[]`
-   * returns to offers of everything that is free. The callback `unsatisfiable` gets needs that no
-   * agent can ever satisfy. With `dryRun` that is the only effect, and offers do not change.
+   * Says which tasks the framework still wants to launch. Offers then fit them, and stop while it
+   * wants none. Call it after each change, such as a launch. It also holds after a failover.
+   */
+  want(needs: readonly Need[], { wholeOffers = false } = {}): void {
+    const before = this.#wanted ?? []
+    const wanted = needs.filter(({ count = 1 }) => count > 0).map((need) => ({ ...need }))
+    this.#wanted = wanted
+    // First, because a role without a request is offered everything.
+    this.#suppressIdle()
+    this.request(wanted, { wholeOffers })
+    // REVIVE clears the filters, so for the same needs it would only bring back declined offers.
+    this.#reviveFor(wanted.filter((need) => asksForMore(need, before)))
+  }
+
+  #suppressIdle(): void {
+    const roles = this.idleRoles ?? []
+    if (roles.length === 0 || this.streamId === undefined) return
+    this.call({ ...this.#call('SUPPRESS'), suppress: { roles } })
+  }
+
+  #reviveFor(needs: readonly Need[]): void {
+    const roles = this.#rolesOf(needs)
+    if (roles.length === 0 || this.streamId === undefined) return
+    this.call({ ...this.#call('REVIVE'), revive: { roles } })
+  }
+
+  #rolesOf(needs: readonly Need[]): string[] {
+    return this.#roles.filter((own) => needs.some(({ role = own }) => role === own))
+  }
+
+  /** The roles that want nothing, for the next subscription. Undefined unless `want` decides that. */
+  get idleRoles(): string[] | undefined {
+    const busy = this.#wanted && this.#rolesOf(this.#wanted)
+    return busy && this.#roles.filter((role) => !busy.includes(role))
+  }
+
+  /**
+   * Only the REQUEST of `want`: it neither stops nor resumes offers. The framework is offered only
+   * agents with room for one of the tasks, and no more than all of them can use. `[]` returns to
+   * offers of everything that is free. The callback `unsatisfiable` gets needs that no agent can
+   * ever satisfy. With `dryRun` that is the only effect, and offers do not change.
    *
    * A master that preempts makes room for the needs of a role below its share. With `wholeOffers`
    * it does so, too, but keeps offering everything that is free.
@@ -135,11 +177,13 @@ export class Driver {
 
   /** Resumes offers for these roles (all, if none is named), and clears all filters. */
   revive(roles: readonly string[] = []): void {
+    this.#wanted = undefined
     this.call({ ...this.#call('REVIVE'), revive: { roles: [...roles] } })
   }
 
-  /** Stops offers for these roles (all, if none is named) until `revive`. */
+  /** Stops offers for these roles (all, if none is named) until `revive` or `want`. */
   suppress(roles: readonly string[] = []): void {
+    this.#wanted = undefined
     this.call({ ...this.#call('SUPPRESS'), suppress: { roles: [...roles] } })
   }
 
@@ -211,10 +255,12 @@ export class Driver {
 
   /**
    * The scheduler calls this itself after each subscription, because the answer to SUBSCRIBE does
-   * not check needs.
+   * not check needs, and they may have changed while it was under way.
    */
   repeatRequest(): void {
+    this.#suppressIdle()
     if (this.#needs !== undefined) this.#request(this.#needs, false)
+    this.#reviveFor(this.#wanted ?? [])
   }
 
   #request(needs: readonly Need[], dryRun: boolean): void {

@@ -31,6 +31,14 @@ export interface Unsatisfiable {
   readonly reason: string
 }
 
+/** Whether no earlier need has as many tasks of this kind. */
+export function asksForMore(need: Need, before: readonly Need[]): boolean {
+  const kindOf = (each: Need) => JSON.stringify(documentOf({ ...each, count: 1 }))
+  const countOf = ({ count = Number.POSITIVE_INFINITY }: Need) => count
+  const kind = kindOf(need)
+  return !before.some((each) => countOf(each) >= countOf(need) && kindOf(each) === kind)
+}
+
 export function documentOf(need: Need): Document {
   const { count, on = {}, notOn = {}, agentId, together, role } = need
   const constraints = [

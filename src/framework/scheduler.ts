@@ -27,6 +27,7 @@ import { CallError, Driver } from './driver.ts'
 import { giveOffers, handle } from './events.ts'
 import { KnownOperations } from './known-operations.ts'
 import { KnownTasks } from './known-tasks.ts'
+import { isMultiRole } from './login.ts'
 import { OldTasks } from './old-tasks.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 import { RECONCILE_FIRST_MS, startUpkeep, watchHeartbeat } from './upkeep.ts'
@@ -175,7 +176,9 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
     tasks.launched(taskId, agentId, cx.monotonic())
   }
   const operations = new KnownOperations()
-  const driver = new Driver(cx, frameworkId, callSubject, tasks, operations)
+  const { role = '*', roles = [] } = options.framework
+  const ownRoles = isMultiRole(options.framework) ? roles : [role]
+  const driver = new Driver(cx, frameworkId, callSubject, tasks, operations, ownRoles)
   const { oldTasksMs = 30_000, callbacks } = options
   if (options.needs !== undefined) driver.request(options.needs)
   driver.onUnsatisfiable = (all) => callbacks.unsatisfiable?.(all, driver)
@@ -248,7 +251,7 @@ function subscribe(state: SchedulerState, cx: Context): void {
     framework_id: id,
     subscribe: {
       framework_info: { ...state.options.framework, id },
-      suppressed_roles: [...(state.options.suppressedRoles ?? [])],
+      suppressed_roles: state.driver.idleRoles ?? [...(state.options.suppressedRoles ?? [])],
       ...(requests.length > 0 && { requests }),
       // Later, it would undo a teardown by an operator.
       ...(state.options.reuseId === true && state.epoch === 0 && { reuse_id: true }),

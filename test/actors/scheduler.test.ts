@@ -540,4 +540,56 @@ test('it launches a group as a whole, on an agent with room for all of its tasks
   await w.stop()
 })
 
+const worker = { cpus: 1, mem: 32 }
+
+/** The calls since the last look that decide about offers, as in `REQUEST 2`. */
+function callsForOffers({ calls }: FakeMaster): string[] {
+  return calls.splice(0).flatMap(({ type, request, suppress, revive, subscribe }) => {
+    const counts = request?.requests.map(({ count }: Document) => count)
+    const details = counts ?? (suppress ?? revive)?.roles ?? subscribe?.suppressed_roles
+    return details ? [type, ...details].join(' ') : []
+  })
+}
+
+test('wanting nothing suppresses, wanting more revives, and wanting less keeps the filters', async () => {
+  const { w, master, turn } = await setUp()
+  await w.settle()
+  master.calls.length = 0
+  const want = async (count: number) => {
+    await turn((driver) => driver.want([{ ...worker, count }]))
+    return callsForOffers(master)
+  }
+  assert.equal(await want(2), ['REQUEST 2', 'REVIVE *'])
+  assert.equal(await want(2), ['REQUEST 2'])
+  assert.equal(await want(1), ['REQUEST 1'])
+  assert.equal(await want(0), ['SUPPRESS *', 'REQUEST'])
+  assert.equal(await want(1), ['REQUEST 1', 'REVIVE *'])
+  await turn((driver) => driver.suppress())
+  assert.equal(await want(1), ['SUPPRESS', 'REQUEST 1', 'REVIVE *'])
+  await w.stop()
+})
+
+test('a role that wants nothing stays suppressed under a new leader', async () => {
+  const capabilities = [{ type: 'MULTI_ROLE' as const }]
+  const framework = { name: 'test', user: 'root', id: { value: ID }, roles: ['a', 'b'], capabilities }
+  const { w, master, turn } = await setUp({ framework, suppressedRoles: ['a'] })
+  await w.settle()
+  await turn((driver) => driver.want([{ ...worker, count: 3, role: 'a' }]))
+  assert.equal(callsForOffers(master), ['SUBSCRIBE a', 'SUPPRESS b', 'REQUEST 3', 'REVIVE a'])
+  await master.announceLeader(2)
+  assert.equal(callsForOffers(master), ['SUBSCRIBE b', 'SUPPRESS b', 'REQUEST 3', 'REVIVE a'])
+  await w.stop()
+})
+
+test('a request alone does not end a suppression', async () => {
+  const { w, master, turn } = await setUp()
+  await w.settle()
+  await turn((driver) => {
+    driver.suppress()
+    driver.request([{ ...worker, count: 1 }])
+  })
+  assert.equal(callsForOffers(master), ['SUBSCRIBE', 'SUPPRESS', 'REQUEST 1'])
+  await w.stop()
+})
+
 test.run()

@@ -12,6 +12,11 @@ export interface UserToken {
   readonly exp?: number
 }
 
+/** The token in a `.creds` file; empty if it has none. */
+export function tokenIn(credentials: string): string {
+  return /^[\w-]+\.[\w-]+\.[\w-]+$/m.exec(credentials)?.[0] ?? ''
+}
+
 export function readUserToken(jwt: string): UserToken {
   try {
     const { name, nats, exp } = JSON.parse(

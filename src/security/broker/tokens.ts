@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto'
 import type { KeyPair } from '../../adapters/nats/nats-client.ts'
-import { issuedTag, privateInboxTag } from '../../adapters/nats/user-token.ts'
+import { issuedTag, privateInboxTag, tokenIn } from '../../adapters/nats/user-token.ts'
 import { base32 } from './keys.ts'
 
 /** The permissions of a role. `{{name()}}` is replaced by the name of the user. */
@@ -143,11 +143,6 @@ export function tagsOf(credentials: string): readonly unknown[] {
 /** A section of a `.creds` file, in the format of all NATS clients. */
 export function section(name: string, content: string): string {
   return `-----BEGIN ${name}-----\n${content}\n------END ${name}------\n`
-}
-
-/** The token in a `.creds` file; empty if it has none. */
-export function tokenIn(credentials: string): string {
-  return /^[\w-]+\.[\w-]+\.[\w-]+$/m.exec(credentials)?.[0] ?? ''
 }
 
 /** The claims of the token in a `.creds` file. */

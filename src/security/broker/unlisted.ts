@@ -2,7 +2,8 @@
 import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import type { Issued, Keys } from './accounts.ts'
 import { keyOf } from './keys.ts'
-import { claimsOf, tokenIn } from './tokens.ts'
+import { tokenIn } from '../../adapters/nats/user-token.ts'
+import { claimsOf } from './tokens.ts'
 
 /** The login that a token describes. Undefined unless the present key of the agents has signed it. */
 export function agentLoginOf({ roles, issued }: Keys, text: string): Issued | undefined {
