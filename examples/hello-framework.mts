@@ -2,16 +2,15 @@
  * A framework with the SDK: launches five commands where there is room, says what becomes of them, and
  * ends. Run it beside `meseta up`:
  *
- *     npx tsx examples/hello-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/hello-framework.mts
  */
 import { connectScheduler, type Driver, Room } from 'meseta'
-import type { Offer } from 'meseta/protocol'
+import { isTerminal, type Offer } from 'meseta/protocol'
 
-const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.1, mem: 32 }
 let launched = 0
 // A status may arrive twice.
-const finished = new Set<string>()
+const over = new Set<string>()
 
 function offers(all: readonly Offer[], driver: Driver): void {
   for (const offer of all) {
@@ -33,10 +32,9 @@ function offers(all: readonly Offer[], driver: Driver): void {
 }
 
 const { frameworkId, ended } = await connectScheduler({
-  ...(servers && { servers }),
   framework: {
     name: 'hello',
-    user: 'nobody',
+    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
     failover_timeout: 60,
     // Agents that have GPUs offer nothing to a framework without it.
     capabilities: [{ type: 'GPU_RESOURCES' }],
@@ -45,8 +43,8 @@ const { frameworkId, ended } = await connectScheduler({
     offers,
     update(status, driver) {
       console.log(`${status.task_id.value} ${status.state}`)
-      if (status.state === 'TASK_FINISHED') finished.add(status.task_id.value)
-      if (finished.size === 5) driver.teardown()
+      if (isTerminal(status.state)) over.add(status.task_id.value)
+      if (over.size === 5) driver.teardown()
     },
   },
 })

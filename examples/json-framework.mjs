@@ -1,18 +1,23 @@
 // A whole framework in plain JavaScript and JSON, with nothing but a NATS client:
-//     node examples/json-framework.mjs [nats://127.0.0.1:4222]
-import { randomUUID } from 'node:crypto'
-import { connect, JSONCodec } from 'nats'
+//     node examples/json-framework.mjs
+// On a secure cluster, use a framework's login called `json`, or `meseta framework run`.
+import { readFileSync } from 'node:fs'
+import { connect, credsAuthenticator, JSONCodec } from 'nats'
 
+/** A credentials file also has the certificate of the cluster's authority. */
+function loginFrom(path) {
+  if (!path) return {}
+  const file = readFileSync(path)
+  const ca = file.subarray(file.indexOf('-----BEGIN CERTIFICATE')).toString()
+  return { authenticator: credsAuthenticator(file), tls: { ca } }
+}
+
+const { env } = process
+const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
+const nc = await connect({ servers, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
+const cluster = env.MESETA_CLUSTER ?? 'meseta'
 const json = JSONCodec()
-// The client takes no credentials from an address, as in nats://user:password@host.
-const { host, username, password } = new URL(process.argv[2] ?? 'nats://127.0.0.1:4222')
-const [user = '', pass = ''] = [username, password].map(decodeURIComponent)
-const nc = await connect({
-  servers: host,
-  ...(pass ? { user, pass } : user ? { token: user } : {}),
-})
-const cluster = process.env.MESETA_CLUSTER ?? 'meseta'
-const id = { value: randomUUID() }
+const id = { value: env.MESETA_FRAMEWORK_ID ?? 'json' }
 const calls = `${cluster}.framework.${id.value}.call`
 const call = (body) => nc.publish(calls, json.encode({ framework_id: id, ...body }))
 let launched = false
@@ -20,19 +25,24 @@ let launched = false
 nc.subscribe(`${cluster}.framework.${id.value}.event`, {
   callback: (_error, message) => {
     const event = json.decode(message.data)
+    if (event.type === 'SUBSCRIBED') console.log('subscribed', id.value)
     if (event.type === 'OFFERS') event.offers.offers.forEach(onOffer)
     if (event.type === 'UPDATE') onUpdate(event.update.status)
   },
 })
 
-// Agents that have GPUs offer nothing to a framework without it.
-const capabilities = [{ type: 'GPU_RESOURCES' }]
-const subscribe = { framework_info: { user: 'nobody', name: 'json', id, capabilities } }
-const reply = await nc.request(
-  calls,
-  json.encode({ type: 'SUBSCRIBE', framework_id: id, subscribe }),
-)
-console.log('subscribed', json.decode(reply.data).framework_id.value)
+const framework_info = {
+  id,
+  name: 'json',
+  role: env.MESETA_FRAMEWORK_ROLE ?? '*',
+  user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
+  // Agents that have GPUs offer nothing to a framework without it.
+  capabilities: [{ type: 'GPU_RESOURCES' }],
+}
+const subscribe = { framework_info, reuse_id: true }
+const request = json.encode({ type: 'SUBSCRIBE', framework_id: id, subscribe })
+const { error } = (await nc.request(calls, request, { timeout: 10_000 })).json()
+if (error) throw new Error(error.message)
 
 function onOffer(offer) {
   if (launched) {

@@ -3,12 +3,11 @@
  * an inverse offer, moves to one that is not. Run it beside `meseta up --agents 2`, and
  * `meseta maintenance schedule HOST --in 1h` for the host that it names; it ends when it has moved:
  *
- *     npx tsx examples/moving-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/moving-framework.mts
  */
 import { connectScheduler, type Driver, type Preemption, Room } from 'meseta'
 import type { InverseOffer, Offer } from 'meseta/protocol'
 
-const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.1, mem: 32 }
 /** The agent that the service is on. */
 let home: Offer | undefined
@@ -46,10 +45,9 @@ function preemption({ role, taskIds }: Preemption, driver: Driver): void {
 }
 
 const { ended } = await connectScheduler({
-  ...(servers && { servers }),
   framework: {
     name: 'moving',
-    user: 'nobody',
+    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
     failover_timeout: 60,
     // Agents that have GPUs offer nothing to a framework without it.
     capabilities: [{ type: 'GPU_RESOURCES' }],

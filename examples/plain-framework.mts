@@ -1,24 +1,31 @@
 /**
  * A framework that uses nothing but a NATS client and MessagePack: what the SDK does, by hand.
  *
- *     npx tsx examples/plain-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/plain-framework.mts
+ *
+ * On a secure cluster, use a framework's login called `plain`, or `meseta framework run`.
  */
-import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { Packr } from 'msgpackr'
-import { connect } from 'nats'
+import { connect, credsAuthenticator } from 'nats'
 
 const packr = new Packr({ useRecords: false })
-// The client takes no credentials from an address, as in nats://user:password@host.
-const { host, username, password } = new URL(process.argv[2] ?? 'nats://127.0.0.1:4222')
-const [user = '', pass = ''] = [username, password].map(decodeURIComponent)
-const nc = await connect({
-  servers: host,
-  ...(pass ? { user, pass } : user ? { token: user } : {}),
-})
-const cluster = process.env.MESETA_CLUSTER ?? 'meseta'
 
-// A framework may pick its own id. Listening before subscribing, it misses nothing.
-const framework_id = { value: randomUUID() }
+/** A credentials file also has the certificate of the cluster's authority. */
+function loginFrom(path: string | undefined) {
+  if (!path) return {}
+  const file = readFileSync(path)
+  const ca = file.subarray(file.indexOf('-----BEGIN CERTIFICATE')).toString()
+  return { authenticator: credsAuthenticator(file), tls: { ca } }
+}
+
+const { env } = process
+const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
+const nc = await connect({ servers, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
+const cluster = env.MESETA_CLUSTER ?? 'meseta'
+
+// A login allows only one id. Listening before subscribing, the framework misses nothing.
+const framework_id = { value: env.MESETA_FRAMEWORK_ID ?? 'plain' }
 const callSubject = `${cluster}.framework.${framework_id.value}.call`
 const call = (body: object) => nc.publish(callSubject, packr.pack({ framework_id, ...body }))
 
@@ -39,13 +46,17 @@ const answer = await nc.request(
     framework_id,
     subscribe: {
       framework_info: {
-        user: 'nobody',
+        role: env.MESETA_FRAMEWORK_ROLE ?? '*',
+        user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
         name: 'plain',
         id: framework_id,
         capabilities: [{ type: 'GPU_RESOURCES' }],
       },
+      // An earlier run has torn down the framework with this id.
+      reuse_id: true,
     },
   }),
+  { timeout: 10_000 },
 )
 const reply = packr.unpack(answer.data)
 if (reply.error) throw new Error(`${reply.error.code}: ${reply.error.message}`)

@@ -2,12 +2,11 @@
  * A group of two tasks on one agent: a server, and a client that reaches it over loopback and knows its port from a
  * directory that both see. The server ends because the framework kills it. Run it beside `meseta up`:
  *
- *     npx tsx examples/pod-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/pod-framework.mts
  */
 import { connectScheduler, type Driver, Room } from 'meseta'
 import { isTerminal, type Offer } from 'meseta/protocol'
 
-const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.1, mem: 32 }
 let launched = false
 
@@ -50,10 +49,9 @@ function launch(offer: Offer, driver: Driver): void {
 }
 
 const { frameworkId, ended } = await connectScheduler({
-  ...(servers && { servers }),
   framework: {
     name: 'pod',
-    user: 'nobody',
+    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
     failover_timeout: 60,
     // Agents that have GPUs offer nothing to a framework without it.
     capabilities: [{ type: 'GPU_RESOURCES' }],

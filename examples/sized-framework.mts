@@ -1,21 +1,20 @@
 /**
  * A framework that says what its tasks need, and is offered just that. Run it beside `meseta up`:
  *
- *     npx tsx examples/sized-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/sized-framework.mts
  */
 import { connectScheduler, type Driver, Room } from 'meseta'
-import type { Offer } from 'meseta/protocol'
+import { isTerminal, type Offer } from 'meseta/protocol'
 
-const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.5, mem: 64 }
 /** Tasks to launch. */
 let missing = 3
+let launched = 0
 // A status may arrive twice.
 const running = new Set<string>()
 
 function ask(driver: Driver): void {
-  if (missing > 0) driver.request([{ ...need, count: missing }])
-  else driver.suppress()
+  driver.want([{ ...need, count: missing }])
 }
 
 function offers(all: readonly Offer[], driver: Driver): void {
@@ -23,7 +22,8 @@ function offers(all: readonly Offer[], driver: Driver): void {
     const room = new Room(offer)
     const tasks = []
     while (missing > 0 && room.lacks(need).length === 0) {
-      const id = `sized-${missing--}`
+      missing--
+      const id = `sized-${++launched}`
       running.add(id)
       const resources = room.take(need)
       const command = { value: 'sleep 1' }
@@ -39,10 +39,9 @@ function offers(all: readonly Offer[], driver: Driver): void {
 }
 
 const { ended } = await connectScheduler({
-  ...(servers && { servers }),
   framework: {
     name: 'sized',
-    user: 'nobody',
+    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
     failover_timeout: 60,
     // Agents that have GPUs offer nothing to a framework without it.
     capabilities: [{ type: 'GPU_RESOURCES' }],
@@ -52,7 +51,12 @@ const { ended } = await connectScheduler({
     unsatisfiable: ([first]) => console.log(`no agent can ever take a task: ${first?.reason}`),
     offers,
     update({ task_id, state }, driver) {
-      if (state === 'TASK_FINISHED') running.delete(task_id.value)
+      if (!isTerminal(state) || !running.delete(task_id.value)) return
+      // These are not the fault of the command, so another task takes its place.
+      if (state === 'TASK_KILLED' || state === 'TASK_LOST') {
+        missing++
+        ask(driver)
+      }
       if (running.size === 0 && missing === 0) driver.teardown()
     },
   },

@@ -3,14 +3,18 @@
  * lives. The number stands in a state, a replicated log that survives framework, masters and agents. Run it
  * beside `meseta up` and `meseta start --name s1 state`, twice:
  *
- *     npx tsx examples/state-framework.mts [nats://127.0.0.1:4222]
+ *     npx tsx examples/state-framework.mts
+ *
+ * On a secure cluster, the state's node and this program both need the login `actors` of one role:
+ *
+ *     meseta service run s1 --login actors --mem 256MB -- meseta start --name s1 state --work-dir state
+ *     meseta framework run numbered --login actors -- npx tsx examples/state-framework.mts
  */
 import { connectScheduler, connectState, type Driver, Room } from 'meseta'
 import type { Offer } from 'meseta/protocol'
 
-const servers = process.argv[2]?.split(',')
 const need = { cpus: 0.1, mem: 32 }
-const state = await connectState({ ...(servers && { servers }), nodes: ['s1'] })
+const state = await connectState({ nodes: ['s1'] })
 
 /** Takes three numbers that nobody else gets, whoever else runs. */
 async function takeNumbers(): Promise<number[]> {
@@ -44,10 +48,9 @@ function offers(all: readonly Offer[], driver: Driver): void {
 }
 
 const { ended } = await connectScheduler({
-  ...(servers && { servers }),
   framework: {
     name: 'numbered',
-    user: 'nobody',
+    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
     // Agents that have GPUs offer nothing to a framework without it.
     capabilities: [{ type: 'GPU_RESOURCES' }],
   },

@@ -25,6 +25,11 @@ struct Failure : std::runtime_error {
   using runtime_error::runtime_error;
 };
 
+inline std::string variable(const char* name, const char* otherwise) {
+  const char* value = std::getenv(name);
+  return value != nullptr && *value != '\0' ? value : otherwise;
+}
+
 // Sends the calls of one framework, and puts its events into one queue.
 class Broker {
  public:
@@ -157,11 +162,6 @@ class Broker {
     if (status == NATS_OK) return;
     const char* details = nats_GetLastError(nullptr);
     throw Failure(details != nullptr ? details : natsStatus_GetText(status));
-  }
-
-  static std::string variable(const char* name, const char* otherwise) {
-    const char* value = std::getenv(name);
-    return value != nullptr && *value != '\0' ? value : otherwise;
   }
 
   static std::vector<std::string> split(const std::string& list) {

@@ -50,8 +50,8 @@ double amount_in(const json& offer, const std::string& name) {
 
 class Framework {
  public:
-  Framework(Broker& broker, std::string name, unsigned count, std::string command)
-      : broker_(broker), name_(std::move(name)), command_(std::move(command)) {
+  Framework(Broker& broker, std::string id, std::string name, unsigned count, std::string command)
+      : broker_(broker), id_(std::move(id)), name_(std::move(name)), command_(std::move(command)) {
     for (unsigned index = 0; index < count; ++index) waiting_.push(index);
   }
 
@@ -73,9 +73,10 @@ class Framework {
   };
 
   void subscribe() {
-    json info = {{"id", id(name_)},
+    json info = {{"id", id(id_)},
                  {"name", name_},
-                 {"user", "nobody"},
+                 {"role", variable("MESETA_FRAMEWORK_ROLE", "*")},
+                 {"user", variable("MESETA_FRAMEWORK_USER", "nobody")},
                  {"checkpoint", true},
                  {"failover_timeout", 600},
                  {"capabilities", json::array({{{"type", "PARTITION_AWARE"}}, {{"type", "GPU_RESOURCES"}}})}};
@@ -219,7 +220,7 @@ class Framework {
   void send(const std::string& type, const json& body) { broker_.send(call(type, body)); }
 
   json call(std::string type, const json& body = nullptr) const {
-    json call = {{"type", type}, {"framework_id", id(name_)}};
+    json call = {{"type", type}, {"framework_id", id(id_)}};
     if (stream_id_) call["stream_id"] = *stream_id_;
     for (char& letter : type) letter = std::tolower(letter);
     if (!body.is_null()) call[type] = body;
@@ -227,6 +228,7 @@ class Framework {
   }
 
   Broker& broker_;
+  const std::string id_;
   const std::string name_;
   const std::string command_;
   std::queue<unsigned> waiting_;              // the indexes that need a task
@@ -256,9 +258,10 @@ int main(int argc, char* argv[]) {
   }
   for (int number : {SIGINT, SIGTERM}) std::signal(number, [](int got) { exit_code = 128 + got; });
   try {
-    Broker broker(argv[1]);
+    std::string framework_id = variable("MESETA_FRAMEWORK_ID", argv[1]);
+    Broker broker(framework_id);
     broker.connect();
-    return Framework(broker, argv[1], *count, argv[3]).run();
+    return Framework(broker, framework_id, argv[1], *count, argv[3]).run();
   } catch (const Failure& failure) {
     std::cerr << "error: " << failure.what() << '\n';
     return 1;

@@ -1,4 +1,4 @@
-/** The example frameworks in Python, Java and C++. Each test runs all three at once. */
+/** The example frameworks in Python, Java, C++ and Go. Each test runs them all at once. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, readdirSync, writeFileSync } from 'node:fs'
@@ -30,6 +30,7 @@ const commands = {
   python: [join(prefix, 'bin', 'python'), '-B', join(examples, 'python', 'framework.py')],
   java: ['java', ...thrifty, '-cp', `${built}:${jars}`, 'Framework'],
   cpp: [join(built, 'framework')],
+  go: [join(built, 'go-framework')],
 }
 type Language = keyof typeof commands
 const languages = Object.keys(commands) as Language[]
@@ -121,6 +122,9 @@ function work() {
   }
 }
 
+// Before the hooks, whose time is limited: with an empty cache, Go first compiles its standard library.
+await run('go', ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
+
 async function compile(): Promise<void> {
   const sources = join(examples, 'java', 'src', 'main', 'java')
   const files = readdirSync(sources).map((name) => join(sources, name))
@@ -182,7 +186,9 @@ test('each task runs exactly once, although the leader is killed', limit, async 
 test('a login serves a second run, and Ctrl-C leaves nothing behind', limit, async () => {
   await inEach(async (language) => {
     const tasks = work()
-    const framework = new Framework(language, [language, '2', tasks.command])
+    // As under "meseta framework run", the id comes from the environment.
+    const env = { MESETA_FRAMEWORK_ID: language, MESETA_FRAMEWORK_ROLE: language }
+    const framework = new Framework(language, ['second', '2', tasks.command], env)
     await framework.reaches('two starts', () => tasks.pids().length === 2)
     framework.child.kill('SIGINT')
     await framework.ends(130, /torn down/)

@@ -19,9 +19,9 @@ const copies = copiedExamples()
 async function output(name: string, folder = copies): Promise<string[]> {
   const program = join(folder, name)
   const args = name.endsWith('.mts') ? ['--import', 'tsx', program] : [program]
-  const { stdout } = await run(process.execPath, [...args, cluster().natsUrl], {
+  const { stdout } = await run(process.execPath, args, {
     cwd: root,
-    env: userEnvironment(),
+    env: { ...userEnvironment(), MESETA_NATS_URL: cluster().natsUrl },
     timeout: 80_000,
   })
   // On a busy machine, a status is repeated before its acknowledgement arrives.
@@ -93,7 +93,7 @@ test('with a NATS client and JSON alone, in at most 80 lines', slow, async () =>
   const source = readFileSync(join(root, 'examples/json-framework.mjs'), 'utf8')
   assert.ok(source.split('\n').length <= 80)
   const imported = [...source.matchAll(/from '([^']+)'/g)].map(([, name]) => name)
-  assert.equal(imported, ['node:crypto', 'nats'])
+  assert.equal(imported, ['node:fs', 'nats'])
   const lines = await output('json-framework.mjs')
   assert.match(lines[0] ?? '', /^subscribed /)
   assert.is(lines.at(-1), 'json-1 TASK_FINISHED')

@@ -31,8 +31,9 @@ async function answers(host: string): Promise<string | undefined> {
 }
 
 test('a framework moves its task before the maintenance of its agent', slow, async () => {
-  const args = ['--import', 'tsx', 'examples/moving-framework.mts', cluster().natsUrl]
-  const child = spawn(process.execPath, args, { cwd: root, env: userEnvironment() })
+  const args = ['--import', 'tsx', 'examples/moving-framework.mts']
+  const env = { ...userEnvironment(), MESETA_NATS_URL: cluster().natsUrl }
+  const child = spawn(process.execPath, args, { cwd: root, env })
   let output = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text

@@ -126,7 +126,7 @@ final class Broker implements AutoCloseable, ErrorListener {
     return new JSONObject(new String(message.getData(), UTF_8));
   }
 
-  private static String variable(String name, String otherwise) {
+  static String variable(String name, String otherwise) {
     var value = System.getenv(name);
     return value == null || value.isEmpty() ? otherwise : value;
   }

@@ -32,6 +32,7 @@ public final class Framework {
   private record Task(int index, JSONObject agentId) {}
 
   private final Broker broker;
+  private final String frameworkId;
   private final String name;
   private final String command;
   private final Queue<Integer> waiting = new ArrayDeque<>(); // the indexes that need a task
@@ -43,8 +44,9 @@ public final class Framework {
   private long heardAt;
   private volatile Integer exitCode; // set to stop
 
-  Framework(Broker broker, String name, int count, String command) {
+  Framework(Broker broker, String frameworkId, String name, int count, String command) {
     this.broker = broker;
+    this.frameworkId = frameworkId;
     this.name = name;
     this.command = command;
     for (int index = 0; index < count; index++) waiting.add(index);
@@ -66,9 +68,10 @@ public final class Framework {
 
   private void subscribe() throws Failure, InterruptedException {
     var info = Map.of(
-        "id", id(name),
+        "id", id(frameworkId),
         "name", name,
-        "user", "nobody",
+        "role", Broker.variable("MESETA_FRAMEWORK_ROLE", "*"),
+        "user", Broker.variable("MESETA_FRAMEWORK_USER", "nobody"),
         "checkpoint", true,
         "failover_timeout", 600,
         "capabilities", List.of(Map.of("type", "PARTITION_AWARE"), Map.of("type", "GPU_RESOURCES")));
@@ -221,7 +224,7 @@ public final class Framework {
   }
 
   private JSONObject call(String type, Map<String, ?> body) {
-    var call = new JSONObject().put("type", type).put("framework_id", id(name));
+    var call = new JSONObject().put("type", type).put("framework_id", id(frameworkId));
     if (streamId != null) call.put("stream_id", streamId);
     if (body != null) call.put(type.toLowerCase(Locale.ROOT), body);
     return call;
@@ -248,8 +251,9 @@ public final class Framework {
     }
     var ended = new CompletableFuture<Void>();
     int exitCode = 1;
-    try (var broker = new Broker(args[0])) {
-      var framework = new Framework(broker, args[0], Integer.parseInt(args[1]), args[2]);
+    var id = Broker.variable("MESETA_FRAMEWORK_ID", args[0]);
+    try (var broker = new Broker(id)) {
+      var framework = new Framework(broker, id, args[0], Integer.parseInt(args[1]), args[2]);
       // After Ctrl-C, the JVM exits as soon as this hook returns.
       Runtime.getRuntime().addShutdownHook(new Thread(() -> {
         framework.exitCode = 130;
