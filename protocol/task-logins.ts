@@ -7,6 +7,9 @@ import Type, { type Static } from 'typebox'
 import { member, validator } from './family.ts'
 import { Uint32 } from './schema.ts'
 
+/** What a login may be for. `reservations` is a framework that may also reserve resources and create volumes. */
+export const loginKinds = ['actors', 'framework', 'reservations'] as const
+
 /** Marks a task that has asked for a login. Its agent then tells it how to reach the brokers. */
 export const loginVariable = 'MESETA_LOGIN'
 /** The credentials of a task or an executor, in its sandbox. */
@@ -17,6 +20,8 @@ export const frameworkVariables = {
   id: 'MESETA_FRAMEWORK_ID',
   role: 'MESETA_FRAMEWORK_ROLE',
   user: 'MESETA_FRAMEWORK_USER',
+  /** What its reservations and volumes must name. Absent without logins. */
+  principal: 'MESETA_FRAMEWORK_PRINCIPAL',
   /** Of its service or job, for the framework's label `meseta.owner`. Absent without logins. */
   owner: 'MESETA_FRAMEWORK_OWNER',
 } as const
@@ -75,23 +80,32 @@ export const validateLoginsCall = validator([GetTaskLogins], { noun: 'call' })
 export interface TaskPrincipal {
   readonly role: string
   readonly user?: string | undefined
+  /** Whether its framework may make and remove reservations and volumes in its role. */
+  readonly reserves?: boolean
 }
+
+/** No part of a role begins with `-`, so masters of 0.4.0 allow a login with this nothing. */
+const reservingSuffix = '/-reservations'
 
 /**
  * `task:ROLE:USER`, the name of its login. Other logins have no colon. The name says all that it may
  * do, so a master needs no list of them.
  */
-export function principalOfTask({ role, user }: TaskPrincipal): string {
+export function principalOfTask({ role, user, reserves }: TaskPrincipal): string {
   const escaped = role.replaceAll('%', '%25').replaceAll(':', '%3A')
-  return ['task', escaped, ...(user === undefined ? [] : [user])].join(':')
+  const marked = reserves ? `${escaped}${reservingSuffix}` : escaped
+  return ['task', marked, ...(user === undefined ? [] : [user])].join(':')
 }
 
 /** Undefined for any other principal. */
 export function taskOfPrincipal(principal: string | undefined): TaskPrincipal | undefined {
   if (!principal?.startsWith('task:')) return undefined
-  const [, role = '', ...user] = principal.split(':')
+  const [, marked = '', ...user] = principal.split(':')
+  const reserves = marked.endsWith(reservingSuffix)
+  const role = reserves ? marked.slice(0, -reservingSuffix.length) : marked
   return {
     role: role.replaceAll('%3A', ':').replaceAll('%25', '%'),
     user: user.length === 0 ? undefined : user.join(':'),
+    ...(reserves && { reserves }),
   }
 }

@@ -1,5 +1,6 @@
-/** Logins with which programs outside the cluster reach the actors of a role (docs/develop/task-logins.md). */
+/** Logins with which programs outside the cluster reach the actors of a role, or are a framework (docs/develop/task-logins.md). */
 import Type from 'typebox'
+import { loginKinds } from '../task-logins.ts'
 import { answered, name } from './fields.ts'
 
 /** A login ends this long after the last call for it, ms. */
@@ -7,10 +8,19 @@ export const leaseMs = 30_000
 
 export const LeaseLogin = answered(
   'LEASE_LOGIN',
-  "A login that reaches the actors of a service's role, for those who may start its tasks. It ends 30 seconds after the last call.",
+  "A login that reaches the actors of a service's role, for those who may start its tasks; or with `framework`, the login that a task of the caller could have. It ends 30 seconds after the last call.",
   {
     lease_login: Type.Object({
       name,
+      /** With this, `name` is that of a framework, and need not be a service's. */
+      framework: Type.Optional(
+        Type.Object({
+          /** Of its tasks. Default: as for a service. */
+          user: Type.Optional(Type.String({ minLength: 1, maxLength: 256 })),
+          /** What the login is for besides, as in the field `login` of a service. */
+          login: Type.Optional(Type.Array(Type.Enum(loginKinds), { maxItems: loginKinds.length })),
+        }),
+      ),
       /** Only extends the caller's login, without an audit record. NOT_FOUND if it has ended. */
       renew: Type.Optional(Type.Boolean()),
       /** What the caller says that it will do, for the audit record. */
@@ -23,6 +33,8 @@ export const LeaseLogin = answered(
       name: Type.String(),
       /** As in a credentials file. Absent if the brokers need no login. */
       credentials: Type.Optional(Type.String()),
+      /** For a framework: the variables that a task with this login has. */
+      variables: Type.Optional(Type.Record(Type.String(), Type.String())),
     }),
   },
 )

@@ -5,7 +5,7 @@ import { taskOfPrincipal } from '../../protocol/task-logins.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { type Ask, connectActors, connectAsker } from '../framework/asking.ts'
-import { leaseLogin } from '../framework/leased-login.ts'
+import { leaseLogin, leaseTimeoutMs } from '../framework/leased-login.ts'
 import { type Actors, CallError, type Ports } from '../runtime/index.ts'
 import { claimsOf, isIssued } from '../security/broker/tokens.ts'
 import {
@@ -18,9 +18,6 @@ import {
   withCluster,
 } from './connection.ts'
 import { unixUser } from './unix-user.ts'
-
-/** The scheduler answers when the brokers accept the new login. */
-const leaseTimeoutMs = 25_000
 
 export const serviceSetting = {
   service: Type.String({

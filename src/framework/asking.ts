@@ -15,10 +15,7 @@ import { readConfigFile } from '../settings/config-file.ts'
 import { resolveSettings, section } from '../settings/settings.ts'
 import { connectionSettings } from '../settings/shared-settings.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
-import { type LeasedLogin, leaseLogin } from './leased-login.ts'
-
-/** The scheduler answers when the brokers accept a new login, which may take 20 s. */
-const LEASE_MS = 25_000
+import { type LeasedLogin, leaseLogin, leaseTimeoutMs } from './leased-login.ts'
 
 export interface ActorsConnectOptions extends ClusterOptions {
   /** Of the program's node. A login with the role `node` allows only its own name. Default: a random one. */
@@ -57,7 +54,7 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
     return own.close()
   }
   try {
-    login = await leaseLogin(ports, cluster, service, (...call) => own.request(...call, LEASE_MS))
+    login = await leaseLogin(ports, cluster, service, (...call) => own.request(...call, leaseTimeoutMs))
     const { transport, service: full } = login
     const { asker, close } = await join({ ports: { ...ports, transport }, cluster, name })
     const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })

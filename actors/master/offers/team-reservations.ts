@@ -2,6 +2,7 @@
  * How much the members of a team may reserve. A reservation lasts, and is never preempted. So where
  * no limit names a resource, as none can for ports, the team has an equal part of the cluster's.
  */
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import {
   conversionsOf,
@@ -16,8 +17,10 @@ import {
 } from '../../../src/resources/index.ts'
 import type { MasterState } from '../books/state.ts'
 
+/** The login of a task counts too, or it could reserve more than the member who started it. */
 export function isMember({ access }: MasterState, principal: string | undefined): boolean {
-  return principal !== undefined && access.acls.teams.has(principal)
+  if (principal === undefined) return false
+  return access.acls.teams.has(principal) || taskOfPrincipal(principal) !== undefined
 }
 
 /**

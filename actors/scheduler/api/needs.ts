@@ -2,11 +2,15 @@
 import type { Payload } from '../../../protocol/message.ts'
 import { type StartTransfer, type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import { defined } from '../../../src/base/defined.ts'
 import {
+  type Acls,
   decide,
   isPublicMount,
   type Permission,
   permissionForHostPath,
+  permissionsToReserve,
+  teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import {
@@ -40,7 +44,7 @@ import { documentsOf } from './namespaces.ts'
 
 /** The fields of a document that need permissions. */
 type GuardedFields = Partial<
-  Pick<ServiceDocument, OfTasks | 'storage' | 'class' | 'init' | 'sidecar'>
+  Pick<ServiceDocument, OfTasks | 'storage' | 'login' | 'class' | 'init' | 'sidecar'>
 >
 type OfTasks = 'user' | 'image_user' | 'volumes' | 'devices' | 'privileged'
 
@@ -65,6 +69,13 @@ export function roleOf({ defaultRole }: Caller, name: string): string {
 
 export function isInTeam({ acls, principal }: Caller): boolean {
   return acls.teams.has(principal)
+}
+
+/** The user that the tasks of a login have in a team's role, unless they name one. */
+export function userOfTeam(acls: Acls | undefined, role: string, login = ''): string | undefined {
+  const team = acls && teamOfRole(acls, role)
+  if (team?.member_users && acls?.teams.has(login)) return login
+  return team?.own_user ? team.user.name : undefined
 }
 
 function isOwner(caller: Caller, owner: string | undefined): boolean {
@@ -131,6 +142,14 @@ export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): S
         [`storage.${name}`, [toDestroy, ...needs.toMountNamed(name)]],
         ...users.flatMap((user) => of(user, toStop)),
       ]
+    }
+    case 'LEASE_LOGIN': {
+      const { framework } = call.lease_login
+      if (framework === undefined) return of(service, toStart)
+      // As for a job that asks for this login.
+      const roles = rolesOfName(state.roles, name)
+      const { user = userOfTeam(caller.acls, roles.main, caller.principal), login } = framework
+      return [[`framework.${name}`, toLaunch(roles, caller, defined({ user, login }))]]
     }
     case 'PAUSE_JOB':
       return of(job, call.pause_job.paused ? toStop : toStart)
@@ -319,6 +338,8 @@ function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): 
     ),
   ]
   if (hasStorage) needs.push(...toCreate(roles))
+  if (wanted.login?.includes('reservations'))
+    needs.push(...permissionsToReserve(roles.main).map((each): Need => [each, 'login']))
   // It preempts the tasks of any other service or job in its role.
   if (wanted.class === 'preferred' && !isInTeam(caller))
     needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])

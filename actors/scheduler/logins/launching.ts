@@ -4,6 +4,7 @@ import {
   frameworkVariables,
   loginFile,
   loginVariable,
+  principalOfTask,
   type TaskLogin,
 } from '../../../protocol/task-logins.ts'
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
@@ -16,8 +17,8 @@ import {
   hasSeveralTeams,
   teamOf,
 } from '../../../src/security/acl/team-shares.ts'
-import { issueTaskLogin } from '../../../src/security/broker/task-logins.ts'
-import { loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { issueTaskLogin, type WantedLogin } from '../../../src/security/broker/task-logins.ts'
+import { type Login, loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { loginLabel } from '../core/labels.ts'
@@ -150,45 +151,65 @@ function withLogin(
   // An image can give any id to any name, so its author had to be allowed root.
   const user = template.image_user === true ? 'root' : template.user || defaultUser
   const bringsLogin = logins.mode !== 'none' && !needsCredentials(template)
-  const framework = kinds.includes('framework')
-    ? frameworkIdOf(group, task, user, bringsLogin)
-    : undefined
-  const described = withVariables(info, {
-    [loginVariable]: kinds.join(','),
-    MESETA_CLUSTER: cx.cluster,
-    // The file of the agent's host belongs to its nodes.
-    MESETA_CONFIG: '/dev/null',
-    ...(framework !== undefined && {
-      [frameworkVariables.id]: framework,
-      [frameworkVariables.role]: role,
-      [frameworkVariables.user]: user,
-      ...(group.owner !== undefined && { [frameworkVariables.owner]: group.owner }),
-    }),
-  })
+  // All instances of a service are one framework, so a new one takes over the tasks of the last.
+  // Each task of a job is a framework of its own.
+  const holder = [group.record, group.run === undefined ? '' : task.task_id]
+  const wanted = wantedLogin({ name: group.name, kinds, role, user, holder, bringsLogin })
+  const hasCredentials = logins.mode !== 'none' && !bringsLogin
+  const variables = loginVariables(cx.cluster, kinds, wanted, group.owner, hasCredentials)
+  const described = withVariables(info, variables)
   if (logins.issuer === undefined || !needsCredentials(template)) return described
-  const wanted = { role, user, actors: kinds.includes('actors'), ...(framework && { framework }) }
   const { login, credentials } = issueTaskLogin(logins.issuer, wanted, cx.random, cx.now())
   task.login = login
   logins.add(task)
   return withCredentials(described, login, credentials)
 }
 
-/**
- * All instances of a service are one framework, so a new one takes over the tasks of the last. Each
- * task of a job is a framework of its own. The principal of a framework cannot change, so another
- * user makes another framework.
- * @param bringsLogin such a task could not use an id that passes `isIdOfTaskLogin`
- */
-function frameworkIdOf(
-  { record, name, run }: TaskGroup,
-  task: TaskRecord,
-  user: string,
-  bringsLogin: boolean,
-): string {
-  const owner = JSON.stringify([record, run === undefined ? '' : task.task_id, user])
+interface LoginRequest {
+  /** Of the service, the job or the framework. */
+  readonly name: string
+  readonly kinds: readonly Login[]
+  readonly role: string
+  readonly user: string
+  /** Logins with the same holder are the same framework. */
+  readonly holder: readonly string[]
+  /** Such a task could not use an id that passes `isIdOfTaskLogin`. */
+  readonly bringsLogin?: boolean
+}
+
+export function wantedLogin(request: LoginRequest): WantedLogin {
+  const { name, kinds, role, user, holder, bringsLogin } = request
+  const actors = kinds.includes('actors')
+  if (!kinds.includes('framework')) return { role, user, actors }
+  const reserves = kinds.includes('reservations')
+  // The principal of a framework cannot change, so other rights make another framework.
+  const identity = JSON.stringify([...holder, user, ...(reserves ? ['reservations'] : [])])
   // The digest comes first, because commands accept the start of an id.
-  const digest = createHash('sha256').update(owner).digest('hex').slice(0, 20)
-  return `${digest}${bringsLogin ? '_' : '-'}${shortName(name).slice(0, 40)}`
+  const digest = createHash('sha256').update(identity).digest('hex').slice(0, 20)
+  const framework = `${digest}${bringsLogin ? '_' : '-'}${shortName(name).slice(0, 40)}`
+  return { role, user, actors, reserves, framework }
+}
+
+export function loginVariables(
+  cluster: string,
+  kinds: readonly Login[],
+  wanted: WantedLogin,
+  owner: string | undefined,
+  hasCredentials: boolean,
+): Record<string, string> {
+  return {
+    [loginVariable]: kinds.join(','),
+    MESETA_CLUSTER: cluster,
+    // The file of the agent's host belongs to its nodes.
+    MESETA_CONFIG: '/dev/null',
+    ...(wanted.framework !== undefined && {
+      [frameworkVariables.id]: wanted.framework,
+      [frameworkVariables.role]: wanted.role,
+      [frameworkVariables.user]: wanted.user,
+      ...(hasCredentials && { [frameworkVariables.principal]: principalOfTask(wanted) }),
+      ...(owner !== undefined && { [frameworkVariables.owner]: owner }),
+    }),
+  }
 }
 
 /** The document's own variables win. */

@@ -6,6 +6,8 @@ import {
   type OfferExplanation,
   Teardown,
 } from '../../../protocol/operator/index.ts'
+import { loginKinds } from '../../../protocol/task-logins.ts'
+import { usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'
 import {
@@ -19,12 +21,52 @@ import {
 } from '../../cluster/frameworks.ts'
 import { resolveToEnd } from '../../cluster/ids.ts'
 import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
+import { roleSetting } from '../../submit/client.ts'
+import { runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
 import { type Listing, renderFacts, renderJson, renderListing } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
+
+const run = clusterCommand({
+  name: 'run',
+  operands: '<name> <command...>',
+  passThrough: 'name',
+  summary: "Run your framework on this machine, with a login in your team's role.",
+  about:
+    'The program gets the same login and variables as a service with login = "framework". The login ends 30 seconds after the program. With the same name and options, you get the same framework id again, and take over its tasks.',
+  examples: [
+    ['meseta framework run hello -- npx tsx hello-framework.mts', 'launches tasks'],
+    ['meseta framework run db --login reservations -- ./db-framework', 'also makes volumes'],
+  ],
+  shared: roleSetting,
+  own: {
+    user: Type.String({
+      description: "user of its tasks (default: that of your team, else the scheduler's)",
+      default: '',
+      placeholder: 'USER',
+    }),
+    login: Type.Array(Type.String(), {
+      description: 'what else the login is for: reservations (and volumes), or actors',
+      default: [],
+      placeholder: 'KIND',
+    }),
+  },
+  async run({ client, options, operands: [name = '', ...rest], terminal }) {
+    const words = rest[0] === '--' ? rest.slice(1) : rest
+    if (words.length === 0) throw usage('the command is missing after --')
+    const given = options.login.flatMap((each) => each.toLowerCase().split(/ *, */))
+    const unknown = given.find((each) => !loginKinds.some((kind) => kind === each))
+    if (unknown !== undefined)
+      throw usage(`--login: '${unknown}' must be one of ${loginKinds.join(', ')}`)
+    const login = loginKinds.filter((kind) => given.includes(kind))
+    const framework = { login, ...(options.user !== '' && { user: options.user }) }
+    const env = { ...terminal.env, MESETA_NATS_URL: options.nats_url }
+    return runWithLogin(client, name, framework, words, env)
+  },
+})
 
 const ls = viewCommand({
   name: 'ls',
@@ -147,7 +189,7 @@ const teardown = clusterCommand({
 export const frameworkCommand = noun(
   'framework',
   'Manage frameworks, the programs that run tasks on offers.',
-  [ls, info, why, teardown],
+  [run, ls, info, why, teardown],
 )
 
 function stateOf({

@@ -67,7 +67,7 @@ export function mayDo(
   if (action === 'change_teams_and_rules') return principal === undefined
   // Without logins, a framework could give itself such a name to escape the rules.
   const task = authenticate ? taskOfPrincipal(principal) : undefined
-  if (task !== undefined) return mayTaskDo(task, action, object)
+  if (task !== undefined) return mayTaskDo(task, action, object, role)
   if (action === 'use_operator_api') return true
   const team = principal === undefined ? undefined : acls.teams.get(principal)
   if (team?.length === 0) return false
@@ -86,10 +86,28 @@ export function mayDo(
  * A task may start others like itself: in its role, and as its user. Whoever applied its document was
  * allowed that much, so no rule applies, and none can give it more.
  */
-function mayTaskDo({ role, user }: TaskPrincipal, action: Asked, object?: string): boolean {
+function mayTaskDo(
+  { role, user, reserves = false }: TaskPrincipal,
+  action: Asked,
+  object: string | undefined,
+  reservedFor: string | undefined,
+): boolean {
   if (user === undefined) return false
   if (action === 'run_tasks') return object === objectOf(action, user)
+  const isForReserving = permissionsToReserve(role).some(([each]) => each === action)
+  if (isForReserving) return reserves && (reservedFor ?? object) === role
   return object === role && ofOwnRole.includes(action)
+}
+
+/** All that a login with `reservations` adds, which its author therefore needs. */
+export function permissionsToReserve(role: string): Permission[] {
+  return [
+    ['reserve_resources', role],
+    ['create_volumes', role],
+    ['resize_volumes', role],
+    ['unreserve_resources', undefined, undefined, role],
+    ['destroy_volumes', undefined, undefined, role],
+  ]
 }
 
 const ofOwnRole: readonly Asked[] = ['use_role', 'register_frameworks', 'view_roles', 'get_quotas']
@@ -277,13 +295,19 @@ export function refusalOf(
 ): Failure | undefined {
   for (const permission of permissions) {
     if (mayDo(access, asker, permission)) continue
-    const [action, object, reason] = permission
+    const [action, object, reason = reasonForTask(asker, permission)] = permission
     const refusal = denied(asker.principal, action, objectOf(action, object), cx)
     const isForAll = object === undefined && actions.get(action)?.endsWith('_principals')
     const explanation = `${isForAll ? ' for all principals' : ''}${reason ? `: ${reason}` : ''}`
     return { ...refusal, message: `${refusal.message.slice(0, -1)}${explanation}.` }
   }
   return undefined
+}
+
+function reasonForTask({ principal }: Asker, [action, object, , role]: Permission) {
+  const task = taskOfPrincipal(principal)
+  const wouldHelp = task && mayTaskDo({ ...task, reserves: true }, action, object, role)
+  return wouldHelp ? 'that needs the login "reservations"' : undefined
 }
 
 /** Logs a refused attempt. */

@@ -10,6 +10,7 @@ export {
   mayOf,
   type Permission,
   permissionsForMetrics,
+  permissionsToReserve,
   readAccess,
   refusalOf,
   refusalOfLogin,

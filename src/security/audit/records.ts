@@ -69,7 +69,7 @@ const detailed: Readonly<Record<string, readonly string[]>> = {
   REVERT_SERVICE: ['version'],
   PAUSE_JOB: ['paused'],
   STOP_RUN: ['run'],
-  LEASE_LOGIN: ['purpose'],
+  LEASE_LOGIN: ['purpose', 'framework'],
 }
 
 /** The field `details` for a call, as in `count=3`. */

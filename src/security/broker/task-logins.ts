@@ -24,19 +24,20 @@ export interface Issuer {
 export interface WantedLogin extends Omit<TaskLogin, 'key' | 'issuer'> {
   /** The only user that its framework may run tasks as. */
   readonly user: string
+  readonly reserves?: boolean
 }
 
 /** The secret half of the signing key is dropped here, so nobody can sign another login with it. */
 export function issueTaskLogin(
   { cluster, issuer, certificate }: Issuer,
-  { user, ...wanted }: WantedLogin,
+  { user, reserves = false, ...wanted }: WantedLogin,
   random: Pick<Random, 'bytes'>,
   nowMs: number,
 ): { readonly login: TaskLogin; readonly credentials: string } {
   const signer = keyOf(seedFrom('A', random.bytes(32)))
   const key = keyOf(seedFrom('U', random.bytes(32)))
   const login = { ...wanted, issuer, key: signer.getPublicKey() }
-  const name = principalOfTask({ role: login.role, ...(login.framework !== undefined && { user }) })
+  const name = principalOfTask({ role: login.role, ...(login.framework !== undefined && { user, reserves }) })
   const claims = { name, key, account: accountOf(login), expiresMs: undefined }
   const permissions = permissionsOf(cluster, login)
   const token = userToken(signer, { ...claims, isolation: 'own-account', permissions }, nowMs)

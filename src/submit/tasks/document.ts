@@ -51,7 +51,7 @@ export const documentSettings = {
     placeholder: 'NAME',
   }),
   login: Type.Array(Type.String(), {
-    description: 'give the tasks a login in their role: actors or framework',
+    description: 'give the tasks a login in their role: actors, framework or reservations',
     default: [],
     placeholder: 'KIND',
   }),

@@ -1,0 +1,79 @@
+/** Runs a program on this machine with the login that it would have as a service with `login = "framework"`. */
+import { spawn } from 'node:child_process'
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isatty } from 'node:tty'
+import type { Payload, Reply } from '../../protocol/message.ts'
+import type { LeaseLogin } from '../../protocol/work/logins.ts'
+import { systemClock } from '../adapters/system/system-clock.ts'
+import { CommandError, codeOf } from '../base/command-error.ts'
+import { onSignals } from '../base/signals.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { keepLease, leaseTimeoutMs } from '../framework/leased-login.ts'
+import { advisedName } from './client.ts'
+
+type Wanted = NonNullable<Payload<typeof LeaseLogin>['lease_login']['framework']>
+
+/**
+ * Resolves with the program's exit code, as a shell reports it.
+ * @param env the program's, before the login is added
+ * @throws CommandError with the scheduler's refusal
+ */
+export async function runWithLogin(
+  client: ClusterClient,
+  name: string,
+  framework: Wanted,
+  words: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<number> {
+  const ask = async (renew: boolean) => {
+    const lease_login = { name: advisedName(client, name), framework, renew }
+    const call = { type: 'LEASE_LOGIN', lease_login }
+    const answer = await client.request(client.subjects.workCall, call, leaseTimeoutMs)
+    return (answer as Reply<typeof LeaseLogin>).lease_login
+  }
+  const first = await ask(false).catch((error) => {
+    // A scheduler of 0.4.0 looks for a service of that name.
+    if (codeOf(error) !== 'NOT_FOUND' && codeOf(error) !== 'NO_RESPONDERS') throw error
+  })
+  if (first?.variables === undefined)
+    throw new CommandError(
+      'NO_SCHEDULER',
+      'the cluster has no leading scheduler that leases logins to frameworks',
+      'That needs a release after 0.4.0. "meseta status" shows whether a scheduler leads.',
+    )
+  const { variables, credentials } = first
+  if (credentials === undefined) return run(words, { ...env, ...variables })
+  const directory = mkdtempSync(join(tmpdir(), 'meseta-login-'))
+  const file = join(directory, 'framework.creds')
+  // Clients read the file at each login, so it must never be incomplete.
+  const store = (text: string) => {
+    writeFileSync(`${file}.new`, text, { mode: 0o600 })
+    renameSync(`${file}.new`, file)
+  }
+  const stop = keepLease(systemClock, first, ask, store)
+  try {
+    store(credentials)
+    return await run(words, { ...env, ...variables, MESETA_NATS_CREDENTIALS: file })
+  } finally {
+    stop()
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+/** It waits for the program also after a signal, because a teardown still needs the login. */
+function run([program = '', ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  const child = spawn(program, args, { stdio: 'inherit', env })
+  const forgetSignals = onSignals((signal) => {
+    // A terminal sends Ctrl-C to the program itself.
+    if (signal !== 'SIGINT' || !isatty(0)) child.kill(signal)
+  })
+  return new Promise<number>((resolve, reject) => {
+    child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]))
+    child.once('error', ({ message }) => {
+      const advice = 'Give the program and its arguments as separate words, after --.'
+      reject(new CommandError('NOT_FOUND', `cannot start ${program}: ${message}`, advice))
+    })
+  }).finally(forgetSignals)
+}
