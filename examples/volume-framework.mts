@@ -46,7 +46,10 @@ function answer(offer: Offer, driver: Driver): void {
     driver.accept([offer], [launch(offer, 'reader', 'test "$(cat data/total)" = 42')])
   } else if (step === 'give back' && withVolume) {
     step = 'nothing'
-    const end = [operations.destroy([till()], 'destroy'), operations.unreserve([space()], 'unreserve')]
+    const end = [
+      operations.destroy([till()], 'destroy'),
+      operations.unreserve([space()], 'unreserve'),
+    ]
     driver.accept([offer], end)
   } else driver.decline([offer], { refuse_seconds: 1 })
 }

@@ -67,7 +67,10 @@ export function drawBars({ title, subtitle, groups, notes = [] }: BarChart): str
   }
   const letters = Math.max(subtitle.length, ...groups.map(({ name }) => name.length))
   const wide = Math.max(width, Math.ceil(2 * margin + letters * letterWidth))
-  const wrapped = new RegExp(`\\S.{0,${Math.floor((wide - 2 * margin) / letterWidth) - 1}}(?= |$)`, 'g')
+  const wrapped = new RegExp(
+    `\\S.{0,${Math.floor((wide - 2 * margin) / letterWidth) - 1}}(?= |$)`,
+    'g',
+  )
   for (const note of notes) {
     for (const [line] of note.matchAll(wrapped)) {
       lines.push(text(margin, y + 14, 'note', line))

@@ -54,7 +54,9 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
     return own.close()
   }
   try {
-    login = await leaseLogin(ports, cluster, service, (...call) => own.request(...call, leaseTimeoutMs))
+    login = await leaseLogin(ports, cluster, service, (...call) =>
+      own.request(...call, leaseTimeoutMs),
+    )
     const { transport, service: full } = login
     const { asker, close } = await join({ ports: { ...ports, transport }, cluster, name })
     const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })

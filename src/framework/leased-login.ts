@@ -3,7 +3,13 @@ import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LeaseLogin, leaseMs } from '../../protocol/work/logins.ts'
 import { askOnce, type Carrier } from '../client/operator-calls.ts'
-import { CallError, type Clock, type Ports, type TimerHandle, type Transport } from '../runtime/index.ts'
+import {
+  CallError,
+  type Clock,
+  type Ports,
+  type TimerHandle,
+  type Transport,
+} from '../runtime/index.ts'
 
 /** A new leader of the scheduler knows no leases, so this is also how long its start can cut a program off. */
 const RENEW_MS = leaseMs / 10

@@ -23,7 +23,10 @@ async function teams() {
   const load = async () => {
     const issuer = publicKeyFrom('A', new Uint8Array(32))
     const get_task_logins = { server: 'one', issuer, certificate: '', loaded: server.loaded }
-    const answer = await w.request('meseta.work.logins', { type: 'GET_TASK_LOGINS', get_task_logins })
+    const answer = await w.request('meseta.work.logins', {
+      type: 'GET_TASK_LOGINS',
+      get_task_logins,
+    })
     Object.assign(server, { loaded: answer?.revision, logins: answer?.logins ?? server.logins })
   }
   await load()
@@ -104,7 +107,9 @@ async function refusalOf(login: string, megabytes: number, role = 'shop') {
   const space = operations.reserved('disk', megabytes, role, login)
   await framework.accept(await framework.offer(), [operations.reserve([space], 'reserve')])
   await m.world.settle()
-  const statuses = framework.of('UPDATE_OPERATION_STATUS').map((each) => each.update_operation_status.status)
+  const statuses = framework
+    .of('UPDATE_OPERATION_STATUS')
+    .map((each) => each.update_operation_status.status)
   await m.stop()
   return statuses.find(({ state }) => state === 'OPERATION_ERROR')?.message
 }

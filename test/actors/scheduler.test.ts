@@ -571,7 +571,13 @@ test('wanting nothing suppresses, wanting more revives, and wanting less keeps t
 
 test('a role that wants nothing stays suppressed under a new leader', async () => {
   const capabilities = [{ type: 'MULTI_ROLE' as const }]
-  const framework = { name: 'test', user: 'root', id: { value: ID }, roles: ['a', 'b'], capabilities }
+  const framework = {
+    name: 'test',
+    user: 'root',
+    id: { value: ID },
+    roles: ['a', 'b'],
+    capabilities,
+  }
   const { w, master, turn } = await setUp({ framework, suppressedRoles: ['a'] })
   await w.settle()
   await turn((driver) => driver.want([{ ...worker, count: 3, role: 'a' }]))

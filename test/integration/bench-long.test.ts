@@ -104,7 +104,8 @@ test('a run in whose time nothing is counted does not look steady', slow, async 
 })
 
 test('tasks finish over HTTP', slow, async () => {
-  const line = 'tasks --agents 5 --in-flight 10 --transport protobuf --duration 200ms --runs 1 -o json'
+  const line =
+    'tasks --agents 5 --in-flight 10 --transport protobuf --duration 200ms --runs 1 -o json'
   const { results } = await new Bench(line).document()
   checkFigures(results[0], 'agents broker frameworks gateway master')
 })

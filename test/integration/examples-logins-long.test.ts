@@ -86,7 +86,10 @@ test.after.each(async () => {
 test.after(() => server.stop())
 
 asRoot('an admin issues logins, and adds a member', slow, async () => {
-  writeFileSync(join(copies, 'hello.mjs'), snippetOf('README.md', /hello\.mjs`:\s+```js\n(.*?)```/s))
+  writeFileSync(
+    join(copies, 'hello.mjs'),
+    snippetOf('README.md', /hello\.mjs`:\s+```js\n(.*?)```/s),
+  )
   saveFilesOf('start/tutorial.md', copies)
   await server.start('init')
   for (const name of 'hello json plain shop sdk till sized pod moving words'.split(' ')) {
@@ -107,53 +110,69 @@ asRoot("those with only a NATS client run under a framework's login", slow, asyn
   await server.run('framework teardown hello --yes')
 })
 
-asRoot("the manual's RESERVE and CREATE are accepted and acknowledged as printed", slow, async () => {
-  const { MESETA_NATS_URL: url = '', MESETA_NATS_CREDENTIALS: credentialsFile = '' } = logins.shop!
-  const transport = natsTransport({ servers: url.split(','), credentialsFile })
-  const connection = await transport.connect({ name: 'shop' })
-  const heard: Document[] = []
-  for (const subject of ['meseta.framework.shop.event', '_INBOX.answers'])
-    connection.subscribe(subject, ({ data }) => heard.push(JSON.parse(`${Buffer.from(data)}`)))
-  const framework_id = { value: 'shop' }
-  const send = (call: string | object, reply?: string) => {
-    const text = typeof call === 'string' ? call : JSON.stringify({ framework_id, ...call })
-    connection.publish('meseta.framework.shop.call', Buffer.from(text), reply)
-  }
-  const next = (field: string) =>
-    until(() => heard.find((each) => each[field])?.[field], { what: field, ...patiently })
-  try {
-    const capabilities = [{ type: 'RESERVATION_REFINEMENT' }]
-    const info = { id: framework_id, name: 'shop', role: 'shop', user: 'nobody', capabilities }
-    send({ type: 'SUBSCRIBE', subscribe: { framework_info: info } })
-    const [offer] = (await next('offers')).offers
-    const accept = snippetOf('docs/develop/scheduler-api.md', /^## Reservations.*?json\n(.*?)```/ms)
-    send(accept.replace('<offer id>', offer.id.value))
-    const { state, message, uuid, agent_id, operation_id } = (await next('update_operation_status'))
-      .status
-    assert.is(state, 'OPERATION_FINISHED', message)
-    const acknowledge_operation_status = { uuid: uuid.value, agent_id, operation_id }
-    send({ type: 'ACKNOWLEDGE_OPERATION_STATUS', acknowledge_operation_status }, '_INBOX.answers')
-    const answer = await until(() => heard.find(({ type }) => !type), { what: 'it', ...patiently })
-    assert.equal(answer, {})
-    send({ type: 'TEARDOWN' })
-  } finally {
-    await connection.close()
-  }
-})
+asRoot(
+  "the manual's RESERVE and CREATE are accepted and acknowledged as printed",
+  slow,
+  async () => {
+    const { MESETA_NATS_URL: url = '', MESETA_NATS_CREDENTIALS: credentialsFile = '' } =
+      logins.shop!
+    const transport = natsTransport({ servers: url.split(','), credentialsFile })
+    const connection = await transport.connect({ name: 'shop' })
+    const heard: Document[] = []
+    for (const subject of ['meseta.framework.shop.event', '_INBOX.answers'])
+      connection.subscribe(subject, ({ data }) => heard.push(JSON.parse(`${Buffer.from(data)}`)))
+    const framework_id = { value: 'shop' }
+    const send = (call: string | object, reply?: string) => {
+      const text = typeof call === 'string' ? call : JSON.stringify({ framework_id, ...call })
+      connection.publish('meseta.framework.shop.call', Buffer.from(text), reply)
+    }
+    const next = (field: string) =>
+      until(() => heard.find((each) => each[field])?.[field], { what: field, ...patiently })
+    try {
+      const capabilities = [{ type: 'RESERVATION_REFINEMENT' }]
+      const info = { id: framework_id, name: 'shop', role: 'shop', user: 'nobody', capabilities }
+      send({ type: 'SUBSCRIBE', subscribe: { framework_info: info } })
+      const [offer] = (await next('offers')).offers
+      const accept = snippetOf(
+        'docs/develop/scheduler-api.md',
+        /^## Reservations.*?json\n(.*?)```/ms,
+      )
+      send(accept.replace('<offer id>', offer.id.value))
+      const { state, message, uuid, agent_id, operation_id } = (
+        await next('update_operation_status')
+      ).status
+      assert.is(state, 'OPERATION_FINISHED', message)
+      const acknowledge_operation_status = { uuid: uuid.value, agent_id, operation_id }
+      send({ type: 'ACKNOWLEDGE_OPERATION_STATUS', acknowledge_operation_status }, '_INBOX.answers')
+      const answer = await until(() => heard.find(({ type }) => !type), {
+        what: 'it',
+        ...patiently,
+      })
+      assert.equal(answer, {})
+      send({ type: 'TEARDOWN' })
+    } finally {
+      await connection.close()
+    }
+  },
+)
 
-asRoot("those with the SDK take their id and principal from a framework's login", slow, async () => {
-  await Promise.all([
-    underLogin('sdk', 'hello-framework.mts').ends(fiveTasks),
-    underLogin('till', 'volume-framework.mts').ends(volumeCycle),
-    underLogin('sized', 'sized-framework.mts').ends(/offered cpus/),
-    underLogin('pod', 'pod-framework.mts').ends(bothOfGroup),
-    underLogin('words', 'words.mjs').ends(/(?:TASK_FINISHED.*){3}/s),
-    underLogin('moving', 'moving-framework.mts').says(/service-1 TASK_RUNNING/),
-  ])
-  await server.run('framework teardown moving --yes')
-  // After its teardown, the login starts a new framework with the same id.
-  await underLogin('sdk', 'hello-framework.mts').ends(/^framework sdk$/m)
-})
+asRoot(
+  "those with the SDK take their id and principal from a framework's login",
+  slow,
+  async () => {
+    await Promise.all([
+      underLogin('sdk', 'hello-framework.mts').ends(fiveTasks),
+      underLogin('till', 'volume-framework.mts').ends(volumeCycle),
+      underLogin('sized', 'sized-framework.mts').ends(/offered cpus/),
+      underLogin('pod', 'pod-framework.mts').ends(bothOfGroup),
+      underLogin('words', 'words.mjs').ends(/(?:TASK_FINISHED.*){3}/s),
+      underLogin('moving', 'moving-framework.mts').says(/service-1 TASK_RUNNING/),
+    ])
+    await server.run('framework teardown moving --yes')
+    // After its teardown, the login starts a new framework with the same id.
+    await underLogin('sdk', 'hello-framework.mts').ends(/^framework sdk$/m)
+  },
+)
 
 asRoot("a member runs the README's framework, and a signal reaches it", slow, async () => {
   const readme = asAnn('hello', 'hello.mjs')

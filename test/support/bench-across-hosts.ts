@@ -6,7 +6,8 @@ import { assert } from './suite.ts'
 import { until } from './wait.ts'
 
 const manual = readFileSync(join(import.meta.dirname, '../../docs/develop/bench.md'), 'utf8')
-const small = 'export MESETA_BENCH_OFFERS_AGENTS=20 MESETA_BENCH_OFFERS_DURATION=500ms MESETA_BENCH_OFFERS_RUNS=1'
+const small =
+  'export MESETA_BENCH_OFFERS_AGENTS=20 MESETA_BENCH_OFFERS_DURATION=500ms MESETA_BENCH_OFFERS_RUNS=1'
 
 /**
  * Types the command of the manual on the first host, and checks its result and that nothing remains.

@@ -18,7 +18,12 @@ import {
   teamOf,
 } from '../../../src/security/acl/team-shares.ts'
 import { issueTaskLogin, type WantedLogin } from '../../../src/security/broker/task-logins.ts'
-import { type Login, loginsOf, type Template, type WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import {
+  type Login,
+  loginsOf,
+  type Template,
+  type WorkloadDocuments,
+} from '../../../src/workloads/spec.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { loginLabel } from '../core/labels.ts'

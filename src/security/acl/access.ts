@@ -182,7 +182,9 @@ function isOfTeam(
     case 'roles':
       return action !== 'update_quotas' && action !== 'update_weights'
     case 'users':
-      return /^(view|access|wait)_/.test(action) || isUserOfTeam(acls, login, team, object ?? 'root')
+      return (
+        /^(view|access|wait)_/.test(action) || isUserOfTeam(acls, login, team, object ?? 'root')
+      )
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':

@@ -37,7 +37,10 @@ export function issueTaskLogin(
   const signer = keyOf(seedFrom('A', random.bytes(32)))
   const key = keyOf(seedFrom('U', random.bytes(32)))
   const login = { ...wanted, issuer, key: signer.getPublicKey() }
-  const name = principalOfTask({ role: login.role, ...(login.framework !== undefined && { user, reserves }) })
+  const name = principalOfTask({
+    role: login.role,
+    ...(login.framework !== undefined && { user, reserves }),
+  })
   const claims = { name, key, account: accountOf(login), expiresMs: undefined }
   const permissions = permissionsOf(cluster, login)
   const token = userToken(signer, { ...claims, isolation: 'own-account', permissions }, nowMs)

@@ -1,8 +1,8 @@
 /** Brokers accept the login of an agent that is newer than a restored backup, but no list has it. */
 import { nkeys } from '../../adapters/nats/nats-keys.ts'
+import { tokenIn } from '../../adapters/nats/user-token.ts'
 import type { Issued, Keys } from './accounts.ts'
 import { keyOf } from './keys.ts'
-import { tokenIn } from '../../adapters/nats/user-token.ts'
 import { claimsOf } from './tokens.ts'
 
 /** The login that a token describes. Undefined unless the present key of the agents has signed it. */

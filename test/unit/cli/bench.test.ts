@@ -182,7 +182,10 @@ test('a result of 0.4.0 can be compared, but not one of other options', () => {
   )
   assert.throws(() => readSaved(savedFile(old), offers({})), /only other options: 100 agents with/)
   for (const other of [{ ...old, benchmark: 'tasks' }, { results: 7 }])
-    assert.throws(() => readSaved(savedFile(other), plan), /is not a result of "meseta bench offers"/)
+    assert.throws(
+      () => readSaved(savedFile(other), plan),
+      /is not a result of "meseta bench offers"/,
+    )
 })
 
 test.run()

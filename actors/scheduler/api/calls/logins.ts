@@ -24,18 +24,23 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
     if (!FULL_NAME.test(name))
       return answer.refused(invalid(`the name of a framework must have ${NAME_TAKES}`))
     const role = rolesOfName(roles, name).main
-    const kinds = loginsOf({ login: framework ? ['framework', ...(framework.login ?? [])] : ['actors'] })
+    const kinds = loginsOf({
+      login: framework ? ['framework', ...(framework.login ?? [])] : ['actors'],
+    })
     const ofTeam = userOfTeam(caller?.acls ?? rules.known, role, caller?.principal)
     const user = framework?.user ?? ofTeam ?? defaultUser
     const holder = ['lease', caller?.principal ?? '', name]
     const wanted = wantedLogin({ name, kinds, role, user, holder })
     const isOpen = logins.mode === 'none'
-    const variables = framework && loginVariables(cx.cluster, kinds, wanted, caller?.principal, !isOpen)
+    const variables =
+      framework && loginVariables(cx.cluster, kinds, wanted, caller?.principal, !isOpen)
     const described = { name, ...(variables && { variables }) }
     if (isOpen) return answer.done({ lease_login: described })
     if (logins.mode === 'unavailable') {
       const other = framework ? 'framework' : 'node'
-      return refuse(`Only the servers of "meseta init" lease logins: use one with the role ${other}.`)
+      return refuse(
+        `Only the servers of "meseta init" lease logins: use one with the role ${other}.`,
+      )
     }
     if (logins.issuer === undefined || !logins.isMasterReady)
       return refuse('The scheduler cannot lease logins yet: try again in a few seconds.')
@@ -47,7 +52,8 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
     if (reached !== undefined) return refuse(`No login is left: ${reached}.`)
     const lease = held ?? issueTaskLogin(logins.issuer, wanted, cx.random, cx.now())
     logins.lease(id, lease)
-    const done = () => answer.done({ lease_login: { ...described, credentials: lease.credentials } })
+    const done = () =>
+      answer.done({ lease_login: { ...described, credentials: lease.credentials } })
     if (renew) done()
     else logins.whenAccepted(done)
   },

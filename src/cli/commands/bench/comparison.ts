@@ -50,8 +50,7 @@ export function readSaved(path: string, { benchmark, cases }: Plan): Saved {
 }
 
 /** Undefined if the saved run has no result with the same options. */
-export function compare(
-result: Case & Measured, saved: Saved): Comparison | undefined {
+export function compare(result: Case & Measured, saved: Saved): Comparison | undefined {
   const before = resultFor(saved, result)
   if (before === undefined) return undefined
   const [then, now] = [rangeOf(before), rangeOf(result)]

@@ -3,8 +3,7 @@ import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { drawBars } from '../../../bench/bar-chart.ts'
 import type { Cpu } from '../../../bench/measure.ts'
-import type { Plan } from '../../../bench/plan.ts'
-import type { MedianResult } from '../../../bench/repeats.ts'
+import type { CaseResult, Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
 import { renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
@@ -14,7 +13,8 @@ import { namesOf, percent } from './names.ts'
 import { placementOf } from './orders.ts'
 import { warningsOf } from './warnings.ts'
 
-type Result = MedianResult & { readonly compared?: Comparison }
+/** Without `runs`, it is that of a single run. */
+type Result = CaseResult & { readonly runs?: readonly number[]; readonly compared?: Comparison }
 
 /** As in `-o json`. */
 export interface Report {
@@ -31,7 +31,7 @@ export interface Report {
 /** @param names the hosts of the tasks, in their order */
 export function reportOf(
   plan: Plan,
-  medians: readonly MedianResult[],
+  medians: readonly Result[],
   names: readonly string[] = [hostname()],
   saved?: Saved,
 ): Report {
@@ -85,7 +85,7 @@ export function renderReport(report: Report, screen: Screen): string {
     table(
       `Rate, ${statisticOf(results)}`,
       ['PER SECOND', 'ALL RUNS', 'SPREAD', 'BARE NATS', 'RATIO'],
-      ({ per_second, runs, spread, bare_nats }) => [
+      ({ per_second, runs = [], spread, bare_nats }) => [
         figure(per_second),
         runs.length > 1 ? `${figure(Math.min(...runs))} to ${figure(Math.max(...runs))}` : '-',
         `±${percent(spread)}`,
@@ -105,7 +105,13 @@ export function renderReport(report: Report, screen: Screen): string {
     ),
     ...(compared_version === undefined
       ? []
-      : [table(`Beside the saved run of ${compared_version}`, ['SAVED', 'NOW', 'CHANGE'], changeOf)]),
+      : [
+          table(
+            `Beside the saved run of ${compared_version}`,
+            ['SAVED', 'NOW', 'CHANGE'],
+            changeOf,
+          ),
+        ]),
     renderChart(results, screen),
     ...warnings.map((warning) => `${warning.replaceAll('. ', '.\n')}\n`),
   ].join('\n')
@@ -113,7 +119,7 @@ export function renderReport(report: Report, screen: Screen): string {
 
 /** After an interruption, the last cases have a run less. */
 function statisticOf(results: readonly Result[]): string {
-  const counts = [...new Set(results.map(({ runs }) => runs.length))].sort((a, b) => a - b)
+  const counts = [...new Set(results.map(({ runs }) => runs?.length ?? 1))].sort((a, b) => a - b)
   return counts.at(-1) === 1 ? 'one run' : `median of ${counts.join(' or ')} runs`
 }
 
@@ -147,7 +153,9 @@ function rounded(value: number): string {
 function groupsOf(results: readonly Result[]) {
   const { own } = namesOf(results)
   return results.map(({ per_second, bare_nats, unit, compared }, at) => {
-    const bars = [{ value: per_second, label: `${figure(per_second)} ${unit}/s`, isReference: false }]
+    const bars = [
+      { value: per_second, label: `${figure(per_second)} ${unit}/s`, isReference: false },
+    ]
     if (compared !== undefined) {
       const label = `${figure(compared.per_second)} saved`
       bars.push({ value: compared.per_second, label, isReference: true })
