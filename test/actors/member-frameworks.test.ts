@@ -84,7 +84,7 @@ test('a rule against her reservations holds for her frameworks, and her login en
   await w.world.advance(1000)
   assert.match((await lease('ann', 'db', { login }, true)).error.message, 'create_volumes')
   const service = { db: { ...sleeper, count: 0, login } }
-  assert.match(await apply('ann', { service }), 'service.db.login: ann may not create_volumes')
+  assert.match(await apply('ann', { service }), 'service.shop/db.login: ann may not create_volumes')
   assert.is(await apply('bob', { service }), undefined)
 
   assert.ok((await lease('ann', 'db')).lease_login)

@@ -50,6 +50,8 @@ const SILENCE_MS = 2 * loginsHoldMs
 const ALL_BROKERS_MS = 3000
 const ANY_BROKER_MS = 20_000
 const CHECK_MS = 500
+/** How long a lease waits until the scheduler has heard a server and the master. */
+const ISSUER_MS = 5000
 
 /** For the state of a service or job. */
 export function loginsState(tasks: readonly TaskRecord[]): { readonly logins?: number } {
@@ -121,6 +123,14 @@ export class Logins {
       this.#leases.delete(id)
       this.#changed(lease.login.role, -1)
     })
+  }
+
+  /** Calls `then` as soon as logins can be issued, or with undefined when it has waited too long. */
+  whenIssuing(then: (issuer: Issuer | undefined) => void, leftMs = ISSUER_MS): void {
+    const issuer = this.isMasterReady ? this.issuer : undefined
+    const again = () => this.whenIssuing(then, leftMs - CHECK_MS)
+    if (issuer !== undefined || leftMs <= 0) then(issuer)
+    else this.#cx.after(`issuer ${this.#cx.newId()}`, CHECK_MS, again)
   }
 
   /** Calls `settle` when the brokers accept all logins so far, or when it has waited too long. */

@@ -42,19 +42,23 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
         `Only the servers of "meseta init" lease logins: use one with the role ${other}.`,
       )
     }
-    if (logins.issuer === undefined || !logins.isMasterReady)
-      return refuse('The scheduler cannot lease logins yet: try again in a few seconds.')
-    // The programs of one login share a lease, because each new one makes the brokers reload.
-    const id = JSON.stringify([caller?.principal, role, wanted.framework, wanted.actors])
-    const held = logins.leaseOf(id)
-    if (held === undefined && renew) return answer.refused(notFound('lease', role))
-    const reached = held ? undefined : limitReached(state, logins.countByRole, role, 1)
-    if (reached !== undefined) return refuse(`No login is left: ${reached}.`)
-    const lease = held ?? issueTaskLogin(logins.issuer, wanted, cx.random, cx.now())
-    logins.lease(id, lease)
-    const done = () =>
-      answer.done({ lease_login: { ...described, credentials: lease.credentials } })
-    if (renew) done()
-    else logins.whenAccepted(done)
+    // A scheduler without work has not subscribed, so it does not know the master's release.
+    state.begin()
+    logins.whenIssuing((issuer) => {
+      if (issuer === undefined)
+        return refuse('The scheduler cannot lease logins yet: try again in a few seconds.')
+      // The programs of one login share a lease, because each new one makes the brokers reload.
+      const id = JSON.stringify([caller?.principal, role, wanted.framework, wanted.actors])
+      const held = logins.leaseOf(id)
+      if (held === undefined && renew) return answer.refused(notFound('lease', role))
+      const reached = held ? undefined : limitReached(state, logins.countByRole, role, 1)
+      if (reached !== undefined) return refuse(`No login is left: ${reached}.`)
+      const lease = held ?? issueTaskLogin(issuer, wanted, cx.random, cx.now())
+      logins.lease(id, lease)
+      const done = () =>
+        answer.done({ lease_login: { ...described, credentials: lease.credentials } })
+      if (renew) done()
+      else logins.whenAccepted(done)
+    })
   },
 }
