@@ -156,7 +156,10 @@ export class Zone {
     return data === undefined ? [] : [{ data, ttl: TTL_SECONDS }]
   }
 
-  /** A container with all ports finds itself under its own names, so that it can listen there. */
+  /**
+   * A container with all ports finds itself under its own names, so that it can listen there. A shared
+   * alias is not its own: clients sort their own address first, and would never reach the others.
+   */
   #addressesOf(entries: readonly Placed[], client: Resident | undefined): Found[] {
     const { service, task_id } = client?.all_ports ?? {}
     const isOwn = (entry: Placed) =>
@@ -164,12 +167,13 @@ export class Zone {
       (entry.index === undefined || entry.tasks?.some(({ id }) => id === task_id))
     // Many clients try only the first address of a shared alias.
     const served = entries.filter((entry) => isOwn(entry) || this.#served.has(entry.service))
+    if (client !== undefined && served.length === 1 && isOwn(served[0]!))
+      return [{ data: client.address, ttl: BRIEF_TTL_SECONDS }]
     const ttl = entries.length > 1 ? BRIEF_TTL_SECONDS : TTL_SECONDS
-    return (served.length > 0 ? served : entries).map((entry) =>
-      client !== undefined && isOwn(entry)
-        ? { data: client.address, ttl: BRIEF_TTL_SECONDS, isOwn: true }
-        : { data: addressIn(this.#range, entry.position), ttl },
-    )
+    return (served.length > 0 ? served : entries).map(({ position }) => ({
+      data: addressIn(this.#range, position),
+      ttl,
+    }))
   }
 
   #containers(

@@ -128,7 +128,8 @@ test('the names of its service lead a container with all ports to itself', () =>
 test('a shared alias leads to all its services that run, each first in turn', () => {
   assert.is(lookUp('front.shop.meseta.internal', undefined, 'A', 0), '240.86.0.5,240.86.0.2')
   assert.is(lookUp('front.shop.meseta.internal', undefined, 'A', 1), '240.86.0.2,240.86.0.5')
-  for (const id of [0, 1]) assert.is(lookUp('front', ofWeb(5), 'A', id), '10.87.0.5,240.86.0.5')
+  const ofMember = [0, 1].map((id) => lookUp('front', ofWeb(5), 'A', id))
+  assert.equal(ofMember, ['240.86.0.5,240.86.0.2', '240.86.0.2,240.86.0.5'])
 })
 
 test('a job has its name on its host', () => {
