@@ -9,6 +9,7 @@ import { networkInterfaces } from 'node:os'
 import type { NameTable } from '../../protocol/names.ts'
 import { replaceFile } from '../adapters/storage/whole-file.ts'
 import { type AllPorts, allPortsOf, staleAllPortsFlows } from './all-ports.ts'
+import { clientRules } from './client-addresses.ts'
 import { namesFiles, type ResolverJob, type ResolverStatus } from './directory.ts'
 import { type DnsServer, serveDns, type Upstream } from './dns-server.ts'
 import { hostsIn, isLoopback } from './hosts-file.ts'
@@ -34,6 +35,8 @@ interface Loaded {
   readonly instances: string
   readonly translations: Translations
   readonly allPorts: AllPorts
+  /** The rules for the containers of this host. */
+  readonly local: string
   /** An empty chain that gets a new name with each change, so that a reload of saved rules shows. */
   readonly version: string
 }
@@ -101,11 +104,13 @@ export class Resolver {
       const layout = { table: this.#tableName, range, dns: this.#dns.ports, bridges: this.#bridges }
       const rules = loaded
         ? changedRules(layout.table, loaded.translations, translations)
-        : wholeRules(layout, translations)
-      const more = allPortsRules(layout.table, allPorts)
-      const isSame = loaded && rules === '' && more === allPortsRules(layout.table, loaded.allPorts)
-      const version = isSame ? loaded.version : await this.#load(rules + more, loaded?.version)
-      this.#loaded = { table, instances, translations, allPorts, version }
+        : wholeRules({ ...layout, proxyUsers: await proxyUsers() }, translations)
+      const local =
+        allPortsRules(layout.table, allPorts) +
+        clientRules(layout.table, table.entries, residents, this.#localTest())
+      const isSame = loaded && rules === '' && local === loaded.local
+      const version = isSame ? loaded.version : await this.#load(rules + local, loaded?.version)
+      this.#loaded = { table, instances, translations, allPorts, local, version }
       this.#report({ isServing: true, revision: table.revision, problem: undefined })
       const stale = [
         ...staleFlows(loaded?.translations ?? new Map(), translations),
@@ -196,12 +201,16 @@ export class Resolver {
     return own.length > 0 ? own : (this.#upstreams() ?? [])
   }
 
+  /** Whether an address is one of this host. */
+  #localTest(own = ownAddresses()): (address: string) => boolean {
+    return (address) =>
+      address === this.#job.address || own.has(address) || address.startsWith('127.')
+  }
+
   async #translate({ entries }: NameTable, range: string): Promise<Translations> {
     const { address: advertised } = this.#job
-    const devices = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
-    const own = new Set(devices.map(({ address }) => address))
-    const isLocal = (address: string) =>
-      address === advertised || own.has(address) || address.startsWith('127.')
+    const own = ownAddresses()
+    const isLocal = this.#localTest(own)
     const translations = translationsOf(entries, range, isLocal)
     // Private ports admit this address, and the kernel might choose a temporary one.
     const source = isIPv6(advertised) && own.has(advertised) ? advertised : undefined
@@ -219,6 +228,16 @@ export class Resolver {
       // The disk is full or the directory is gone. Neither is a reason to stop serving.
     }
   }
+}
+
+function ownAddresses(): Set<string> {
+  const devices = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
+  return new Set(devices.map(({ address }) => address))
+}
+
+/** Root, as under `meseta up`, and the user of the unit meseta@proxy if the host has it. */
+async function proxyUsers(): Promise<number[]> {
+  return [...new Set([0, Number(await run('id', ['-u', 'meseta']).catch(() => '0'))])]
 }
 
 /** Returns the content of a file, and parses it again only after a change. Undefined if it has none. */

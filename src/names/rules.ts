@@ -7,6 +7,7 @@
 import { isIP } from 'node:net'
 import type { NameEntry, NameTarget } from '../../protocol/names.ts'
 import type { AllPorts } from './all-ports.ts'
+import { clientChains } from './client-addresses.ts'
 import { addressIn, resolverIn } from './range.ts'
 
 export interface Destination {
@@ -34,6 +35,8 @@ export interface Layout {
   readonly dns: { readonly udp: number; readonly tcp: number }
   /** The devices behind which only this host's containers run. */
   readonly bridges: readonly string[]
+  /** The ids of the users that a proxy may run as. Default: root. */
+  readonly proxyUsers?: readonly number[]
 }
 
 /** @param isLocal whether an address is one of this host */
@@ -70,7 +73,7 @@ export function translationsOf(
 
 /** Replaces the table, with one transaction. */
 export function wholeRules(layout: Layout, translations: Translations): string {
-  const { table, range, dns, bridges } = layout
+  const { table, range, dns, bridges, proxyUsers = [0] } = layout
   const resolver = resolverIn(range)
   const forBoth = (rule: (protocol: string, port: number) => string) =>
     Object.entries(dns)
@@ -122,7 +125,7 @@ table ip ${table} {
     ip daddr ${range} ct state new meta l4proto udp reject
   }
   chain dns_prerouting { type filter hook prerouting priority -300; ${queries}; }
-  chain dns_output { type filter hook output priority -300; ${queries}; ${answers}; }
+  chain dns_output { type filter hook output priority -300; ${queries}; ${answers}; }${clientChains(proxyUsers)}
 }
 ${changedRules(table, new Map(), translations)}`
 }

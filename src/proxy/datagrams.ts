@@ -6,8 +6,10 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { EventEmitter } from 'node:events'
 import { type AddressInfo, isIPv6 } from 'node:net'
 import { LRUCache } from 'lru-cache'
+import type { Path } from '../../protocol/client-addresses.ts'
 import type { RouteTarget } from '../../protocol/routes.ts'
 import type { Clock, TimerHandle } from '../runtime/ports.ts'
+import { pathAsClient } from './addresses.ts'
 import type { Listener } from './listeners.ts'
 import type { ProxiedService } from './service.ts'
 import { stickyTarget } from './streams.ts'
@@ -77,7 +79,8 @@ export class DatagramServer extends EventEmitter implements Listener {
     if (!session?.leadsToOneOf(targets)) {
       const target = service.choose({ taskId: sticky ? stickyTarget(targets, address) : undefined })
       if (target === undefined) return
-      session = new Session(service, target, (answer) => {
+      const asClient = pathAsClient(address, target, this.#clock.monotonic())
+      session = new Session(service, target, asClient, (answer) => {
         this.#socket?.send(answer, port, address, ignore)
       })
       this.#sessions.set(key, session)
@@ -97,40 +100,62 @@ export class DatagramServer extends EventEmitter implements Listener {
 /** The exchange between one client and its instance. */
 class Session {
   readonly #target: RouteTarget
-  readonly #socket: Socket
+  #socket: Socket
   readonly #unused: () => void
   /** Undefined once the socket is connected. */
   #waiting: Buffer[] | undefined = []
+  /** The first datagrams, until the instance has answered on the path as the client. */
+  #unanswered: Buffer[] | undefined
   #hasFailed = false
   isIdle = false
   bytesWritten = 0
   bytesRead = 0
 
-  constructor(service: ProxiedService, target: RouteTarget, answer: (data: Buffer) => void) {
+  constructor(
+    service: ProxiedService,
+    target: RouteTarget,
+    asClient: Path | undefined,
+    answer: (data: Buffer) => void,
+  ) {
     const { balancer, clock } = service
     const counts = service.metrics.of(target.version)
     this.#target = target
     this.#unused = counts.use(this)
-    this.#socket = socketFor(target.address)
-    // A connected socket learns that nothing listens on the other side.
-    this.#socket.on('error', () => {
-      if (this.#hasFailed) return
-      this.#hasFailed = true
-      counts.failed('unreachable')
-      balancer.failed(target, clock.monotonic())
-    })
-    this.#socket.on('message', (data) => {
-      this.isIdle = false
-      this.bytesRead += data.length
-      balancer.succeeded(target)
-      answer(data)
-    })
-    this.#socket.once('connect', () => {
-      const waiting = this.#waiting ?? []
-      this.#waiting = undefined
-      for (const data of waiting) this.send(data)
-    })
-    this.#socket.connect(target.port, target.address)
+    const usual = { host: target.address, port: target.port }
+    const open = (path: Path): Socket => {
+      const socket = socketFor(path.host)
+      // A connected socket learns that nothing listens on the other side.
+      socket.on('error', () => {
+        if (this.#hasFailed || socket !== this.#socket) return
+        if (this.#unanswered !== undefined) {
+          this.#waiting = [...this.#unanswered, ...(this.#waiting ?? [])]
+          this.#unanswered = undefined
+          socket.close()
+          this.#socket = open(usual)
+          return
+        }
+        this.#hasFailed = true
+        counts.failed('unreachable')
+        balancer.failed(target, clock.monotonic())
+      })
+      socket.on('message', (data) => {
+        this.isIdle = false
+        this.#unanswered = undefined
+        this.bytesRead += data.length
+        balancer.succeeded(target)
+        answer(data)
+      })
+      socket.once('connect', () => {
+        const waiting = this.#waiting ?? []
+        this.#waiting = undefined
+        for (const data of waiting) this.send(data)
+      })
+      if (path.localAddress !== undefined) socket.bind(0, path.localAddress)
+      socket.connect(path.port, path.host)
+      return socket
+    }
+    this.#unanswered = asClient && []
+    this.#socket = open(asClient ?? usual)
   }
 
   leadsToOneOf(targets: readonly RouteTarget[]): boolean {
@@ -143,11 +168,15 @@ class Session {
     this.isIdle = false
     if (this.#waiting === undefined) {
       this.bytesWritten += data.length
-      this.#socket.send(data, ignore)
+      if (this.#unanswered?.push(data) === WAITING_MAX) this.#unanswered = undefined
+      // The refusal of one datagram may be reported for the next.
+      const socket = this.#socket
+      socket.send(data, (error) => error && this.#unanswered && socket.emit('error', error))
     } else if (this.#waiting.length < WAITING_MAX) this.#waiting.push(data)
   }
 
   close(): void {
+    this.#unanswered = undefined
     this.#unused()
     this.#socket.close()
   }

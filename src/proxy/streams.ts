@@ -4,8 +4,10 @@ import { createHash } from 'node:crypto'
 import { connect, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
+import type { Path } from '../../protocol/client-addresses.ts'
 import type { RouteTarget } from '../../protocol/routes.ts'
 import { reset } from '../base/reset.ts'
+import { pathAsClient } from './addresses.ts'
 import { CONNECT_MS, type ProxiedService, RETRY_MS, RETRY_TIMEOUT_MS } from './service.ts'
 
 /**
@@ -33,11 +35,15 @@ export function forwardConnection(service: ProxiedService, client: Socket): void
       return
     }
     tried.add(target.task_id)
-    const socket = connect({ host: target.address, port: target.port, noDelay: true })
+    connectTo(target, pathAsClient(client.remoteAddress ?? '', target, clock.monotonic()))
+  }
+  const connectTo = (target: RouteTarget, asClient?: Path): void => {
+    const socket = connect({ host: target.address, port: target.port, ...asClient, noDelay: true })
     const timer = clock.setTimeout(() => socket.destroy(new Error('no connection')), CONNECT_MS)
     const counts = service.metrics.of(target.version)
     const failed = () => {
       clock.clearTimeout(timer)
+      if (asClient !== undefined) return connectTo(target)
       counts.failed('unreachable')
       balancer.failed(target, clock.monotonic())
       attempt()

@@ -1,0 +1,56 @@
+/** The rules with which a container sees the clients of this host's proxy (protocol/client-addresses.ts). Pure. */
+import { clientAddressPort } from '../../protocol/client-addresses.ts'
+import type { NameEntry } from '../../protocol/names.ts'
+import type { Resident } from './residents.ts'
+
+/**
+ * The chains, for the body of a table.
+ * @param proxyUsers the ids of the users who may claim the address of a client
+ */
+export function clientChains(proxyUsers: readonly number[]): string {
+  // nft cannot join two fields into one address, so each first byte has a rule.
+  const sources = Array.from({ length: 223 }, (_, index) => index + 1)
+    .filter((first) => first !== 127)
+    .map(
+      (first) =>
+        `ct original ip daddr 127.${first}.0.0/16 snat to ip saddr & 0.255.255.255 | ${first}.0.0.0`,
+    )
+  return `
+  chain clients {
+  }
+  chain from_proxy {
+    type nat hook output priority -110
+    ip daddr 127.0.0.0/8 meta l4proto { tcp, udp } th dport ${clientAddressPort} meta skuid { ${proxyUsers.join(', ')} } goto clients
+  }
+  chain client_sources {
+    type nat hook postrouting priority 90
+    ip saddr != 127.0.0.0/8 accept
+    ct protocol tcp ct original proto-dst ${clientAddressPort} ct status dnat goto client_source
+    ct protocol udp ct original proto-dst ${clientAddressPort} ct status dnat goto client_source
+  }
+  chain client_source {
+    ${sources.join('\n    ')}
+  }`
+}
+
+/**
+ * Replaces the rules for the ports of this host's containers with all ports, as those of Compose are.
+ * @param isLocal whether an address is one of this host
+ */
+export function clientRules(
+  table: string,
+  entries: readonly NameEntry[],
+  residents: readonly Resident[],
+  isLocal: (address: string) => boolean,
+): string {
+  const chain = `ip ${table} clients`
+  const containers = new Set(residents.map(({ address }) => address))
+  const rules = entries
+    .flatMap(({ targets = [] }) => targets)
+    .flatMap(({ protocol, address, port, inner }) =>
+      inner !== undefined && containers.has(inner.address) && isLocal(address)
+        ? `add rule ${chain} meta l4proto ${protocol} ip daddr & 0.0.255.255 == 0.0.${port >> 8}.${port & 255} dnat ip to ${inner.address}:${inner.port}\n`
+        : [],
+    )
+  return `flush chain ${chain}\n${rules.join('')}`
+}
