@@ -13,6 +13,7 @@
 import { posix } from 'node:path'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
+import { isLinkedVolume } from '../../src/resources/service-storage.ts'
 import type { Disk, Ports, SpawnOptions } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
@@ -118,7 +119,7 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   { linked = [], confinement }: Pick<ContainerConfig, 'linked' | 'confinement'>,
   support: HostSupport | undefined,
   { disk }: Ports,
-): Promise<Options & Pick<SpawnOptions, 'reachable'>> {
+): Promise<Options & Pick<SpawnOptions, 'reachable' | 'unmountedBelow'>> {
   const workDir = support?.workDir
   if (workDir === undefined || !support?.rights.isRoot || disk.setMode === undefined) return options
   const entries = entriesOf(workDir, run)
@@ -136,13 +137,47 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   const canMount = support.missing.mounts === undefined
   // Root prepares the sandboxes of later tasks in its group, and it must not be able to divert that.
   const alone = confinement !== undefined && run.sandbox !== run.control ? [run.sandbox] : []
-  if (canMount && !hasOneUser) return { ...options, reachable: [...entries, ...alone, ...volumes] }
+  if (canMount && !hasOneUser) {
+    const isAlone = isOwnExecutor && isFirst && !mountsInSandbox && confinement === undefined
+    const above = posix.dirname(workDir)
+    const isInOneMount =
+      isAlone &&
+      above !== '/' &&
+      linked.filter(isPersistentVolume).every(isLinkedVolume) &&
+      (await staysRoot(options, volumes, disk))
+    const reachable = [...entries, ...alone, ...volumes]
+    return { ...options, reachable, ...(isInOneMount && { unmountedBelow: above }) }
+  }
   if (gid === undefined && !isFirst) return options
   if (gid === undefined) await hideContents(run.sandbox, disk)
   else if (isFirst && sharesGroup(options)) await disk.setMode(run.sandbox, closedMode)
   for (const path of new Set([...entries, ...(canMount ? [] : volumes)]))
     await addPasser(posix.dirname(path), gid ?? 'everybody', disk)
   return canMount && volumes.length > 0 ? { ...options, reachable: volumes } : options
+}
+
+const ofOtherUsers =
+  /\b(?:su|sudo|runuser|setpriv|gosu|chpst|setuidgid|setuid|chroot|chown|chmod|install|start-stop-daemon)\b|--user/
+
+/**
+ * Whether nothing suggests that the instance of a service changes from root to another user. Such a user
+ * needs the mounts to follow a link from the sandbox to a volume, and rename(2) cannot cross them. A wrong
+ * guess lasts until the next start if the instance has prepared its storage for that user.
+ */
+async function staysRoot(
+  { gid, env = {}, command = '', args = [] }: Partial<SpawnOptions>,
+  volumes: readonly string[],
+  disk: Disk,
+): Promise<boolean> {
+  if (gid !== undefined || volumes.length === 0 || !('MESETA_SERVICE' in env)) return false
+  if (ofOtherUsers.test([command, ...args].join(' '))) return false
+  for (const volume of volumes) {
+    for (const name of ['.', ...(await disk.list(volume).catch(() => [])).slice(0, 100)]) {
+      const { kind, uid = 0, gid = 0, mode = 0 } = (await disk.stat(`${volume}/${name}`)) ?? {}
+      if (uid !== 0 || gid !== 0 || (kind !== 'symlink' && mode & 0o002)) return false
+    }
+  }
+  return true
 }
 
 /** For a sandbox that everybody may pass. Its outputs are the only files whose names all know. */

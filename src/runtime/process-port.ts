@@ -45,6 +45,8 @@ export interface SpawnOptions {
   readonly pipesOutput?: boolean
   /** The size at which the launcher rotates each of these files. Only with `pipesOutput`. */
   readonly outputBytesMax?: number
+  /** The launcher in Perl notes when the output came (output-rotation.ts). Only with `pipesOutput`. */
+  readonly stampsOutput?: boolean
   /** Makes it the leader of a new session (and process group), which outlives this process. */
   readonly detached: boolean
   /**
@@ -88,6 +90,12 @@ export interface SpawnOptions {
    * else in those parents. Those that do not exist are left out. Needs the same as `mounts`.
    */
   readonly reachable?: readonly string[]
+  /**
+   * A directory above all of `reachable`. Only absolute paths into it lead through those mounts. Paths
+   * from the working directory stay in one mount, so `rename` works, but they must pass the closed parents.
+   * Only the launcher in Perl follows this.
+   */
+  readonly unmountedBelow?: string
   /**
    * It gets a read-only copy of /dev that lacks these paths. Among its mounts, the copy is also at the empty
    * directory `copy`, where root can change it. Needs the same as `mounts`, and the launcher in Perl.

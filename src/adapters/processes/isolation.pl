@@ -12,7 +12,7 @@ my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat, $bpf
 my $O_CLOEXEC = 02000000;
 my ($bind, $recursive, $remount, $slave) = (0x1000, 0x4000, 0x20, 0x80000);
 my %mountFlags = (ro => 1, nosuid => 2, nodev => 4, noexec => 8, nosymfollow => 0x100, noatime => 0x400, nodiratime => 0x800);
-my ($pathOnly, $kept, $workPath, $workInode, $self, $work, $unifiedGroup, @sources) = 010000000 | $O_CLOEXEC;
+my ($pathOnly, $kept, $workPath, $workInode, $self, $work, $covered, $unifiedGroup, @sources) = 010000000 | $O_CLOEXEC;
 
 # Copies its arguments, because Perl passes no constant text to the kernel.
 sub call { my ($number, @arguments) = @_; return syscall($number, @arguments) >= 0 }
@@ -111,6 +111,11 @@ my %steps = (
     chdir $self and call($mount, 'fd/' . (0 + shift @sources), $target, 0, $bind | $recursive, 0)
       and ($options eq '' || restrict($target, $options)) and chdir $work or give_up("mount at $target");
   },
+  # Later mounts go into a copy of the directory. The command starts in the original, which it covers.
+  cover => sub {
+    my $path = shift @{ $_[0] };
+    opendir $covered, '.' and call($mount, $path, $path, 0, $bind | $recursive, 0) or give_up("mount at $path");
+  },
   # The working directory stays in the directory that the new one covers.
   show => sub {
     my ($parent, $names) = splice @{ $_[0] }, 0, 2;
@@ -174,6 +179,7 @@ sub isolate {
   ($workPath, $unifiedGroup, my @words) = @_;
   $workInode = join ' ', (stat '.')[0, 1];
   $steps{ shift @words }->(\@words) while @words;
+  !$covered or chdir $covered or give_up("enter $workPath");
 }
 
 sub grant {

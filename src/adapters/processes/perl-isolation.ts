@@ -76,6 +76,7 @@ export function stepsOf(options: SpawnOptions): string[] {
     const { copy, paths, granted = [] } = hiddenDevices
     steps.push(['hide', copy, paths.join('\n'), granted.join('\n')])
   }
+  if (reachable && options.unmountedBelow) steps.push(['cover', options.unmountedBelow])
   for (const [parent, names] of byParent(reachable ?? []))
     steps.push(['show', parent, names.join('/')])
   if (steps.length > 0) steps.push(['enter'])
