@@ -46,9 +46,13 @@ export async function withImageUser(
   return { ...prepared, ...ids, image: { ...image, env: [...image.env, `HOME=${home}`] } }
 }
 
-function chosenUser(
+/** @throws Error if the image lacks the user, or gives it ids that it may not have */
+export function chosenUser(
   { name, hostname, mayBeRoot, maySwitch }: UserInImage,
-  { user = '', accounts = { passwd: '', group: '' } }: NonNullable<LaunchInfo['image']>,
+  {
+    user = '',
+    accounts = { passwd: '', group: '' },
+  }: Pick<NonNullable<LaunchInfo['image']>, 'user' | 'accounts'>,
 ) {
   const wanted = name || user
   const found = findImageUser(wanted, accounts)

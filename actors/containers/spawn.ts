@@ -20,6 +20,8 @@ export interface Program {
   /** All variables except those of its user. */
   readonly env: Readonly<Record<string, string>>
   readonly userRequest: UserRequest
+  /** For a further process in a container: it asks for another user than that of the task. */
+  readonly hasOwnUser?: boolean
   readonly containerConfig: ContainerConfig
   /** Of its host, for further processes in the container. */
   readonly support?: HostSupport | undefined
@@ -47,6 +49,8 @@ export function spawnOptions(
     env: { ...(isPlain && locale), ...user.variables, ...home, ...env, ...added },
     ...recordedOutput(run),
     pipesOutput: true,
+    // Two more files would slow down masses of short tasks.
+    ...(('MESETA_SERVICE' in env || ('MESETA_JOB' in env && hasImage)) && { stampsOutput: true }),
     outputBytesMax: Math.ceil(ownMaxMb === undefined ? outputBytesMax : ownMaxMb * 1e6),
     detached: true,
     ...user.ids,

@@ -31,6 +31,8 @@ export interface Exec {
   /** Whether to pass standard input on. */
   readonly input: boolean
   readonly tty: boolean
+  /** Empty or absent: that of the task. */
+  readonly user?: string
 }
 
 /**
@@ -40,7 +42,7 @@ export interface Exec {
 export async function execInTask(
   client: ClusterClient,
   task: Task,
-  { program: value, args, input, tty }: Exec,
+  { program: value, args, input, tty, user }: Exec,
   { env: { TERM = 'xterm' }, onClosed }: Terminal,
 ): Promise<number> {
   const agentId = task.agent_id.value
@@ -49,7 +51,13 @@ export async function execInTask(
   await client.agent(agentId, OpenSession, {
     open_session: {
       container_id: containerId,
-      command: { shell: false, value, arguments: [value, ...args], environment: { variables } },
+      command: {
+        shell: false,
+        value,
+        arguments: [value, ...args],
+        environment: { variables },
+        ...(user && { user }),
+      },
       ...(tty && { tty_info: windowInfo() }),
     },
   })

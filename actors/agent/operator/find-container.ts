@@ -121,6 +121,7 @@ export function programIn(
   const program = programOf({ name: '', ...ids, ...task, command: whole }, context)
   const argv = argvOf(command)
   if (!program.ok) return program
+  const hasOwnUser = user !== own?.user
   // The image's own command belongs to its task only.
-  return argv.ok ? ok({ ...program.value, argv: argv.value }) : argv
+  return argv.ok ? ok({ ...program.value, argv: argv.value, hasOwnUser }) : argv
 }

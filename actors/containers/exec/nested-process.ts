@@ -20,6 +20,7 @@ import { recordOf } from '../programs.ts'
 import { readIdentity } from '../record.ts'
 import { holdStreams, type Program, spawnOptions } from '../spawn.ts'
 import { runsAs } from '../user.ts'
+import { execUserOf } from './user.ts'
 
 /**
  * How to start it.
@@ -33,7 +34,12 @@ export async function nestedProcess(
 ): Promise<SpawnOptions> {
   const user = await runsAs(program.userRequest, ports.host)
   if (!user.ok) throw new Error(user.error)
-  const { stdoutPath: _, stderrPath: __, ...plain } = spawnOptions(run, program, user.value)
+  const {
+    stdoutPath: _,
+    stderrPath: __,
+    stampsOutput: ___,
+    ...plain
+  } = spawnOptions(run, program, user.value)
   const plan = await readPlan(run, ports)
   const limits = isolatorConfig<LimitsConfig>(plan, 'limits')
   const secrets = isolatorConfig(plan, 'secrets') ? await readSecretVariables(run, ports.disk) : {}
@@ -52,9 +58,13 @@ export async function nestedProcess(
     ...(limits && { cgroups: await nestedCgroups(limits, name, ports) }),
   }
   const docker = isolatorConfig<DockerConfig>(plan, 'docker')
+  if (docker !== undefined && program.hasOwnUser)
+    throw new Error('a container of type DOCKER runs commands only as its own user')
   if (docker !== undefined) return holdStreams(dockerExec(options, docker, run), streams)
-  if (isolatorConfig(plan, 'image') !== undefined)
-    return ociExec(options, run, name, streams, ports.disk)
+  if (isolatorConfig(plan, 'image') !== undefined) {
+    const other = program.hasOwnUser ? await execUserOf(user.value, run, ports.disk) : undefined
+    return ociExec(options, run, name, streams, ports.disk, other)
+  }
   const volumes = isolatorConfig<VolumesConfig>(plan, 'volumes') ?? []
   const isApart =
     gpus?.by === 'devices' ||

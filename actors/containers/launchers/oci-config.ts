@@ -87,6 +87,20 @@ function capabilitiesOf({ capabilities }: Rights, uid: number) {
   return { bounding: full(bounding), effective: own, permitted: own, ...kept }
 }
 
+/** The fields that run a further process of a container as another user. Only root has capabilities. */
+export function processAs(
+  { uid, gid, groups }: BundleOptions['user'],
+  {
+    capabilities: { bounding },
+  }: { readonly capabilities: { readonly bounding: readonly string[] } },
+): object {
+  const own = uid === 0 ? bounding : []
+  return {
+    user: { uid, gid, additionalGids: groups },
+    capabilities: { bounding, effective: own, permitted: own },
+  }
+}
+
 /** The program gets a terminal of its own, which the runtime connects to the one it runs in. */
 export function terminalOf(window: WindowSize | undefined): object {
   if (window === undefined) return { terminal: false }

@@ -8,6 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Streams } from '../../../src/containers/exec/input.ts'
 import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Disk, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
+import type { ExecUser } from '../exec/user.ts'
 import { writeText } from '../host/cgroup-tree.ts'
 import { isOlder } from '../host/programs.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
@@ -20,7 +21,7 @@ import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } fro
 import { pinSubpaths } from '../subpaths.ts'
 import { thermalCounters } from './masked-paths.ts'
 import { orderMounts } from './mount-order.ts'
-import { bundleConfig, terminalOf } from './oci-config.ts'
+import { bundleConfig, processAs, terminalOf } from './oci-config.ts'
 import { type PlannedMount, plannedMounts, type RuntimeEdits, sandboxPath } from './oci-mounts.ts'
 import { restrictVolumes } from './oci-volumes.ts'
 import { displacedStorage, withRelativeMounts, workingDirectory } from './working-directory.ts'
@@ -195,6 +196,7 @@ export async function ociExec(
   name: string,
   streams: Streams | undefined,
   disk: Disk,
+  user?: ExecUser,
 ): Promise<SpawnOptions> {
   const bundle = setupPath(run)
   const { process } = JSON.parse(new TextDecoder().decode(await disk.readFile(configOf(bundle))))
@@ -202,10 +204,14 @@ export async function ociExec(
   const path = `${bundle}/state/${name}.json`
   const { uid: _, gid: __, groups: ___, env: given, rights = {}, ...others } = options
   const rest = { ...others, ...unlimited(rights) }
-  const variables = { ...given, MESOS_SANDBOX: sandboxPath }
+  const variables = { ...(user?.home && { HOME: user.home }), ...given, MESOS_SANDBOX: sandboxPath }
   const env = imageVariables(variables, process, given.PATH ?? '')
   const own = { ...terminalOf(streams?.window), env, args: [command, ...args] }
-  await writeText(disk, path, JSON.stringify({ ...process, ...own }))
+  await writeText(
+    disk,
+    path,
+    JSON.stringify({ ...process, ...own, ...(user && processAs(user, process)) }),
+  )
   return {
     ...rest,
     ...inMountNamespace(execScript, [bundle, path, basename(run.sandbox)], streams),

@@ -15,10 +15,11 @@ const states = ['available', 'running', 'starting']
 export const serviceExec = clusterCommand({
   name: 'exec',
   operands: '<name> <command...>',
-  summary: 'Run a command in the container of an instance, as its user.',
+  summary: 'Run a command in the container of an instance.',
   about: aboutExec,
   examples: [
     ['meseta service exec -it web -- bash', 'a shell in the first available instance'],
+    ['meseta service exec web --user root -- id', 'as another user than that of the instance'],
     ['meseta service exec shop/web --index 2 -- ps x', 'the processes of instance 2'],
   ],
   passThrough: 'name',
