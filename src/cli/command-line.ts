@@ -41,7 +41,8 @@ export async function run(
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage
     terminal.note(describeError(await advised(error, argv, terminal)))
-    return error instanceof CommandError ? exitCodeFor(error.code) : exitCodeFor(codeOf(error))
+    const isRefused = error instanceof CommandError && error.details.refused_login === true
+    return isRefused ? exitCodes.denied : exitCodeFor(codeOf(error))
   }
 }
 

@@ -181,7 +181,9 @@ async function connect(transport: Transport, hasLogin: boolean): Promise<Connect
     if (!(error instanceof TransportError)) throw error
     // The advice to run `meseta up` is not for those who have the login of a cluster.
     const next = isUnreachable(error.cause) && !hasLogin ? advice('CONNECTION_FAILED') : ''
-    throw new CommandError('CONNECTION_FAILED', error.message, next)
+    const isRefused = hasLogin && [error, error.cause].some((each) => endOfLogin.test(String(each)))
+    const details = isRefused ? { refused_login: true } : {}
+    throw new CommandError('CONNECTION_FAILED', error.message, next, { details })
   }
 }
 

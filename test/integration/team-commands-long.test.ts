@@ -284,7 +284,8 @@ asRoot('revoking an operator ends his shell, his login and his token', slow, asy
   await server.run('security revoke joe --yes')
   await ends()
   await server.answers(token, 401)
-  assert.match((await joe.try('service ls')).stderr, /revoked/)
+  const { code, stderr } = await joe.try('service ls')
+  assert.equal([code, /revoked/.test(stderr)], [5, true])
 })
 
 asRoot('the audit log says who has done all that, and shows no secret', slow, async () => {
