@@ -166,7 +166,40 @@ test('a missing path of this machine is created, unless it is a file of the syst
     'services: { web: { image: app, volumes: ["/no/such:/a:ro", "/etc/no-such:/b:ro"] } }'
   const { livePaths, warnings } = await convert(yaml, {}, { cluster: clusterWith([], here) })
   assert.equal(livePaths, ['/no/such'])
-  assert.match(warnings.join(), '/etc/no-such, which does not exist here')
+  assert.match(warnings.join(), 'is not mounted: /etc/no-such does not exist here')
+})
+
+test('a missing file is an empty folder, as in Docker, unless the service has run with it', async () => {
+  const yaml = 'services: { web: { image: app, volumes: ["./ca.pem:/ca.pem:ro"] } }'
+  const live = await convert(yaml, {}, { cluster: clusterWith([], here) })
+  assert.equal([live.errors, live.livePaths], [[], [join(live.directory, 'ca.pem')]])
+  assert.match(live.warnings.join(), 'becomes an empty folder, as in Docker')
+  const elsewhere = await convert(yaml)
+  assert.equal([elsewhere.errors, elsewhere.web.files], [[], undefined])
+  const copied = await convert(yaml, { 'ca.pem': 'a' })
+  const lost = await convert(yaml, {}, { cluster: clusterWith(copied.work) })
+  assert.match(lost.errors.join(), 'ca.pem, which no longer exists')
+})
+
+test('it warns once that a service can change the files of a folder', async () => {
+  const yaml = 'services: { web: { image: app, volumes: ["./conf:/conf"] } }'
+  const withFiles = (text: string) =>
+    convert(text, { 'conf/a': '' }, { cluster: clusterWith([], here) })
+  const first = await withFiles(yaml)
+  assert.match(first.warnings.join(), /can change your files.*folders: copy/)
+  assert.equal((await again(first, yaml, {}, { facts: here })).warnings, [])
+  for (const other of [yaml.replace(':/conf', '$&:ro'), `x-meseta: { folders: live }\n${yaml}`])
+    assert.equal((await withFiles(other)).warnings, [], other)
+})
+
+test('it warns once that replicas share a volume, and says how each gets its own', async () => {
+  const yaml =
+    'services: { db: { image: app, scale: 2, volumes: ["rows:/v"] } }\nvolumes: { rows: }'
+  const first = await convert(yaml)
+  assert.match(first.warnings.join(), /is shared by all replicas.* anonymous volume \/v$/)
+  assert.equal((await again(first, yaml)).warnings, [])
+  const own = await convert(yaml.replace('rows:/v', '/v'))
+  assert.equal([storageOf(own.db), own.warnings], [['/v: own'], []])
 })
 
 test('live folders stay when the file is applied from another machine', async () => {

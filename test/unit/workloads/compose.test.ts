@@ -471,7 +471,7 @@ test('what cannot work is an error, and all errors are found at once', async () 
   c: { image: app, ports: ["80:81"] }
   d: { image: app, enviroment: [A=1] }
   e: { image: app, depends_on: [nobody] }
-  f: { image: app, volumes: ["./typo.conf:/etc/app"] }
+  f: { image: app, volumes: ["./a.conf:relative"] }
   g: { image: app, secrets: [undefined] }
   h: { image: "app:\${TAG:?choose one}" }
   i: { image: app, volumes_from: [nobody] }

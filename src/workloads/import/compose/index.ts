@@ -242,6 +242,9 @@ function notesOnPorts(
           `warning: no port is known of ${without.join(', ')}. If other services connect to one, list the port in expose`,
         ]
       : []),
+    ...(work.some(({ document }) => document.route ?? document.routes)
+      ? ['A service sees the addresses of its clients only through a proxy on its own host.']
+      : []),
   ]
 }
 

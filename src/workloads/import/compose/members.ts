@@ -101,7 +101,7 @@ export function checkNetworks(members: readonly Member[], { top, findings }: Pro
     if (isExternal(network))
       findings.warn(
         network.at,
-        'is external: the services of another project have names such as db.PROJECT here',
+        'is external: the services of another project have names such as db.PROJECT.meseta.internal here',
       )
     if (network.has('driver') && !/^(?:bridge|overlay)$/.test(network.get('driver')!.text()))
       findings.warn(

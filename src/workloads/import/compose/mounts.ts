@@ -3,13 +3,14 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../../../protocol/work/task-files.ts'
 import { isBelow } from '../../task-files.ts'
+import { countOf } from './deploy.ts'
 import { filesAt, fingerprintOf, isEmptyFolder, isMissing, pathOf, shownPath } from './disk.ts'
 import { configOf, type SecretSource, secretOf } from './grants.ts'
 import { type Mount, STORAGE_DEFAULT } from './mount-list.ts'
 import type { Outline } from './outline.ts'
 import type { Project } from './project.ts'
 import { labelOf, labels } from './site.ts'
-import { FILE_NAME, type NamedStore, type Stores } from './stores.ts'
+import type { NamedStore, Store, Stores } from './stores.ts'
 import type { Fields } from './task.ts'
 import type { Value } from './value.ts'
 
@@ -23,6 +24,9 @@ export interface OwnStorage {
   /** Empty unless it is a named volume. */
   readonly volume: string
 }
+
+const FILE_NAME = /[^/]\.[a-z]{2,6}$/i
+const OF_SYSTEM = /^\/(?:etc|dev|proc|sys|run|var\/run|usr|lib)\//
 
 type Piece = readonly [target: string, path: string]
 
@@ -101,12 +105,55 @@ export class Mounts {
       )
     if (type === 'anonymous' && this.#isHole(mount)) return
     const store = this.#stores.of(mount)
+    if (this.#isLeftOut(mount, store.kind)) return
+    this.#checkMissingFile(mount, store.kind)
+    this.#warnOfSharing(mount, store.kind)
     if (type === 'tmpfs') this.tmpfs.push([at, target, source])
     else if (store.kind === 'named') this.#named(mount, store)
     else if (store.kind === 'own') this.#own(mount)
     else if (store.kind === 'live') this.#live(mount)
     else if (store.kind === 'host') this.#ofHost(mount)
     else if (type === 'folder') this.#copied(mount, store.kind === 'copy')
+  }
+
+  /** Docker would create a missing path among the system's own, and mount it empty. */
+  #isLeftOut({ at, type, source, mustExist }: Mount, kind: Store['kind']): boolean {
+    const runsHere = this.#stores.isHere && (kind === 'live' || this.#stores.isOnlyHere)
+    const isOptional = type === 'path' && !mustExist && OF_SYSTEM.test(source)
+    // A program that is only down may bring it back, as it does its socket.
+    const mayReturn =
+      !source.startsWith('/etc/') &&
+      String(this.#outline.stored?.task.volumes).includes(`${source}:`)
+    if (!runsHere || !isOptional || mayReturn || !isMissing(source)) return false
+    this.#warn(at, `is not mounted: ${source} does not exist here`)
+    return true
+  }
+
+  #checkMissingFile(mount: Mount, kind: Store['kind']): void {
+    const { at, type, source, target, mustExist } = mount
+    const isFile = [source, target].some((each) => FILE_NAME.test(each))
+    if (!['folder', 'path'].includes(type) || !isFile || !isMissing(source)) return
+    if (this.#stores.wasCopied(mount))
+      throw at.error(
+        `names ${shownPath(source)}, which no longer exists: restore it, or remove the mount`,
+      )
+    const isOfHost = kind === 'live' || kind === 'host'
+    if (isOfHost ? this.#stores.isHere && !isNeverCreated(mount) : kind !== 'none' && !mustExist)
+      this.#warn(
+        at,
+        `becomes an empty folder, as in Docker, because ${shownPath(source)} does not exist: if the service needs that file, create it first`,
+      )
+  }
+
+  /** Under Meseta 0.3.0, each replica of the same file had data of its own. */
+  #warnOfSharing({ at, type, target, isReadOnly }: Mount, kind: Store['kind']): void {
+    const { value, stored } = this.#outline
+    const isShared = type !== 'path' && (kind === 'named' || kind === 'live') && !isReadOnly
+    if (isShared && countOf(value) > 1 && Number(stored?.document.count ?? 0) < 2)
+      this.#warn(
+        at,
+        `is shared by all replicas, as in Docker: to give each its own data, replace it with the anonymous volume ${target}`,
+      )
   }
 
   /** It only keeps the image's files visible below a copy, as `/app/node_modules` below `/app`. */
@@ -192,6 +239,13 @@ export class Mounts {
       return
     }
     this.labels[label] = fingerprintOf(source)
+    // Under Meseta 0.3.0, the same file gave the instance a copy.
+    const isChosen = this.#stores.wasLive(mount) || this.#project.top.get('x-meseta', 'folders')
+    if (type === 'folder' && !isReadOnly && !isChosen && !isEmptyFolder(source))
+      this.#warn(
+        at,
+        'is mounted itself, as in Docker, so the service can change your files: add :ro, or write "x-meseta: { folders: copy }" at the top of the file for a copy, or "folders: live" to accept this',
+      )
     this.#useHere(mount)
   }
 
@@ -202,11 +256,9 @@ export class Mounts {
     return `a copy would hide what ${writer.key} writes to ${shownPath(writer.source)}: add :ro to that mount, or replace it with a named volume, which starts empty`
   }
 
-  /** `apply` creates a missing folder, but none in place of a file or among the system's own. */
-  #useHere({ at, type, source: path, mustExist }: Mount): void {
-    const isOfSystem = /^\/(?:etc|dev|proc|sys|run|var\/run|usr|lib)\//.test(path)
-    const isLeft = mustExist || (type === 'path' && (isOfSystem || FILE_NAME.test(path)))
-    if (isLeft && isMissing(path))
+  #useHere(mount: Mount): void {
+    const { at, source: path } = mount
+    if (isNeverCreated(mount) && isMissing(path))
       this.#warn(
         at,
         `names ${path}, which does not exist here: the service cannot start without it`,
@@ -277,6 +329,11 @@ export class Mounts {
   #warn({ at }: Value, problem: string): void {
     this.#project.findings.warn(at, problem)
   }
+}
+
+/** `apply` creates a missing folder, but none among the system's own. */
+function isNeverCreated({ type, source, mustExist = false }: Mount): boolean {
+  return mustExist || (type === 'path' && OF_SYSTEM.test(source))
 }
 
 function readable(at: Value, read: () => void): void {

@@ -7,7 +7,7 @@ import { posix, relative } from 'node:path'
 import { ownStorage } from '../../storage.ts'
 import { isBelow } from '../../task-files.ts'
 import { countOf, modeOf, patternOf } from './deploy.ts'
-import { isEmptyFolder, shownPath } from './disk.ts'
+import { isEmptyFolder } from './disk.ts'
 import { isOnManyHosts } from './hosts.ts'
 import { type Mount, STORAGE_DEFAULT, storageName } from './mount-list.ts'
 import { awaiting, type Outline } from './outline.ts'
@@ -49,6 +49,8 @@ export class Stores {
   readonly isHere: boolean
   /** Whether the file turns live folders off. */
   readonly wantsCopies: boolean
+  /** Whether all agents are on the command's machine. */
+  readonly isOnlyHere: boolean
 
   constructor(project: Project, outlines: readonly Outline[], mounts: Mount[], layout: Layout) {
     this.#project = project
@@ -57,9 +59,10 @@ export class Stores {
     this.#layout = layout
     this.wantsCopies = project.top.get('x-meseta', 'folders')?.content === 'copy'
     const { localHosts = [], hosts = [], hasOtherHosts = true } = layout.cluster ?? {}
+    this.isOnlyHere = !hasOtherHosts
     const local = localHosts.map(patternOf)
     const pinned = mounts
-      .filter((mount) => this.#wasLive(mount))
+      .filter((mount) => this.wasLive(mount))
       .map(({ key }) => (this.#outline(key).stored!.document.place as { on: Fields }).on.host)
       .find((pattern) => typeof pattern === 'string')
     this.liveHosts = pinned ?? local.join('|')
@@ -119,8 +122,7 @@ export class Stores {
     const isOwn = !mount.isReadOnly || isBelow(mount.source, this.#project.directory)
     const isNew = !this.#hadVolume(mount)
     return {
-      kind:
-        this.#wasLive(mount) || (this.#mayBecomeLive(mount) && isOwn && isNew) ? 'live' : 'host',
+      kind: this.wasLive(mount) || (this.#mayBecomeLive(mount) && isOwn && isNew) ? 'live' : 'host',
     }
   }
 
@@ -173,7 +175,7 @@ export class Stores {
   }
 
   #ofFolder(mount: Mount): Store {
-    const { source: path, at, target } = mount
+    const { source: path } = mount
     const users = this.#usersOf(mount)
     if (this.#staysLive(mount)) return { kind: 'live' }
     const found = statSync(path, { throwIfNoEntry: false })
@@ -181,9 +183,6 @@ export class Stores {
     const existing = isFile ? undefined : this.#storageOfFolder(mount)
     if (existing !== undefined) return existing
     if (users.some((each) => this.#staysLive(each)) && this.isHere) return { kind: 'live' }
-    // Docker would create a folder of that name, which no program can read as its file.
-    if (found === undefined && [path, target].some((each) => FILE_NAME.test(each)))
-      throw at.error(`names ${shownPath(path)}, which does not exist: create that file or folder`)
     const wasCopied = users.map((each) => this.wasCopied(each))
     if (
       this.#mayBecomeLive(mount) &&
@@ -272,7 +271,7 @@ export class Stores {
     })
   }
 
-  #wasLive({ key, target, type }: Mount): boolean {
+  wasLive({ key, target, type }: Mount): boolean {
     const label = labelOf(this.#outline(key).stored?.document, labels.live(key, target))
     return label !== undefined && (type === 'folder' || type === 'path')
   }
@@ -287,7 +286,7 @@ export class Stores {
   /** A copy would hide what instances write, or, from another machine, show other files. */
   #staysLive(mount: Mount): boolean {
     const isCopied = this.wantsCopies && this.isHere && this.writerOf(mount) === undefined
-    return this.#wasLive(mount) && !isCopied
+    return this.wasLive(mount) && !isCopied
   }
 
   #hadVolume({ key, source, target }: Mount): boolean {
@@ -311,5 +310,3 @@ function overlap({ source: a }: Mount, { source: b }: Mount): boolean {
 function isFilledFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory() && !isEmptyFolder(path)
 }
-
-export const FILE_NAME = /[^/]\.[a-z]{2,6}$/i
