@@ -42,6 +42,7 @@ import { healthCalls } from './health.ts'
 import { PruneImages } from './images.ts'
 import { offerCalls } from './offers.ts'
 import { GetOperations, resourceCalls } from './resources.ts'
+import { GetSandboxes } from './sandboxes.ts'
 import { teamCalls } from './teams.ts'
 import { GetUsage } from './usage.ts'
 
@@ -54,6 +55,7 @@ export * from './health.ts'
 export * from './images.ts'
 export * from './offers.ts'
 export * from './resources.ts'
+export * from './sandboxes.ts'
 export * from './teams.ts'
 export * from './usage.ts'
 
@@ -422,6 +424,7 @@ export const agentCalls = [
   ...containerCalls,
   PruneImages,
   CompareDirectory,
+  GetSandboxes,
 ] as const
 
 /** Any call to an agent; `type` tells which. */

@@ -13,7 +13,7 @@ export interface FollowOptions {
   readonly offset?: number
   /** The task whose end is the end of the file; default: its executor. */
   readonly taskId?: string
-  readonly write: (data: Uint8Array) => void
+  readonly write: (data: Uint8Array, offset: number) => unknown
   /**
    * Once this returns true, the rest is read and the reading ends. The agent also says when the
    * file is complete.
@@ -75,9 +75,9 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
         ...(taskId && { taskId }),
       }
       for await (const data of readParts(call, reading)) {
+        await write(data, offset)
         offset += data.length
         troubleMs = undefined
-        write(data)
       }
       return await checkRotation()
     } catch (error) {

@@ -5,6 +5,10 @@
  *
  * The note is one line, `START END`. It is written twice: with the word `pending` before the
  * renaming, and without it before the new file gets any output. launcher.pl writes the same.
+ *
+ * With `SpawnOptions.stampsOutput`, launcher.pl also notes when the output came. `.stdout.times` has a
+ * line for each stamp: an offset in the whole output, and the time in ms of what follows it. The lines
+ * have one length, so that a reader can search them. The file is rotated with its output.
  */
 import { posix } from 'node:path'
 
@@ -25,6 +29,24 @@ export function previousPathOf(output: string): string {
 
 export function notePathOf(output: string): string {
   return posix.join(posix.dirname(output), `.${posix.basename(output)}.rotated`)
+}
+
+export interface Stamp {
+  readonly offset: number
+  readonly atMs: number
+}
+
+export const stampBytes = 30
+/** Output that follows a stamp within this time gets none of its own. */
+export const stampIntervalMs = 100
+
+export function stampsPathOf(output: string): string {
+  return posix.join(posix.dirname(output), `.${posix.basename(output)}.times`)
+}
+
+export function parseStamp(line: string): Stamp | undefined {
+  const [, offset, atMs] = /^(\d{15}) (\d{13})$/.exec(line) ?? []
+  return offset === undefined ? undefined : { offset: Number(offset), atMs: Number(atMs) }
 }
 
 export const noteBytesMax = 64

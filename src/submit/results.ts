@@ -10,7 +10,7 @@ import { groupSandboxOf, type Sandbox } from '../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { followCall } from '../cluster/sandbox.ts'
 import { fetchedBy, fetchedRecord, type IsFetched } from '../containers/fetcher/record.ts'
-import { notePathOf, previousPathOf } from '../runtime/output-rotation.ts'
+import { notePathOf, previousPathOf, stampsPathOf } from '../runtime/output-rotation.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { SHARED } from '../workloads/task-info.ts'
 import { findSandbox } from './sandboxes.ts'
@@ -125,6 +125,7 @@ async function copyTree(
   const ofRotation = ['stdout', 'stderr']
     .filter((output) => names.includes(output) && names.includes(notePathOf(output)))
     .flatMap((output) => [notePathOf(output), previousPathOf(output)])
+    .concat(['stdout', 'stdout.1', 'stderr', 'stderr.1'].map(stampsPathOf))
   for (const { path: given, mode = 0, size = 0, mtime, ctime } of entries) {
     const name = posix.basename(given)
     const own = posix.join(directory, name)

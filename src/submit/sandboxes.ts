@@ -77,7 +77,7 @@ export function lookForSandbox(
 }
 
 /** Schedulers of earlier releases do not name their framework, so it may be any. */
-async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
+export async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
   const answer = await callScheduler(client, GetScheduler, {}).catch((error) => {
     if (codeOf(error) !== 'INVALID_MESSAGE') throw error
   })

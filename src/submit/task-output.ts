@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError, codeOf, commandError, exitCodes } from '../base/command-error.ts'
+import { OutputStamps } from '../client/output-stamps.ts'
 import { offsetOfLast } from '../client/sandbox-file.ts'
 import { sandboxPath } from '../client/task.ts'
 import { idOf, type RecordedTask, type Sandbox } from '../client/task-files.ts'
@@ -17,6 +18,8 @@ import { findSandbox, lookForSandbox } from './sandboxes.ts'
 export interface ListedTask extends RecordedTask {
   /** It may write more. */
   readonly isLive: boolean
+  /** It may never have started, or be unknown to the version of its instance. */
+  readonly mayBeMissing?: boolean
 }
 
 /** What the scheduler currently says about a service or a run. */
@@ -33,6 +36,10 @@ export interface OutputOptions {
   readonly tail: number
   /** Leaves out what was written before this time. */
   readonly sinceMs?: number
+  /** Begins each line with its time. */
+  readonly timestamps?: boolean
+  /** Prints several tasks one after the other. */
+  readonly inOrder?: boolean
 }
 
 /** Where output and warnings go. */
@@ -143,7 +150,7 @@ export async function printTasks(
   source: OutputSource,
   first: TaskList,
   shown: readonly ListedTask[],
-  { follow, stderr, tail }: OutputOptions,
+  { follow, stderr, tail, inOrder, ...times }: OutputOptions,
 ): Promise<number> {
   const { client, terminal } = source
   const names = stderr ? (['stderr'] as const) : (['stdout', 'stderr'] as const)
@@ -156,7 +163,7 @@ export async function printTasks(
     const streams = names.map(async (name) => {
       const paint = name === 'stderr' ? terminal.color.yellow : terminal.color.dim
       const prefix = paint(`${idOf(task).padEnd(width)} ${name} | `)
-      const stream = { stderr: name === 'stderr', tail: lines, ended, prefix }
+      const stream = { ...times, stderr: name === 'stderr', tail: lines, ended, prefix }
       await printStream(client, sandbox, stream, terminal)
     })
     await Promise.all(streams)
@@ -165,6 +172,7 @@ export async function printTasks(
   const printOrWarn = (task: ListedTask, lines: number) =>
     print(task, lines).catch((error) => {
       if (!(error instanceof CommandError)) throw error
+      if (task.mayBeMissing && error.code === 'NOT_FOUND') return
       terminal.note(`warning: could not read the output of ${task.task_id}: ${error.message}`)
       code = exitCodes.failure
     })
@@ -173,7 +181,7 @@ export async function printTasks(
   const reader = async () => {
     for (const task of complete) await printOrWarn(task, tail)
   }
-  await Promise.all(Array.from({ length: readersMax }, reader))
+  await Promise.all(Array.from({ length: inOrder ? 1 : readersMax }, reader))
   if (!follow || first.isOver) return code
 
   const following = new Set<Promise<void>>()
@@ -182,13 +190,13 @@ export async function printTasks(
     following.add(printed)
   }
   for (const task of shown) if (live.has(task.task_id)) begin(task, tail)
-  const seen = new Set(first.tasks.map(({ task_id }) => task_id))
+  const seen = new Set(first.tasks.map(idOf))
   try {
     for await (const list of answersOf(source.list, { tasks: [], isOver: true }, lookMs)) {
       live = liveIn(list)
       for (const task of list.tasks) {
-        if (!seen.has(task.task_id)) begin(task, -1)
-        seen.add(task.task_id)
+        if (!seen.has(idOf(task))) begin(task, -1)
+        seen.add(idOf(task))
       }
       if (list.isOver) break
     }
@@ -266,16 +274,19 @@ export async function printStreams(
 async function printStream(
   client: ClusterClient,
   { agentId, path: sandbox }: Sandbox,
-  { stderr, tail, sinceMs = 0, ended, prefix, taskId, mustExist }: Stream,
+  { stderr, tail, sinceMs = 0, timestamps, ended, prefix, taskId, mustExist }: Stream,
   { out, note }: Printer,
 ): Promise<void> {
   const path = `${sandbox}/${stderr ? 'stderr' : 'stdout'}`
   const file = { client, agentId, path, ...(taskId && { taskId }) }
+  const call = followCall(file)
+  const stamps = new OutputStamps(call, path)
   const start = async () => {
-    const call = followCall(file)
     const asks = (mustExist && ended()) || sinceMs > 0
     const found = asks && (await call({ path, offset: 0, length: 0, since: sinceMs / 1000 }))
-    const first = found && sinceMs > 0 ? found.offset : 0
+    // Without stamps, the agent estimates the offset.
+    const first =
+      found && sinceMs > 0 ? ((await stamps.offsetSince(sinceMs, found.size)) ?? found.offset) : 0
     return tail < 0 ? first : Math.max(first, await offsetOfLast(call, path, tail))
   }
   const offset = await start().catch((error) => {
@@ -284,7 +295,14 @@ async function printStream(
     throw commandError('NOT_FOUND', { kind: 'file', id: `${path} on ${agentId}` })
   })
   const lines = prefix === undefined ? undefined : new PrefixedLines(prefix)
-  const write = (data: Uint8Array) => out(lines?.add(data) ?? data)
+  let hasWarned = false
+  const write = async (given: Uint8Array, offset: number) => {
+    const stamped = timestamps ? await stamps.withTimes(given, offset) : given
+    if (stamped === undefined && !hasWarned) note(`warning: no times are recorded for ${path}`)
+    hasWarned ||= stamped === undefined
+    const data = stamped ?? given
+    out(lines?.add(data) ?? data)
+  }
   await followFile({ ...file, offset, write, ended, warn: note }).finally(
     () => lines && out(lines.rest()),
   )

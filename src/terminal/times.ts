@@ -2,6 +2,7 @@
 
 import { usage } from '../base/command-error.ts'
 import { parseDuration as parse } from '../input/duration.ts'
+import { type Moment, parseMoment } from '../input/moment.ts'
 
 /**
  * Parses `30s`, `1h30m`, `5 minutes`, or a bare number of seconds. Returns milliseconds.
@@ -11,6 +12,16 @@ export function parseDuration(text: string, where: string): number {
   const duration = parse(text, 's')
   if (!duration.ok) throw usage(`${where}: '${text}' ${duration.error}`)
   return duration.value
+}
+
+/** A time in the past. @throws CommandError USAGE, naming the source `where` */
+export function momentOf(given: string, where: string): Moment {
+  const moment = parseMoment(given, Date.now())
+  if (moment !== undefined) return moment
+  throw usage(
+    `${where}: "${given}" is not a time`,
+    'Write a duration such as 2h or 7d, a time such as 22:48, a day such as yesterday or 2026-03-31, or a day and a time.',
+  )
 }
 
 const units = [

@@ -145,6 +145,7 @@ export const agentCallRows: Calls = {
   LIST_FILES: ['reads', 'deny', (target) => ({ path: sandbox(target) })],
   READ_FILE: ['reads', 'deny', file],
   FOLLOW_FILE: ['reads', 'deny', file],
+  GET_SANDBOXES: ['reads', 'hide', ({ framework }) => ({ framework_ids: [framework], prefix: '' })],
   COMPARE_DIRECTORY: ['reads', 'nothing', () => ({ directory: '/', proof: '' })],
   OPEN_SESSION: ['changes', 'user', inTask('shell', { command })],
   // It discards the output that comes before its offsets.

@@ -10,11 +10,20 @@ import {
   seesFramework,
 } from '../../../src/security/acl/index.ts'
 import type { AgentState } from '../state.ts'
-import { askerOf, roleOfContainer, userOfContainer, userOfFramework } from './users.ts'
+import {
+  askerOf,
+  roleAt,
+  roleOfContainer,
+  userAt,
+  userOfContainer,
+  userOfFramework,
+} from './users.ts'
 
 /** An entry of any of the lists. */
 interface Entry {
   readonly user?: string
+  /** Of a sandbox. */
+  readonly path?: string
   readonly resources?: readonly Resource[]
   readonly framework_id?: { readonly value: string }
   readonly container_id?: ContainerId
@@ -28,6 +37,7 @@ const lists: ReadonlyArray<readonly [string, Action]> = [
   ['executors', 'view_executors'],
   ['frameworks', 'view_frameworks'],
   ['containers', 'view_containers'],
+  ['sandboxes', 'access_sandboxes'],
 ]
 
 export function onlyVisible(
@@ -50,10 +60,13 @@ export function onlyVisible(
     entry.container_id !== undefined
       ? roleOfContainer(state, entry.container_id)
       : allocatedRole(entry.executor_info ?? entry)
-  const sees = (action: Action, entry: Entry) =>
-    entry.framework_info !== undefined
-      ? seesFramework(may, entry.framework_info)
-      : may(action, userOf(entry)) && may('use_role', roleOf(entry))
+  const sees = (action: Action, entry: Entry) => {
+    const { framework_info, path } = entry
+    if (framework_info !== undefined) return seesFramework(may, framework_info)
+    return path === undefined
+      ? may(action, userOf(entry)) && may('use_role', roleOf(entry))
+      : may(action, userAt(state, path)) && may('use_role', roleAt(state, path))
+  }
   const shown = (value: unknown, name: string): unknown => {
     const [, action] = lists.find(([end]) => name.endsWith(end)) ?? []
     if (Array.isArray(value))

@@ -41,6 +41,7 @@ import { followFile, noFollowers, wakeFollowers } from './follow.ts'
 import { prune } from './images.ts'
 import { type ContainerCall, callContainer } from './launched/calls.ts'
 import { agentMetrics } from './metrics.ts'
+import { sandboxesOf } from './sandboxes.ts'
 import { callSession, endSessions, noSessions } from './sessions.ts'
 
 /** Maximum number of pending calls for files; further ones are refused. */
@@ -207,6 +208,7 @@ function answer(
     case 'WRITE_SESSION':
     case 'PRUNE_IMAGES':
     case 'COMPARE_DIRECTORY':
+    case 'GET_SANDBOXES':
       return undefined
   }
 }
@@ -234,6 +236,8 @@ async function answerFromDisk(
     const containers = await containersOf(state, call.get_containers ?? {}, cx)
     return ok({ type, get_containers: { containers } })
   }
+  if (type === 'GET_SANDBOXES')
+    return ok({ type, get_sandboxes: await sandboxesOf(state, call.get_sandboxes, disk) })
   if (type === 'LIST_FILES') {
     const listed = await listFiles(cx.ports, locate, call.list_files.path)
     return listed.ok ? ok({ type, list_files: { file_infos: listed.value } }) : listed

@@ -2,7 +2,7 @@
  * What a launcher is asked: frames of a length (4 bytes, big endian) and fields with NUL between. These are an
  * id, directory, record, files of standard output and error (or empty), user (`UID:GID,GROUP,...`, or empty),
  * control groups to begin in (with spaces between, or empty), files of control groups with their content (a line for
- * each, or empty), whether output goes through pipes (`1` or empty), the size at which it is rotated (0: never),
+ * each, or empty), whether output goes through pipes (`1`, `stamped` or empty), the size at which it is rotated (0: never),
  * what to measure (`all`, `duration` or empty), the files of the counters for CPU time and peak memory (or empty),
  * the number of words in the steps of perl-isolation.ts, those words, the number of arguments, program and arguments, variables.
  *
@@ -21,7 +21,8 @@ export function encodeLaunch(id: number, options: SpawnOptions): Buffer | undefi
   const fields = [String(id), cwd, record, stdoutPath, stderrPath, user, cgroups.join(' ')]
   fields.push(limits.map(([path, text]) => `${path} ${text}`).join('\n'))
   const steps = stepsOf(options)
-  fields.push(options.pipesOutput ? '1' : '', String(options.outputBytesMax ?? 0))
+  const pipes = options.stampsOutput ? 'stamped' : '1'
+  fields.push(options.pipesOutput ? pipes : '', String(options.outputBytesMax ?? 0))
   const { measure } = options
   const measured = measure?.durationOnly ? 'duration' : measure ? 'all' : ''
   fields.push(measured, measure?.cpu ?? '', measure?.memory ?? '')

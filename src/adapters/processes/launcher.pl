@@ -47,18 +47,20 @@ sub stat_of {
 my %files;
 # For those that are rotated: the path, the size limit, and the number of bytes in earlier files.
 my %rotated;
+# For those that get stamps: the file for them, and the time of the last one.
+my %stamps;
 my $pipes = '';
 my $pipesMax = (POSIX::sysconf(POSIX::_SC_OPEN_MAX()) - 32) / 2 - $batchMax;
 
 # The file, and its pipe if there can be one. Else the command gets the file, which is better than not to start.
 sub open_output {
-  my ($path, $pipePath, $user, $bytesMax) = @_;
+  my ($path, $pipePath, $user, $bytesMax, $isStamped) = @_;
   # An archive that the task has fetched may have put a link there, which root would give to its user.
   sysopen my $handle, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or return;
   if ((stat $handle)[3] > 1) { $! = EPERM; return }
   fcntl $handle, F_SETFL, O_APPEND;
   my $file = 0 + (fcntl($handle, $duplicate, 3) // return);
-  defined $pipePath and keys %files < $pipesMax and -f $handle or return [$file];
+  defined $pipePath and keys(%files) + keys(%stamps) / 2 < $pipesMax and -f $handle or return [$file];
   my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
   POSIX::mkfifo($pipePath, 0600) or $! == EEXIST or return [$file];
   chmod 0666, $pipePath;
@@ -66,8 +68,27 @@ sub open_output {
   my $pipe = POSIX::open($pipePath, O_RDWR | O_NONBLOCK | $closeOnExec) // return [$file];
   $files{$pipe} = $file;
   $rotated{$pipe} = [$path, $bytesMax, 0] if $bytesMax;
+  open_stamps($pipe, $path =~ s{([^/]*)\z}{.$1.times}r) if $isStamped && $clockGettime;
   vec($pipes, $pipe, 1) = 1;
   return [$file, $pipePath, $pipe];
+}
+
+sub open_stamps {
+  my ($pipe, $path) = @_;
+  my $file = POSIX::open($path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | $closeOnExec, 0644) // return;
+  $stamps{$pipe} = [0 + $file, 0];
+}
+
+sub close_stamps { POSIX::close($$_[0]) for delete($stamps{ $_[0] }) // () }
+
+# As src/runtime/output-rotation.ts describes it. It comes before its output, so no reader lacks it.
+sub stamp {
+  my ($pipe) = @_;
+  my $nowMs = clock_ms(0);
+  return if abs($nowMs - $stamps{$pipe}[1]) < 100;
+  $stamps{$pipe}[1] = $nowMs;
+  my $offset = POSIX::lseek($files{$pipe}, 0, POSIX::SEEK_END()) + ($rotated{$pipe} ? $rotated{$pipe}[2] : 0);
+  append($stamps{$pipe}[0], sprintf "%015d %013d\n", $offset, $nowMs);
 }
 
 sub close_unpiped { POSIX::close($$_[0]) for grep { @$_ == 1 } @_ }
@@ -87,6 +108,7 @@ my $data;
 sub copy {
   my ($pipe) = @_;
   my $size = POSIX::read($pipe, $data, 1 << 20) // return 0;
+  stamp($pipe) if $stamps{$pipe};
   my $room = $rotated{$pipe} ? $rotated{$pipe}[1] - POSIX::lseek($files{$pipe}, 0, POSIX::SEEK_END()) : $size;
   if ($size > $room) {
     # The lines that still fit.
@@ -117,6 +139,10 @@ sub rotate {
   POSIX::close($files{$pipe});
   ($files{$pipe}, $rotated{$pipe}[2]) = ($file, $end);
   note("$at/.$name.rotated", "$start $end\n");
+  return 1 if !$stamps{$pipe};
+  close_stamps($pipe);
+  rename "$at/.$name.times", "$at/.$name.1.times";
+  stamp($pipe) if open_stamps($pipe, "$at/.$name.times");
   return 1;
 }
 
@@ -136,6 +162,7 @@ sub close_pipes {
     vec($pipes, $pipe, 1) = 0;
     POSIX::close($_) for $pipe, delete $files{$pipe};
     delete $rotated{$pipe};
+    close_stamps($pipe);
   }
   rmdir "$record.pipes" or unlink "$record.pipes/limit" and rmdir "$record.pipes" if $isPiped;
 }
@@ -245,12 +272,13 @@ sub prepare {
     $! = EEXIST;
     return refuse($command, "cannot claim $$command{claimPath}");
   }
+  my $isStamped = $isPiped eq 'stamped';
   $isPiped &&= mkdir("$record.pipes", 0700) || $! == EEXIST;
   $$command{isPiped} = $isPiped;
   symlink $bytesMax, "$record.pipes/limit" if $isPiped && $bytesMax;
   for ([$stdout, '.pipes/stdout'], [$stderr, '.pipes/stderr']) {
     my ($path, $suffix) = @$_;
-    my $output = open_output($path, $isPiped ? "$record$suffix" : undef, $user, $bytesMax)
+    my $output = open_output($path, $isPiped ? "$record$suffix" : undef, $user, $bytesMax, $isStamped)
       or return refuse($command, "cannot open output $path");
     push @{ $$command{outputs} }, $output;
   }

@@ -20,6 +20,7 @@ import {
   parseRotation,
   previousPathOf,
   type Rotation,
+  stampsPathOf,
 } from '../../runtime/output-rotation.ts'
 
 const { O_APPEND, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants
@@ -41,8 +42,11 @@ export class OutputFile {
     const file = attempt(() => openSync(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK))
     if (file === undefined) return undefined
     const found = fstatSync(file)
-    if (found.isFile() && (user === 0 || found.uid === user))
+    if (found.isFile() && (user === 0 || found.uid === user)) {
+      // Only launcher.pl writes stamps, and its last one would pass for the time of all later output.
+      attempt(() => rmSync(stampsPathOf(path), { force: true }))
       return new OutputFile(file, path, bytesMax)
+    }
     closeSync(file)
     return undefined
   }

@@ -3,9 +3,8 @@ import Type from 'typebox'
 import type { AuditRecord } from '../../../protocol/audit.ts'
 import { usage } from '../../base/command-error.ts'
 import { readAudit } from '../../cluster/audit.ts'
-import { parseMoment } from '../../input/moment.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
-import { timestamp } from '../../terminal/times.ts'
+import { momentOf, timestamp } from '../../terminal/times.ts'
 import { viewCommand } from '../options/cluster-command.ts'
 
 const text = (description: string, placeholder: string) =>
@@ -53,15 +52,6 @@ export const auditCommand = viewCommand({
     return renderListing({ ...listing, empty }, records, options.output, terminal)
   },
 })
-
-function momentOf(given: string, flag: string) {
-  const moment = parseMoment(given, Date.now())
-  if (moment !== undefined) return moment
-  throw usage(
-    `${flag}: "${given}" is not a time`,
-    'Write a duration such as 2h or 7d, a time such as 22:48, a day such as yesterday or 2026-03-31, or a day and a time.',
-  )
-}
 
 const listing: Omit<Listing<AuditRecord>, 'empty'> = {
   name: ({ id }) => id,

@@ -3,6 +3,7 @@ import Type from 'typebox'
 import { causeOf } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ListedTask } from '../../submit/task-output.ts'
+import { momentOf } from '../../terminal/times.ts'
 import { partsOf } from '../../workloads/parts.ts'
 import { MAIN_PART } from '../../workloads/spec.ts'
 
@@ -18,11 +19,27 @@ export const logSettings = {
     minimum: -1,
     placeholder: 'LINES',
   }),
+  since: Type.String({
+    description: 'only output since this time, as in 10m, 22:48 or 2026-03-31',
+    default: '',
+    placeholder: 'TIME',
+  }),
+  timestamps: Type.Boolean({
+    description: 'begin each line with the time at which it was written',
+    default: false,
+    short: 't',
+  }),
   part: Type.String({
     description: 'an init task or sidecar, or main; default: the one that failed, or main',
     default: '',
     placeholder: 'NAME',
   }),
+}
+
+/** @throws CommandError USAGE */
+export function withSinceMs<Options extends { readonly since: string }>(options: Options) {
+  const { since } = options
+  return { ...options, sinceMs: since === '' ? 0 : momentOf(since, '--since').startMs }
 }
 
 export interface IndexedTask extends ListedTask {

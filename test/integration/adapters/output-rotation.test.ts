@@ -6,6 +6,7 @@ import { readProcess } from '../../../src/adapters/processes/process-table.ts'
 import { systemProcesses } from '../../../src/adapters/processes/system-processes.ts'
 import { systemDisk } from '../../../src/adapters/storage/disk.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
+import { OutputStamps } from '../../../src/client/output-stamps.ts'
 import { type FollowCall, offsetOfLast, readParts } from '../../../src/client/sandbox-file.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -25,18 +26,24 @@ test.after(() => {
 const numbers = (last: number) => Array.from({ length: last }, (_, at) => `${at + 1}\n`).join('')
 const awaiting = (name: string) => `until [ -e ${name} ]; do sleep 0.02; done`
 
-async function start(launcher: keyof typeof launchers, script: string, outputBytesMax: number) {
+async function start(
+  launcher: keyof typeof launchers,
+  script: string,
+  outputBytesMax: number,
+  stampsOutput = false,
+) {
   const cwd = join(temporaryDirectory('rotation'), 'sandbox')
   mkdirSync(cwd)
   const path = join(cwd, 'stdout')
   const process = await launchers[launcher].spawn({
     ...{ command: '/bin/sh', args: ['-c', script], env: { PATH: '/usr/bin:/bin' }, cwd },
     ...{ detached: true, record: cwd, stdoutPath: path, pipesOutput: true, outputBytesMax },
+    stampsOutput,
   })
   const locate = (path: string) => ({ path, within: cwd })
   const call: FollowCall = async (request) => {
     const part = await readOutput(systemDisk, locate, request, { bytesMax: 50_000 })
-    assert.ok(part.ok)
+    if (!part.ok) throw Object.assign(new Error(), part.error)
     return { ...part.value, ended: false }
   }
   /** What is there now from an offset on, with a `?` for each byte that is gone. */
@@ -101,5 +108,55 @@ for (const launcher of ['Perl', 'Node'] as const) {
     assert.ok(statSync(join(cwd, '../moved/stdout')).size <= 70_000)
   })
 }
+
+test('the times of lines outlast a rotation, and tell where to begin', slow, async () => {
+  const script = `echo first; ${awaiting('go')}; echo second; ${awaiting('end')}; echo the third line`
+  const { cwd, path, process, call, read } = await start('Perl', script, 20, true)
+  const beginMs = Date.now()
+  const timesMs: number[] = []
+  for (const [line, next] of [
+    ['first', 'go'],
+    ['second', 'end'],
+  ]) {
+    await until(async () => (await read(0)).includes(line), { what: line })
+    const seenMs = Date.now()
+    await until(() => Date.now() > seenMs + 200, { what: 'a later time' })
+    timesMs.push(Date.now())
+    writeFileSync(join(cwd, next), '')
+  }
+  await process.exited
+  const stamps = new OutputStamps(call, path)
+  const text = Buffer.from(await stamps.withTimes(Buffer.from(await read(0)), 0)).toString()
+  const lines = Array.from(text.matchAll(/^(\S+) (.*)$/gm), ([, at, line]) => [
+    Date.parse(at),
+    line,
+  ])
+  assert.equal(
+    lines.map(([, line]) => line),
+    ['first', 'second', 'the third line'],
+  )
+  assert.equal(
+    lines.map(([atMs]) => timesMs.filter((each) => each <= atMs).length),
+    [0, 1, 2],
+  )
+  const offsets = [beginMs - 60_000, ...timesMs, Date.now() + 200].map((ms) =>
+    stamps.offsetSince(ms, 28),
+  )
+  assert.equal(await Promise.all(offsets), [0, 6, 13, 28])
+})
+
+test('a reader finds its place among many stamps', async () => {
+  const digits = (value: number, count: number) => String(value).padStart(count, '0')
+  const all = Array.from(
+    { length: 50_000 },
+    (_, at) => `${digits(2 * at, 15)} ${digits(1000 * at, 13)}\n`,
+  )
+  const { cwd, path, call } = await start('Perl', 'true', 0)
+  writeFileSync(join(cwd, '.stdout.times'), all.join(''))
+  const stamps = new OutputStamps(call, path)
+  assert.is(await stamps.offsetSince(12_345_000, 100_000), 24_690)
+  const text = Buffer.from(await stamps.withTimes(Buffer.from('a\nb\n'), 7200)).toString()
+  assert.is(text, '1970-01-01T01:00:00.000Z a\n1970-01-01T01:00:01.000Z b\n')
+})
 
 test.run()

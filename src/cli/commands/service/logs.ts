@@ -1,16 +1,29 @@
 /** `meseta service logs` */
 
 import Type from 'typebox'
-import { GetTasks } from '../../../../protocol/operator/index.ts'
-import { GetInstances, GetService, GetVersions } from '../../../../protocol/work/index.ts'
-import { idPrefixOf } from '../../../../protocol/work/names.ts'
+import { GetJob, GetVersions } from '../../../../protocol/work/index.ts'
 import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { resolveTask } from '../../../cluster/tasks.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
+import {
+  callScheduler,
+  describeService,
+  roleSetting,
+  unlessMissing,
+} from '../../../submit/client.ts'
+import { isActive } from '../../../submit/job-listings.ts'
 import { resolveWorkload } from '../../../submit/names.ts'
-import { type ListedTask, printTask, printTasks } from '../../../submit/task-output.ts'
+import { findProject, type ProjectWork } from '../../../submit/projects.ts'
+import { keptTasks, type ServiceTask, tasksOfService } from '../../../submit/service-tasks.ts'
+import {
+  type ListedTask,
+  type OutputOptions,
+  printTask,
+  printTasks,
+} from '../../../submit/task-output.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
+import { partsOf } from '../../../workloads/parts.ts'
 import { command } from '../../options/command.ts'
 import {
   hasIndex,
@@ -18,19 +31,20 @@ import {
   logSettings,
   requirePart,
   withPart,
+  withSinceMs,
 } from '../../options/logs.ts'
-
-type ServiceTask = IndexedTask & { readonly hasFailed?: boolean }
 
 export const serviceLogs = command({
   name: 'logs',
   operands: '<name> [index]',
-  summary: 'Print the output of one instance, or of all.',
+  summary: 'Print the output of one instance, of all, or of a whole project.',
   about:
-    'With --all, each line begins with its task and its stream, and --follow continues across restarts and updates.',
+    'With --all, and for a project, each line begins with its task and its stream, and --follow continues across restarts and updates. --since then includes replaced instances.',
   examples: [
     ['meseta service logs web', 'the first instance'],
     ['meseta service logs web --all --follow', 'follow all instances, both streams'],
+    ['meseta service logs shop/ --since 1h -t', 'the last hour of the project shop, with times'],
+    ['meseta service logs web --replaced', 'also the instances before the last updates'],
     ['meseta service logs web 2 --follow', 'follow instance 2 until it ends'],
     ['meseta service logs web 2 --previous --stderr', 'why instance 2 failed last time'],
     ['meseta service logs web --part migrate', 'an init task or sidecar'],
@@ -43,6 +57,10 @@ export const serviceLogs = command({
       default: false,
       short: 'a',
     }),
+    replaced: Type.Boolean({
+      description: 'like --all, with all former instances whose output the agents still keep',
+      default: false,
+    }),
     previous: Type.Boolean({
       description: 'the task of the instance that failed last',
       default: false,
@@ -53,53 +71,106 @@ export const serviceLogs = command({
       placeholder: 'ID',
     }),
   },
-  run: ({ options, operands: [given = '', index], terminal }) => {
-    const { all, previous, task: taskId } = options
+  run: ({ options: given, operands: [wanted = '', index], terminal }) => {
+    const hasFormer = given.replaced || given.since !== ''
+    const options = { ...withSinceMs(given), inOrder: hasFormer }
+    const { previous, task: taskId, part } = options
+    const all = options.all || options.replaced
     if ([all, previous, taskId !== ''].filter(Boolean).length > 1)
-      throw usage('give only one of --all, --previous and --task')
+      throw usage('give only one of --all, --replaced, --previous and --task')
     return withCluster(options, async (client) => {
-      const name = await resolveWorkload(client, 'service', given)
-      if (options.part !== '') {
+      const project = await findProject(client, wanted)
+      if (project !== undefined) {
+        if (previous || taskId !== '' || part !== '' || index !== undefined)
+          throw usage('an index, --previous, --task and --part need a service, not a project')
+        return printProject(client, project, hasFormer, options, terminal)
+      }
+      const name = await resolveWorkload(client, 'service', wanted)
+      if (part !== '') {
         const call = { get_versions: { name } }
         const { versions } = (await callScheduler(client, GetVersions, call)).get_versions
-        requirePart(name, options.part, versions)
+        requirePart(name, part, versions)
       }
-      const list = async () => {
-        const tasks = (await tasksOfService(client, name)).map(withPart(options.part))
-        return { tasks: tasks.filter(hasIndex(index)), isOver: false }
-      }
+      const chosen = (tasks: ServiceTask[]) => tasks.map(withPart(part)).filter(hasIndex(index))
+      const list = async () => ({
+        tasks: chosen(await tasksOfService(client, name)),
+        isOver: false,
+      })
       const source = { client, terminal, list }
       const first = await list()
+      const whole = async () => chosen(await withFormer(client, name, first.tasks))
       if (all) {
-        const shown = currentOf(first.tasks)
+        const shown = hasFormer ? await whole() : currentOf(first.tasks)
         if (shown.length > 0 || options.follow) return printTasks(source, first, shown, options)
       }
+      if (previous) return printTask(source, lastFailed(name, first.tasks), options)
+      const isListed = first.tasks.some(({ task_id }) => task_id.startsWith(taskId))
       const task =
         taskId !== ''
-          ? resolveTask(taskId, first.tasks.map(withId))
-          : previous
-            ? lastFailed(name, first.tasks)
-            : (firstInstance(first.tasks) ??
-              withPart(options.part)(await lastEnded(client, name, index ?? '0')))
+          ? resolveTask(taskId, (isListed ? first.tasks : await whole()).map(withId))
+          : (firstInstance(first.tasks) ?? (await whole()).findLast(hasIndex(index ?? '0')))
+      if (task === undefined)
+        throw commandError('NOT_FOUND', { kind: 'instance', id: index ?? '0' })
       return printTask(source, task, options)
     })
   },
 })
 
-/** The recent failures, oldest first, then the completed instances, and then the live ones. */
-async function tasksOfService(client: ClusterClient, name: string): Promise<ServiceTask[]> {
-  // In this order, so that a task that ends in between is not missed.
-  const { get_instances } = await callScheduler(client, GetInstances, { get_instances: { name } })
-  const { get_service } = await callScheduler(client, GetService, { get_service: { name } })
-  const { failures = [], completed = [] } = get_service
-  const ended = new Set([...failures, ...completed].map(({ task_id }) => task_id))
-  return [
-    ...failures.map((task) => ({ ...task, isLive: false, hasFailed: true })),
-    ...completed.map((task) => ({ ...task, isLive: false })),
-    ...get_instances.instances
-      .filter(({ task_id }) => !ended.has(task_id))
-      .map((task) => ({ ...task, isLive: true })),
-  ]
+/** The instances of its services and the last run of its jobs, with their init tasks and sidecars. */
+async function printProject(
+  client: ClusterClient,
+  { services, jobs }: ProjectWork,
+  hasFormer: boolean,
+  options: OutputOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const withParts = (tasks: readonly ListedTask[], document: object): ListedTask[] =>
+    tasks.flatMap((task) => [
+      task,
+      ...partsOf(document).map(({ name }) => ({ ...task, part: name, mayBeMissing: true })),
+    ])
+  const ofService = async (name: string, wantsFormer: boolean) => {
+    const { document } = await describeService(client, name)
+    const tasks = await tasksOfService(client, name)
+    const shown = wantsFormer ? await withFormer(client, name, tasks) : currentOf(tasks)
+    return { tasks: withParts(tasks, document), shown: withParts(shown, document) }
+  }
+  const ofJob = async (name: string, wantsFormer: boolean) => {
+    const { runs, document } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job
+    const started = runs
+      .filter(({ tasks }) => tasks.length > 0)
+      .map((run) =>
+        withParts(
+          run.tasks.map((task) => ({ ...task, isLive: isActive(run) })),
+          document,
+        ),
+      )
+    return {
+      tasks: started.flat(),
+      shown: wantsFormer ? started.reverse().flat() : (started[0] ?? []),
+    }
+  }
+  const list = async (wantsFormer = false) => {
+    const looks = [
+      ...jobs.map((name) => ofJob(name, wantsFormer)),
+      ...services.map((name) => ofService(name, wantsFormer)),
+    ]
+    const found = (await Promise.all(looks.map(unlessMissing))).filter((each) => each !== undefined)
+    const [tasks, shown] = [
+      found.flatMap((each) => each.tasks),
+      found.flatMap((each) => each.shown),
+    ]
+    return { tasks, shown, isOver: found.length === 0 }
+  }
+  const first = await list(hasFormer)
+  return printTasks({ client, terminal, list }, first, first.shown, options)
+}
+
+/** Oldest first. The scheduler also lists tasks that have no sandbox, or none yet. */
+async function withFormer(client: ClusterClient, name: string, listed: readonly ServiceTask[]) {
+  const all = new Map((await keptTasks(client, name)).map((task) => [task.task_id, task]))
+  for (const task of listed) if (task.isLive || all.has(task.task_id)) all.set(task.task_id, task)
+  return [...all.values()]
 }
 
 /** The live tasks, and the last ended one of each instance that has none. */
@@ -121,17 +192,6 @@ function lastFailed(name: string, tasks: readonly ServiceTask[]): IndexedTask {
   if (task !== undefined) return task
   const next = `To see its recent failures: meseta service info ${name}`
   throw new CommandError('NOT_FOUND', `found no recent failure of ${name}`, next)
-}
-
-/** The scheduler does not list instances that were stopped, but the master may remember them. */
-async function lastEnded(client: ClusterClient, name: string, index: string): Promise<ListedTask> {
-  const { completed_tasks } = (await client.master(GetTasks)).get_tasks
-  const task = completed_tasks.findLast(
-    (each) => each.name === name && each.task_id.value.startsWith(`${idPrefixOf(name)}-${index}-`),
-  )
-  if (task === undefined) throw commandError('NOT_FOUND', { kind: 'instance', id: index })
-  const agent_id = task.agent_id.value
-  return { task_id: task.task_id.value, agent_id, hostname: agent_id, isLive: false }
 }
 
 function withId(task: IndexedTask) {

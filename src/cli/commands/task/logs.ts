@@ -34,6 +34,7 @@ export const logsCommand = command({
     }),
     stderr: logSettings.stderr,
     tail: logSettings.tail,
+    timestamps: logSettings.timestamps,
     since: Type.String({
       description: 'only output of this last period, as in 10m; it may start some seconds earlier',
       default: '',
@@ -41,7 +42,7 @@ export const logsCommand = command({
     }),
   },
   run: ({ options, operands, terminal }) => {
-    const { since, tail, stderr, follow } = options
+    const { since, tail, follow } = options
     if (isTimeOfDay(since))
       throw usage(`--since takes a period, as in 10m or 1h30m, not a time of day such as ${since}`)
     const sinceMs = since === '' ? 0 : Date.now() - parseDuration(since, '--since')
@@ -54,7 +55,7 @@ export const logsCommand = command({
       const printed = tasks.map((task) => {
         const head = terminal.color.dim(`${task.task_id.value.padEnd(width)} | `)
         const prefix = tasks.length > 1 ? head : undefined
-        return printMasterTask(client, task, { follow, stderr, tail, sinceMs, prefix }, printer)
+        return printMasterTask(client, task, { ...options, sinceMs, prefix }, printer)
       })
       await Promise.all(printed)
     })
