@@ -13,11 +13,12 @@ import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { itemsOf, nextPiece } from '../../containers/volumes/items.ts'
 import { callScheduler, roleOf } from '../../submit/client.ts'
-import { ArchiveReader, type Progress } from './reading.ts'
+import { ArchiveReader, type Progress, type Source } from './reading.ts'
 import { ArchiveWriter } from './writing.ts'
 
 export { pack } from './packing.ts'
-export { checkArchive, type Progress } from './reading.ts'
+export { type ProjectPart, readProject, writeProject } from './project.ts'
+export { checkArchive, type Progress, type Source } from './reading.ts'
 
 /** A slow line needs this for a piece. */
 const REQUEST_MS = 10_000
@@ -74,10 +75,10 @@ export async function save(instance: Instance, path: string) {
 /** @param folders the volume that gets each one of the file */
 export async function restore(
   instance: Instance,
-  path: string,
+  source: Source,
   folders: ReadonlyMap<string, string>,
 ): Promise<WorkTransfer> {
-  const reader = new ArchiveReader(path)
+  const reader = new ArchiveReader(source)
   try {
     const sizes = reader.description.volumes.flatMap(({ folder, bytes }) =>
       folders.has(folder) ? [[folders.get(folder), bytes]] : [],

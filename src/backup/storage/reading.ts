@@ -24,19 +24,30 @@ interface Stored {
   readonly position: number
 }
 
+/** A whole file, or an archive inside the file of a project. */
+export type Source =
+  | string
+  | { readonly path: string; readonly start: number; readonly size: number }
+
 export class ArchiveReader {
   readonly description: Description
   readonly size: number
   position = 0
   readonly #path: string
+  readonly #start: number
   readonly #descriptor: number
   #digest = createHash('sha256')
 
   /** Call `close` in any case. */
-  constructor(path: string) {
+  constructor(source: Source) {
+    const { path, start, size } =
+      typeof source === 'string'
+        ? { path: source, start: 0, size: fs.statSync(source).size }
+        : source
     this.#path = path
+    this.#start = start
     this.#descriptor = fs.openSync(path, 'r')
-    this.size = fs.fstatSync(this.#descriptor).size
+    this.size = size
     const header = this.size < RECORD_BYTES ? undefined : readHeader(this.#read)
     if (header?.name !== descriptionName)
       throw this.#damaged('is not a file of "meseta service save", or is compressed')
@@ -152,7 +163,7 @@ export class ArchiveReader {
   }
 
   readonly #read = (length: number): Buffer => {
-    const data = readFully(this.#descriptor, this.position, length)
+    const data = readFully(this.#descriptor, this.#start + this.position, length)
     if (data.length < length) throw this.#damaged('is cut off')
     this.position += length
     this.#digest.update(data)
@@ -165,8 +176,8 @@ export class ArchiveReader {
 }
 
 /** Reads the whole file. @throws CommandError DAMAGED */
-export async function checkArchive(path: string, progress: Progress): Promise<Description> {
-  const reader = new ArchiveReader(path)
+export async function checkArchive(source: Source, progress: Progress): Promise<Description> {
+  const reader = new ArchiveReader(source)
   try {
     for (const _ of reader.items(new Map()))
       await progress('checking', reader.position, reader.size)
@@ -176,7 +187,7 @@ export async function checkArchive(path: string, progress: Progress): Promise<De
   }
 }
 
-function parseJson(text: string): unknown {
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) ?? undefined
   } catch {

@@ -165,7 +165,7 @@ export class ArchiveWriter {
 }
 
 /** The directories of commands that were killed. */
-function removeAbandoned(path: string): void {
+export function removeAbandoned(path: string): void {
   for (const name of fs.readdirSync(dirname(path))) {
     const [, of, pid] = /^(.*)\.partial-(\d+)$/s.exec(`${dirname(path)}/${name}`) ?? []
     if (of?.replace(/^\/\//, '/') === path && !isOtherProcess(Number(pid)))

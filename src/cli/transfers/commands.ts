@@ -12,12 +12,14 @@ import { findAgent, idOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
+import { findProject } from '../../submit/projects.ts'
 import { sizeText } from '../../terminal/amounts.ts'
 import { LiveLines } from '../../terminal/live.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { outputFile } from '../options/output-file.ts'
-import { instanceSubject, type Subject } from './subjects.ts'
+import { partsOfProject } from './project.ts'
+import { type Found, instanceSubject, namedStorageSubject, type Subject } from './subjects.ts'
 
 const REDRAW_MS = 200
 /** Between two lines, where they cannot be redrawn. */
@@ -27,7 +29,7 @@ export const fileSetting = (description: string) =>
   Type.String({ description, default: '', placeholder: 'FILE' })
 const to = (description: string) => Type.String({ description, default: '', placeholder: 'HOST' })
 
-function saveCommand({ operands, help, find }: Subject) {
+function saveCommand({ operands, help, find, takesProjects }: Subject) {
   return clusterCommand({
     name: 'save',
     operands,
@@ -36,19 +38,39 @@ function saveCommand({ operands, help, find }: Subject) {
     own: { file: fileSetting('the file to write') },
     async run({ client, options, operands, terminal }) {
       const path = outputFile(pathOf(options.file))
-      const { instance } = await find(client, operands, { verb: 'save', yes: false, terminal })
+      const saved = (what: string, bytes: number) =>
+        `saved ${what} to ${options.file} (${bytesText(bytes)})`
+      const project = takesProjects ? await projectIn(client, operands) : undefined
+      if (project !== undefined) {
+        const { role } = project
+        const { parts, omissions } = await partsOfProject(client, project)
+        if (parts.length === 0)
+          throw usage(`the project ${role} has no data in storage`, omissions.join('\n'))
+        return withProgress(terminal, async (progress) => {
+          const lines: string[] = []
+          const save = async ({ name, index, is_named }: storage.ProjectPart, file: string) => {
+            const instance = { client, name: `${role}/${name}`, index, isNamed: is_named, progress }
+            const { transfer } = await storage.save(instance, file)
+            lines.push(...summary(`it has ${titleOf(instance)}`, transfer))
+          }
+          const bytes = await storage.writeProject(path, { project: role, parts }, save, progress)
+          return [saved(`the project ${role}`, bytes), ...lines, ...omissions]
+        })
+      }
+      const { instance, omissions = [] } = await find(client, operands, {
+        verb: 'save',
+        yes: false,
+        terminal,
+      })
       return withProgress(terminal, async (progress) => {
         const { transfer, bytes } = await storage.save({ ...instance, progress }, path)
-        return summary(
-          `saved ${titleOf(instance)} to ${options.file} (${bytesText(bytes)})`,
-          transfer,
-        )
+        return [...summary(saved(titleOf(instance), bytes), transfer), ...omissions]
       })
     },
   })
 }
 
-function restoreCommand({ operands, help, find }: Subject) {
+function restoreCommand({ operands, help, find, takesProjects }: Subject) {
   return clusterCommand({
     name: 'restore',
     operands,
@@ -63,27 +85,85 @@ function restoreCommand({ operands, help, find }: Subject) {
       const stat = statSync(path, { throwIfNoEntry: false })
       if (stat === undefined) throw new CommandError('NOT_FOUND', `there is no file ${path}`)
       if (!stat.isFile()) throw usage(`--file: ${path} is not a regular file`)
-      const found = await find(client, operands, { verb: 'restore', yes: options.yes, terminal })
-      const { locations, folders, sharers } = found
-      const instance = { ...found.instance, to: await agentIdFor(client, options.to) }
-      const also = sharers.length > 0 ? `, also for ${sharers.join(', ')}` : ''
-      for (const { agent_id, hostname } of locations)
-        if (await findAgent(client, agent_id).catch(() => undefined))
-          confirmed(options, `this replaces the data of ${titleOf(instance)} on ${hostname}${also}`)
+      const context = { verb: 'restore', yes: options.yes, terminal } as const
+      const project = takesProjects ? await projectIn(client, operands) : undefined
+      const parts = storage.readProject(path)
+      if (project !== undefined && parts === undefined)
+        throw usage(
+          `${options.file} is not the file of a whole project`,
+          'Name the service that gets its data.',
+        )
+      if (project === undefined && parts !== undefined)
+        throw usage(
+          `${options.file} is the file of a whole project`,
+          'Apply the project, and name it in "meseta service restore", as in shop/. For a single part, unpack the file with tar.',
+        )
+      const targets: Array<Found & { readonly source: storage.Source }> = []
+      if (project === undefined)
+        targets.push({ ...(await find(client, operands, context)), source: path })
+      for (const { name, index, is_named, source } of parts ?? []) {
+        const full = `${project?.role}/${name}`
+        // A prefix must not stand for a service that the project lacks.
+        if (!is_named && !project?.services.includes(full))
+          throw new CommandError(
+            'NOT_FOUND',
+            `the file has data of ${full}, which does not exist`,
+            'Apply the whole project first. Nothing has changed.',
+          )
+        const subject = is_named ? namedStorageSubject : instanceSubject
+        targets.push({ ...(await subject.find(client, [full, String(index)], context)), source })
+      }
+      const agent = await agentIdFor(client, options.to)
+      for (const { instance, locations, sharers } of targets) {
+        const also = sharers.length > 0 ? `, also for ${sharers.join(', ')}` : ''
+        const what = project ? `the project ${project.role}` : titleOf(instance)
+        for (const { agent_id, hostname } of locations)
+          if (await findAgent(client, agent_id).catch(() => undefined))
+            confirmed(
+              options,
+              `this replaces the data of ${what} on ${hostname}${project ? '' : also}`,
+            )
+      }
       return withProgress(terminal, async (progress) => {
-        const { volumes } = await storage.checkArchive(path, progress)
-        const saved = volumes.map(({ folder }) => folder)
-        const matched = matchVolumes(saved, folders)
-        const transfer = await storage.restore({ ...instance, progress }, path, matched)
-        const whose = instance.isNamed ? 'storage' : 'service'
-        const notes = saved
-          .filter((folder) => !matched.has(folder))
-          .map((folder) => `the ${whose} has no volume ${folder}, so that one was left out`)
-        const done = `restored ${titleOf(instance)} on ${transfer.to}`
-        return summary(done, { ...transfer, notes: [...transfer.notes, ...notes] })
+        // Nothing changes unless every part is whole, and has a place.
+        const steps = []
+        for (const { instance, folders, source } of targets) {
+          const saved = (await storage.checkArchive(source, progress)).volumes.map(
+            ({ folder }) => folder,
+          )
+          steps.push({ instance, source, saved, matched: matchVolumes(saved, folders) })
+        }
+        const lines: string[] = []
+        for (const { instance, source, saved, matched } of steps) {
+          const transfer = await storage
+            .restore({ ...instance, to: agent, progress }, source, matched)
+            .catch((error) => {
+              if (lines.length === 0) throw error
+              const problem = `${(error as Error).message}\nOnly this was done: ${lines.join('\n')}`
+              throw new CommandError(
+                error instanceof CommandError ? error.code : 'INTERRUPTED',
+                problem,
+                'Repeat the command.',
+              )
+            })
+          const whose = instance.isNamed ? 'storage' : 'service'
+          const notes = saved
+            .filter((folder) => !matched.has(folder))
+            .map((folder) => `the ${whose} has no volume ${folder}, so that one was left out`)
+          lines.push(
+            ...summary(`restored ${titleOf(instance)} on ${transfer.to}`, transfer),
+            ...notes,
+          )
+        }
+        return project ? [`restored the project ${project.role}`, ...lines] : lines
       })
     },
   })
+}
+
+/** Undefined if the operands name an instance. */
+function projectIn(client: ClusterClient, [name = '', index]: ReadonlyArray<string | undefined>) {
+  return index === undefined ? findProject(client, name) : undefined
 }
 
 function moveCommand({ operands, help, find }: Subject) {

@@ -6,7 +6,7 @@ import type { Instance } from '../../backup/storage/index.ts'
 import { usage } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { callScheduler, describeService } from '../../submit/client.ts'
-import { resolveWorkload } from '../../submit/names.ts'
+import { exactWorkload, resolveWorkload } from '../../submit/names.ts'
 import {
   findNamedStorage,
   type Location,
@@ -14,8 +14,10 @@ import {
   readNamedStorage,
 } from '../../submit/storage.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import type { Place } from '../../workloads/spec.ts'
+import { tasksOf } from '../../workloads/parts.ts'
+import type { Place, ServiceDocument } from '../../workloads/spec.ts'
 import { namedStorage, ownStorage } from '../../workloads/storage.ts'
+import { writtenPaths } from '../../workloads/written-paths.ts'
 
 export type Verb = 'save' | 'restore' | 'move' | 'adopt'
 
@@ -27,10 +29,14 @@ export interface Found {
   readonly folders: readonly string[]
   /** Others that mount some of it. */
   readonly sharers: readonly string[]
+  /** Warnings about the data that a save lacks. */
+  readonly omissions?: readonly string[]
 }
 
 export interface Subject {
   readonly operands: string
+  /** Whether `save` and `restore` also take the name of a project. */
+  readonly takesProjects?: boolean
   readonly help: Readonly<
     Record<
       Verb,
@@ -54,17 +60,20 @@ const MOVING =
 
 export const instanceSubject: Subject = {
   operands: '<name> [index]',
+  takesProjects: true,
   help: {
     save: {
-      summary: "Save the storage of a service's instance to a file.",
+      summary: "Save the storage of a service's instance, or of a whole project, to a file.",
       about: `It copies the data while the instance runs, and stops the instance only to copy the last changes. That includes its named storage, and all that mounts it. ${ARCHIVE}`,
       examples: [
         ['meseta service save db --file db.tar', 'all volumes of its only instance'],
+        ['meseta service save shop/ --file shop.tar', 'all storage of the project shop'],
         ['meseta service save kafka 2 --file kafka-2.tar', 'those of instance 2'],
       ],
     },
     restore: {
-      summary: "Replace the storage of a service's instance with a saved one.",
+      summary:
+        "Replace the storage of a service's instance, or of a whole project, with a saved one.",
       about:
         'The file may come from another service or cluster. The instance keeps running until the new data is complete and verified. If its host is lost, it gets new volumes on another one.',
       examples: [
@@ -73,6 +82,7 @@ export const instanceSubject: Subject = {
           'on its host, or another if that is lost',
         ],
         ['meseta service restore db --file db.tar --to host4 --yes', 'on this host'],
+        ['meseta service restore shop/ --file shop.tar --yes', 'a project that you have applied'],
       ],
     },
     move: {
@@ -98,13 +108,18 @@ export const instanceSubject: Subject = {
   async find(client, [given = '', text], { verb, yes, terminal }) {
     if (text !== undefined && !/^\d{1,4}$/.test(text))
       throw usage(`the index must be a number, not ${text}`)
-    const name = await resolveWorkload(client, 'service', given, { yes, terminal, strict: true })
+    // Except for a save, --yes confirms the change of the data, and must not confirm a prefix too.
+    const name = await (verb === 'save'
+      ? resolveWorkload(client, 'service', given, { yes, terminal, strict: true })
+      : exactWorkload(client, 'service', given))
     const { service, document } = await describeService(client, name)
     const own = Object.keys(ownStorage(document) ?? {})
     const named = [...namedStorage(document).keys()]
     const movesGroup =
       verb === 'move' && named.length + Number(!!(document.place as Place).same_host) > 0
-    if (own.length + named.length === 0 && !movesGroup) throw usage(`${name} has no storage`, '')
+    const omissions = omissionsOf(name, document)
+    if (own.length + named.length === 0 && !movesGroup)
+      throw usage(`${name} has no storage`, verb === 'save' ? omissions.join('\n') : '')
     const { homes } = (await callScheduler(client, GetStorage, { get_storage: { name } }))
       .get_storage
     const isAmbiguous = service.count > 1 || (service.count === 0 && homes.length > 1)
@@ -127,8 +142,19 @@ export const instanceSubject: Subject = {
       ],
       folders: [...own, ...named.map((each) => `@${each}`)],
       sharers: [...new Set(users)].filter((each) => each !== service.name),
+      omissions,
     }
   },
+}
+
+/** Only storage can be saved. The tasks of a document may also write to paths of their host. */
+export function omissionsOf(name: string, document: object): string[] {
+  return tasksOf(document as ServiceDocument)
+    .flatMap(writtenPaths)
+    .map(
+      ({ path, target }) =>
+        `warning: the data of ${name} at ${target} is not saved, because it is ${path} of its host: copy that yourself`,
+    )
 }
 
 const LAST_CHANGES =
