@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoreRecord } from '../../protocol/restore.ts'
+import { nodeNameOf } from '../../protocol/work/names.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
 import { notFound } from '../cluster/ids.ts'
@@ -207,7 +208,7 @@ async function prepareAll(
   access: Omit<Cluster, 'nodes'>,
   backup: Backup,
   parts: readonly Part[],
-  { force = false, skipAbsent = false }: RestoreChoices,
+  { force = false, skipAbsent = false, only = [] }: RestoreChoices,
 ): Promise<Map<Part, Step | undefined>> {
   const untilMs = performance.now() + startMs
   for (let hasWaited = false; ; hasWaited = true) {
@@ -218,9 +219,21 @@ async function prepareAll(
         try {
           steps.set(part, await kindOf(part)?.prepare(cluster, part, { backup, force }))
         } catch (error) {
-          if (!skipAbsent || part.kind !== states.kind || codeOf(error) !== 'NOT_FOUND') throw error
-          const later = `start it, then run: meseta backup restore FILE --only ${part.name}`
-          access.terminal.note(`warning: ${part.name} is not running; ${later}`)
+          if (part.kind !== states.kind) throw error
+          const again = `meseta backup restore FILE --only ${part.name}`
+          const service = only.includes(part.name) ? undefined : serviceOf(part, backup)
+          if (
+            service !== undefined &&
+            ['NOT_FOUND', 'NO_QUORUM', 'CONFLICT'].includes(codeOf(error))
+          )
+            access.terminal.note(
+              `warning: ${part.name} is left out, because the service ${service} keeps it in its storage. If that is lost, wait until the service runs, then run: ${again} --force`,
+            )
+          else if (skipAbsent && codeOf(error) === 'NOT_FOUND')
+            access.terminal.note(
+              `warning: ${part.name} is not running; start it, then run: ${again}`,
+            )
+          else throw error
         }
       }
       return steps
@@ -237,6 +250,16 @@ async function prepareAll(
     }
     await pause(lookMs)
   }
+}
+
+/** The service whose instances held a state. It cannot start before the scheduler is restored. */
+function serviceOf({ content }: Part, { parts }: Backup): string | undefined {
+  const [node = ''] = (content as SavedState).nodes
+  return parts
+    .filter(({ kind }) => kind === scheduler.kind)
+    .flatMap((part) => (part.content as SavedState).variables)
+    .flatMap(({ name }) => /^service\/(.+)/.exec(name)?.[1] ?? [])
+    .find((service) => node.replace(/-\d+$/, '-') === `${nodeNameOf(service)}-`)
 }
 
 async function adoption(access: Omit<Cluster, 'nodes'>): Promise<RestoreRecord> {

@@ -168,4 +168,24 @@ test('new servers adopt the tasks and volumes, and leave newer work running', sl
   await run('job', 'run', '--wait', '--retries', '0', ...check)
 })
 
+test('the output of a replaced instance outlives the servers that knew of it', slow, async () => {
+  const lines = (await run('service', 'logs', 'db', '0', '--replaced')).match(/^\S+(?= stdout)/gm)
+  assert.is(lines.length, 2)
+  assert.is(await run('service', 'logs', 'db', '--task', lines[0]), 'out 0\n')
+})
+
+test("the state of a service's instances does not hold up a restore", slow, async () => {
+  // The node of a module has the name of its instance.
+  await start('db-0', 'state')
+  const later = join(directory, 'later.backup')
+  await run('backup', 'save', later, ...passphrase)
+  await stop('db-0')
+  const restore = (...flags: string[]) =>
+    attempt('backup', 'restore', later, ...passphrase, ...flags)
+  const { code, stderr } = await restore('--skip', 'scheduler,secret-keys,registry')
+  assert.match(stderr, /warning: state:state@db-0 is left out, because the service db keeps it/)
+  assert.is(code, 0)
+  assert.match((await restore('--only', 'state:state@db-0')).stderr, 'has no place for')
+})
+
 test.run()
