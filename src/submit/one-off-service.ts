@@ -106,7 +106,7 @@ export async function waitForService(
     terminal.note(
       run.state === 'finished'
         ? `the service ${name} has completed`
-        : `the service ${name} failed: ${run.reason}\nIt is restarted until it succeeds. To run it only once, write "deploy: { mode: replicated-job }" in its Compose file.`,
+        : `the service ${name} failed: ${run.reason}\nA service is restarted when it fails. To run it only once, write "deploy: { mode: replicated-job }" in its Compose file.`,
     )
     const isComplete = results === '' || (await fetchResults(client, ended, results, terminal))
     const least = run.state === 'finished' && isComplete ? exitCodes.ok : exitCodes.failure

@@ -1,17 +1,11 @@
 /** Another user than that of its task, for a further process in a container with an image. */
 import type { Disk } from '../../../src/runtime/index.ts'
 import { chosenUser } from '../image-user.ts'
+import type { ExecUser } from '../launchers/oci-config.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import type { RunsAs } from '../user.ts'
 
 const accountsBytesMax = 2 ** 20
-
-export interface ExecUser {
-  readonly uid: number
-  readonly gid: number
-  readonly groups: readonly number[]
-  readonly home?: string
-}
 
 /** @throws Error if the container has no such user */
 export async function execUserOf(

@@ -87,9 +87,16 @@ function capabilitiesOf({ capabilities }: Rights, uid: number) {
   return { bounding: full(bounding), effective: own, permitted: own, ...kept }
 }
 
+export interface ExecUser {
+  readonly uid: number
+  readonly gid: number
+  readonly groups: readonly number[]
+  readonly home?: string
+}
+
 /** The fields that run a further process of a container as another user. Only root has capabilities. */
 export function processAs(
-  { uid, gid, groups }: BundleOptions['user'],
+  { uid, gid, groups }: ExecUser,
   {
     capabilities: { bounding },
   }: { readonly capabilities: { readonly bounding: readonly string[] } },
