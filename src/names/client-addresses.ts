@@ -45,12 +45,27 @@ export function clientRules(
 ): string {
   const chain = `ip ${table} clients`
   const containers = new Set(residents.map(({ address }) => address))
-  const rules = entries
+  const ruleFor = (protocol: string, port: number, to: string) =>
+    `add rule ${chain} meta l4proto ${protocol} ip daddr & 0.0.255.255 == 0.0.${port >> 8}.${port & 255} dnat ip to ${to}\n`
+  // The table may come after the first client, but a container is announced before it starts.
+  const announced = residents.flatMap(({ address, ports = [] }) =>
+    ports
+      .filter(({ host_port, container_port }) => [host_port, container_port].every(isPort))
+      .map(({ protocol, host_port, container_port }) =>
+        ruleFor(protocol === 'udp' ? 'udp' : 'tcp', host_port, `${address}:${container_port}`),
+      ),
+  )
+  const listed = entries
     .flatMap(({ targets = [] }) => targets)
     .flatMap(({ protocol, address, port, inner }) =>
       inner !== undefined && containers.has(inner.address) && isLocal(address)
-        ? `add rule ${chain} meta l4proto ${protocol} ip daddr & 0.0.255.255 == 0.0.${port >> 8}.${port & 255} dnat ip to ${inner.address}:${inner.port}\n`
+        ? ruleFor(protocol, port, `${inner.address}:${inner.port}`)
         : [],
     )
-  return `flush chain ${chain}\n${rules.join('')}`
+  return `flush chain ${chain}\n${[...new Set([...announced, ...listed])].join('')}`
+}
+
+/** A framework may name any number, and one invalid rule would keep all others from loading. */
+function isPort(number: number): boolean {
+  return number > 0 && number <= 65_535
 }

@@ -3,6 +3,7 @@
  * so the resolver knows it from its first packet on, also while no scheduler leads.
  */
 import { readdirSync, readFileSync } from 'node:fs'
+import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import type { ContainerNames } from '../../protocol/v1/container-names.ts'
 
 export interface Resident extends Pick<ContainerNames, 'all_ports' | 'dns'> {
@@ -11,6 +12,8 @@ export interface Resident extends Pick<ContainerNames, 'all_ports' | 'dns'> {
   readonly address: string
   /** Where it reaches its host. */
   readonly gateway?: string | undefined
+  /** The host's ports that lead to it, unless the executor of its group has them. */
+  readonly ports?: NetworkInfo['port_mappings']
   /** That of its role. */
   readonly domain: string
   /** What leads to its address in that domain, unless a service has the name. In lower case. */

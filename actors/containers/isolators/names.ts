@@ -132,13 +132,13 @@ async function announce(
   context: IsolatorContext,
 ): Promise<void> {
   const { disk, host } = context.ports
-  const { hostname, names: given } = context.containerConfig.container ?? {}
+  const { hostname, names: given, network_infos } = context.containerConfig.container ?? {}
   const { all_ports, domainname, dns } = given ?? {}
   const names = all_ports ? [all_ports.job ?? [], ownNames(hostname, domainname)].flat() : []
   const resident: Resident = {
     ...{ bootId: await host.bootId(), address, gateway: await gatewayOf(context), domain },
     names: names.map((name) => name.toLowerCase()),
-    ...(all_ports && { all_ports }),
+    ...(all_ports && { all_ports, ports: network_infos?.[0]?.port_mappings }),
     ...(dns && { dns }),
   }
   const draft = residentFile(directory, context.run)

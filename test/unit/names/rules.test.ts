@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { clientRules } from '../../../src/names/client-addresses.ts'
 import { changedRules, staleFlows, translationsOf, wholeRules } from '../../../src/names/rules.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -92,5 +93,17 @@ const hasNft = spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status =
     }
   },
 )
+
+test("a proxy's clients reach a container of this host from its announcement on", () => {
+  const resident = { address: '10.87.0.2', ports: [{ host_port: 31_000, container_port: 80 }] }
+  const inner = { address: '10.87.0.2', port: 80 }
+  const entriesAt = (address) => [{ targets: [{ protocol: 'tcp', address, port: 31_000, inner }] }]
+  const rulesOf = (entries, each) => clientRules('t', entries, [each], (host) => host === 'here')
+  const rules = rulesOf([], resident)
+  assert.match(rules, / tcp .* == 0.0.121.24 dnat ip to 10.87.0.2:80\n$/)
+  const ofGroup = { address: resident.address }
+  for (const each of [resident, ofGroup]) assert.is(rulesOf(entriesAt('here'), each), rules)
+  assert.not.match(rulesOf(entriesAt('elsewhere'), ofGroup), 'dnat')
+})
 
 test.run()
