@@ -21,6 +21,7 @@ import {
   type ReplyTo,
   table,
 } from '../../src/runtime/index.ts'
+import { expireJobs } from './api/calls/removal.ts'
 import { serveCalls } from './api/serve.ts'
 import { Exclusive, whenAlone } from './core/exclusive.ts'
 import { masterAcls } from './core/requests.ts'
@@ -252,6 +253,7 @@ function subscribe(
     serveCalls(state, loaded, args.reservedPorts)
     state.exclusive.check()
     startAutoscaler(state)
+    expireJobs(state)
   }
   const steadyClock = { notBeforeMs: latestTimeIn(loaded) }
   args.scheduler = cx.spawn({ ...scheduler(options, begin), restart: 'temporary', steadyClock })

@@ -16,7 +16,7 @@ const recordedTask = {
   hostname: Type.String(),
 }
 
-/** `waiting`: for another attempt. `stopped`: its run ended first. */
+/** `waiting`: for another attempt. `stopped`: an operator stopped it, or its run ended first. */
 export const taskStates = ['waiting', 'running', 'finished', 'failed', 'stopped'] as const
 
 const runTask = Type.Object({
@@ -56,13 +56,27 @@ export const runSettingNames = Object.keys(runSettings.properties) as ReadonlyAr
   keyof RunSettings
 >
 
+export const runStates = [
+  'waiting',
+  'running',
+  'finished',
+  'failed',
+  'missed',
+  'skipped',
+  'stopped',
+] as const
+
 const runState = Type.Object({
+  /** No other run ever has it (run-ids.ts). Schedulers up to 0.4.0 leave it out. */
+  id: Type.Optional(Type.String()),
+  /** The login that submitted it, if that has a name. */
+  submitter: Type.Optional(Type.String()),
   /** Number of the run, starting from 1. */
   number: Uint32,
   /** When the run was due or requested, in seconds since the Unix epoch. */
   due: Double,
   cause: Type.String(),
-  state: Type.Enum(['waiting', 'running', 'finished', 'failed', 'missed', 'skipped', 'stopped']),
+  state: Type.Enum(runStates),
   /** It has its result, but tasks on reachable agents have yet to end. */
   stopping: Type.Optional(Type.Boolean()),
   begun: Type.Optional(Double),
@@ -84,11 +98,15 @@ const runState = Type.Object({
       failed: Uint32,
       running: Uint32,
       waiting: Uint32,
+      /** By STOP_RUN with `indexes`. Absent: none. */
+      stopped: Type.Optional(Uint32),
     }),
   ),
   usage: Type.Optional(RunUsage),
   /** The last task of each index. One answer has up to 10,000 of them, and a few of each run. */
   tasks: Type.Array(Type.Object(recordedTask)),
+  /** The first few tasks that have failed for good. Absent: none. */
+  failed_tasks: Type.Optional(Type.Array(Type.Object(recordedTask))),
   /** Some are left out. GET_RUN_TASKS lists all. */
   tasks_omitted: Type.Optional(Type.Boolean()),
 })
@@ -99,6 +117,14 @@ const jobState = Type.Object({
   name: Type.String(),
   /** The login that created it, if that has a name. */
   owner: Type.Optional(Type.String()),
+  /** The login that gave it its present document, if that is not the owner. */
+  author: Type.Optional(Type.String()),
+  /** The logins that submitted its listed runs, unless there are none. */
+  submitters: Type.Optional(Type.Array(Type.String())),
+  /** In seconds since the Unix epoch. Schedulers up to 0.4.0 leave it out. */
+  created: Type.Optional(Double),
+  /** It has a schedule. */
+  scheduled: Type.Optional(Type.Boolean()),
   description: Type.Optional(Type.String()),
   /** Its schedule, or the jobs that it follows. Absent: it is started by hand. */
   trigger: Type.Optional(Type.String()),
@@ -122,8 +148,30 @@ const jobState = Type.Object({
 export interface JobState extends Static<typeof jobState> {}
 export const JobState = named<JobState>('Work.Job', jobState)
 
+const failingHost = Type.Object({
+  agent_id: Type.String(),
+  hostname: Type.String(),
+  role: Type.String(),
+  /** Number of the role's tasks that have failed there in a row. */
+  failures: Uint32,
+  /** Why the last one failed. */
+  reason: Type.String(),
+})
+/** A host that fails the tasks of a role's jobs while others run them. */
+export interface FailingHost extends Static<typeof failingHost> {}
+
+/** The name of the login that asks, if it has one. */
+const caller = Type.Optional(Type.String())
+
+/** With an `id`, the call finds no other run that has taken the name and the number. */
+const oneRun = { name, run: Uint32, id: Type.Optional(Type.String()) }
+
 export const GetJobs = list('GET_JOBS', 'The jobs and the results of their last runs.', {
-  get_jobs: Type.Object({ jobs: Type.Array(JobState) }),
+  get_jobs: Type.Object({
+    jobs: Type.Array(JobState),
+    failing_hosts: Type.Optional(Type.Array(failingHost)),
+    caller,
+  }),
 })
 
 export const GetJob = answered(
@@ -136,6 +184,7 @@ export const GetJob = answered(
       document: Table,
       next: Type.Array(Double),
       runs: Type.Array(RunState),
+      caller,
     }),
   },
 )
@@ -149,6 +198,8 @@ export const StartJob = answered(
       env: Type.Optional(mapOf(Type.String())),
       /** For this run; default: that of the job. */
       document: Type.Optional(Table),
+      /** The job exists only for its runs, so it expires if its team has a `job_ttl`. APPLY_WORK undoes this. */
+      one_off: Type.Optional(Type.Boolean()),
     }),
     ...identified,
   },
@@ -158,7 +209,7 @@ export const StartJob = answered(
 export const GetRun = answered(
   'GET_RUN',
   'The progress of one run. The run stays listed for at least another minute.',
-  { get_run: Type.Object({ name, run: Uint32 }) },
+  { get_run: Type.Object(oneRun) },
   { get_run: Type.Object({ run: RunState }) },
 )
 
@@ -168,8 +219,7 @@ export const GetRunTasks = list(
   { get_run_tasks: Type.Object({ tasks: Type.Array(RunTask) }) },
   {
     get_run_tasks: Type.Object({
-      name,
-      run: Uint32,
+      ...oneRun,
       index: Type.Optional(Uint32),
       state: Type.Optional(Type.Enum(taskStates)),
     }),
@@ -179,7 +229,7 @@ export const GetRunTasks = list(
 export const RetryRun = answered(
   'RETRY_RUN',
   'Repeats the tasks of a run that failed or never finished, with the document of that run.',
-  { retry_run: Type.Object({ name, run: Uint32 }), ...identified },
+  { retry_run: Type.Object(oneRun), ...identified },
   { retry_run: Type.Object({ run: RunState }) },
 )
 
@@ -188,8 +238,7 @@ export const UpdateRun = answered(
   'Changes settings of a run. Its tasks that run go on as they are.',
   {
     update_run: Type.Object({
-      name,
-      run: Uint32,
+      ...oneRun,
       settings: RunSettings,
       /** Also does what RETRY_RUN does. Without it, the run must not have ended. */
       retry: Type.Optional(Type.Boolean()),
@@ -202,7 +251,11 @@ export const UpdateRun = answered(
 export const FollowRuns = answered(
   'FOLLOW_RUNS',
   'Lets a job follow the last run of each job in its `after`, even one that has already ended.',
-  { follow_runs: Type.Object({ name }), ...identified },
+  {
+    /** `one_off` is as in START_JOB. */
+    follow_runs: Type.Object({ name, one_off: Type.Optional(Type.Boolean()) }),
+    ...identified,
+  },
   {
     follow_runs: Type.Object({
       /** The run that follows them, if all have ended as the job wants. */
@@ -211,6 +264,8 @@ export const FollowRuns = answered(
       awaited: Type.Array(Type.Object({ job: Type.String(), run: Type.Optional(RunState) })),
       /** Number of the job's last run so far; 0: none. */
       last_run: Uint32,
+      /** Without a `run`: the id that its next run will have. */
+      next_id: Type.Optional(Type.String()),
     }),
   },
 )
@@ -224,8 +279,15 @@ export const PauseJob = member(
 
 export const StopRun = member(
   'STOP_RUN',
-  'Ends a run of a job.',
-  { stop_run: Type.Object({ name, run: Uint32 }), ...identified },
+  'Ends a run of a job, or some tasks of an array. Only RETRY_RUN repeats them.',
+  {
+    stop_run: Type.Object({
+      ...oneRun,
+      /** Only these tasks. Send it only for a run that has an `id`: schedulers up to 0.4.0 would end all. */
+      indexes: Type.Optional(Type.Array(Uint32, { minItems: 1, maxItems: 100_000 })),
+    }),
+    ...identified,
+  },
   Type.Object({}),
 )
 

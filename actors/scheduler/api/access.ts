@@ -144,12 +144,15 @@ function lackOf(caller: Caller, { subject, need, refusal }: Refused): Omit<Lack,
   }
   if (action === 'mount_host_paths')
     return { line: `${mayNot} mount ${object} of a host, as a privileged task can: ${rule}.` }
+  const isTeammate = object === team?.user.name || caller.acls.teams.has(object)
+  if (team?.member_users && isTeammate)
+    return { line: `${mayNot} run tasks as ${object}. Each member's tasks run as her own account.` }
   const isGrantable = team !== undefined && ![team.user.name, ...team.users].includes(object)
   const grant = isGrantable ? { team, users: [object] } : {}
   if (team !== undefined && field?.endsWith('privileged'))
     return { ...grant, line: `${place}: ${PRIVILEGED}.` }
-  const instead =
-    isGrantable && team.own_user ? ` Without a user, it runs as ${team.user.name}.` : ''
+  const usual = team?.member_users ? caller.principal : team?.own_user && team.user.name
+  const instead = isGrantable && usual ? ` Without a user, it runs as ${usual}.` : ''
   return { ...grant, line: `${mayNot} run tasks as ${object}.${instead}` }
 }
 

@@ -1,6 +1,7 @@
 /** What documents change about jobs, and which documents are refused. */
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { differences } from '../../../src/workloads/differences.ts'
 import {
   type JobDocument,
@@ -62,11 +63,12 @@ export function jobChanges(
         because('NEVER_STARTS', 'never runs by itself: all times of its schedule are over'),
       )
     // The members of a team share its names, and two of them easily choose the same one.
-    if (change === 'change' && job.owner && owned.owner && job.owner !== owned.owner)
+    const { author = job.owner } = job
+    if (change === 'change' && author && owned.owner && author !== owned.owner)
       warnings.push(
         because(
           'OTHER_OWNER',
-          `belongs to ${job.owner}, whose document this replaces; for a job of your own, choose another name`,
+          `belongs to ${author}, whose document this replaces; for a job of your own, choose another name`,
         ),
       )
     const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
@@ -76,7 +78,11 @@ export function jobChanges(
       workload,
       document: job,
       apply() {
-        if (change === 'none') return
+        if (change === 'none' && !job.one_off) return
+        delete job.one_off
+        if (change === 'change') delete job.author
+        if (change === 'change' && owned.owner !== job.owner)
+          Object.assign(job, defined({ author: owned.owner }))
         followThrottle(workload.document.document, job)
         workload.document = job
         addWorkload(state, workload)

@@ -10,12 +10,15 @@ import type { StoredUsage } from './task-usage.ts'
 /** An element with its last task that has ended. */
 export interface Element extends FailureCause {
   readonly index: number
+  /** Empty if it was stopped before it had a task. */
   readonly task_id: string
   readonly host: string
   /** Absent in records of release 0.2.0. */
   readonly agent_id?: string
   /** `waiting`: it is to run again, or does so now. */
   readonly state: 'waiting' | 'finished' | 'failed'
+  /** An operator has stopped it. Its state is then `failed`, so that no scheduler starts it again. */
+  readonly stopped?: boolean
   readonly failures: number
   /** The failures before an operator's last retry. */
   readonly forgiven?: number
@@ -38,6 +41,8 @@ export class Elements {
   readonly count: number
   finished = 0
   failed = 0
+  /** Those among the failed ones that an operator has stopped. */
+  stopped = 0
   readonly #elements = new Map<number, Element>()
   /** Every element below this one has had a task. */
   #fresh = 0
@@ -64,6 +69,8 @@ export class Elements {
     const { index, state, retry_ms = 0 } = element
     const before = this.#elements.get(index)?.state
     if (before !== undefined && before !== 'waiting') this[before]--
+    if (this.#elements.get(index)?.stopped && before === 'failed') this.stopped--
+    if (element.stopped && state === 'failed') this.stopped++
     this.#elements.set(index, element)
     this.#changed.add(index)
     if (state === 'waiting') this.requeue(index, retry_ms)
@@ -89,7 +96,7 @@ export class Elements {
   /** Gives these elements new attempts, without a pause. */
   reset(isWanted: (element: Element) => boolean): void {
     const wanted = [...this.values()].filter(isWanted).sort((a, b) => a.index - b.index)
-    for (const { retry_ms: _, ...element } of wanted)
+    for (const { retry_ms: _, stopped: __, ...element } of wanted)
       this.set({ ...element, state: 'waiting', forgiven: element.failures })
   }
 

@@ -18,6 +18,8 @@ export interface Run {
   document: JobDocument
   /** The login that started it by hand. Its usage counts for this login, else for the job's owner. */
   readonly submitter?: string
+  /** Without a submitter: the login that submitted its one-off job, to run after others. */
+  readonly author?: string
   /** Additional variables for its tasks. */
   readonly env: Readonly<Record<string, string>>
   /** Absent in runs of release 0.2.0 and in those that follow them, which match any round. */
@@ -76,6 +78,10 @@ export interface Link {
 
 export interface Job extends WorkloadRecord {
   document: JobDocument
+  /** The login that last changed its document. Absent: its owner, or an admin. */
+  author?: string
+  /** It was submitted as a command, and has not been applied since. */
+  one_off?: boolean
   /** Where a schedule begins that does not say so itself. */
   anchor_ms: number
   paused: boolean

@@ -196,8 +196,8 @@ export function decide(job: Job, { nowMs, schedule }: JobEvaluationContext): Job
   for (const run of job.runs) {
     const { members, elements, failures, resume_ms = 0 } = run
     const { together, count, parallelism = count } = run.document
-    if (!isActive(run) || run.clearing)
-      kills.push(...members.filter(({ ending }) => ending !== true))
+    const endsAll = !isActive(run) || run.clearing
+    kills.push(...members.filter(({ ending, stopped }) => ending !== true && (endsAll || stopped)))
     if (!isActive(run)) continue
     times.push(limitMs(run))
     if (isQueued(run) || run.clearing) continue

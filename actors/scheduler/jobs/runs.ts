@@ -15,6 +15,7 @@ export const ACTIVE_RUNS_MAX = 1000
 /** Maximum number of array elements in the head of a job's record. */
 const UNPAGED_MAX = 256
 const REASON_LENGTH_MAX = 500
+export const STOPPED = 'stopped by an operator'
 const RETRY_MS = 10_000
 const RETRY_MS_MAX = 600_000
 
@@ -72,6 +73,8 @@ export function addRun(job: Job, request: RunRequest, nowMs: number): Run {
   const unpaged = job.runs
     .filter(({ paged, elements }) => !paged && elements.count > 1)
     .reduce((sum, { elements }) => sum + elements.count, document.count)
+  const { submitter } = request
+  const author = job.one_off && submitter === undefined ? (job.author ?? job.owner) : undefined
   const run: Run = {
     number,
     due_ms,
@@ -80,7 +83,7 @@ export function addRun(job: Job, request: RunRequest, nowMs: number): Run {
     env,
     by_hand,
     ...(round !== null && { round }),
-    ...(request.submitter !== undefined && { submitter: request.submitter }),
+    ...defined({ submitter, author }),
     state: 'waiting',
     failures: 0,
     retried: 0,
@@ -106,6 +109,7 @@ export function endRun(
 /** Runs the elements again that have not finished; all of them in a gang. */
 export function retryRun(run: Run): void {
   delete run.restored
+  for (const task of run.members) delete task.stopped
   if (isActive(run)) {
     run.elements.reset(({ state }) => state === 'failed')
     return
@@ -115,6 +119,23 @@ export function retryRun(run: Run): void {
   Object.assign(run, { state: 'waiting', by_hand: true, retried: run.retried + 1 })
   const past = ['turn_ms', 'passed_ms', 'begun_ms', 'ended_ms', 'resume_ms', 'reason'] as const
   for (const field of [...past, 'requeued', 'restarted_ms'] as const) delete run[field]
+}
+
+/** Ends these elements of an array for good, unless they have ended. */
+export function stopElements(run: Run, indexes: readonly number[], nowMs: number): void {
+  const live = new Map(run.members.map((task) => [task.index, task]))
+  const open = indexes.filter((at) => (run.elements.get(at)?.state ?? 'waiting') === 'waiting')
+  for (const index of open) {
+    const task = live.get(index)
+    const last = run.elements.get(index) ?? { index, task_id: '', host: '', failures: 0 }
+    if (task === undefined) run.elements.set(asStopped(last))
+    else task.stopped = true
+  }
+  endIfComplete(run, nowMs)
+}
+
+function asStopped(element: Omit<Element, 'state'>): Element {
+  return { ...element, state: 'failed', stopped: true, reason: STOPPED }
 }
 
 /** Records that the run loses a task to another role. A gang then ends and starts again whole. */
@@ -153,7 +174,8 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
   const element = defined({ index, task_id, agent_id, host, used: end.used, ...counts })
   // The scheduler killed it, or it followed another task of its gang.
   const isInnocent = task.ending === true || (run.clearing === true && outcome !== 'lost')
-  if (outcome === 'never ran') elements.requeue(index)
+  if (task.stopped && outcome !== 'finished') elements.set(asStopped(element))
+  else if (outcome === 'never ran') elements.requeue(index)
   else if (outcome === 'finished') elements.set({ ...element, state: 'finished' })
   else if (outcome === 'preempted') {
     preemptRun(run, task, nowMs)
@@ -162,12 +184,17 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
     elements.set({ ...element, state: 'waiting' })
   else elementFailed(run, { ...element, state: 'failed', failures: failures + 1 }, end, nowMs)
   if (!isActive(run)) return
-  if (elements.finished === elements.count) endRun(run, 'finished', undefined, nowMs)
-  else if (document.together) {
-    if (elements.failed > 0) endRun(run, 'failed', undefined, nowMs)
-    else if (outcome !== 'finished') run.clearing = true
-  } else if (elements.finished + elements.failed >= elements.count)
-    endRun(run, 'failed', summaryOfFailures(elements), nowMs)
+  if (!document.together || elements.finished === elements.count) endIfComplete(run, nowMs)
+  else if (elements.failed > 0) endRun(run, 'failed', undefined, nowMs)
+  else if (outcome !== 'finished') run.clearing = true
+}
+
+function endIfComplete(run: Run, nowMs: number): void {
+  const { count, finished, failed, stopped } = run.elements
+  if (finished + failed < count) return
+  if (failed === 0) endRun(run, 'finished', undefined, nowMs)
+  else if (failed > stopped) endRun(run, 'failed', summaryOfFailures(run.elements), nowMs)
+  else endRun(run, 'stopped', `${stopped} of ${count} tasks ${STOPPED}`, nowMs)
 }
 
 /** Returns the new number of an element. A gang has one number for all. */
@@ -212,10 +239,10 @@ function elementFailed(run: Run, element: Element, end: TaskEnd, nowMs: number):
 
 function summaryOfFailures(elements: Elements): string | undefined {
   const first = [...elements.values()]
-    .filter(({ state }) => state === 'failed')
+    .filter(({ state, stopped }) => state === 'failed' && !stopped)
     .reduce((a, b) => (a.index < b.index ? a : b))
   if (elements.count === 1) return first.reason
-  return `${elements.failed} of ${elements.count} tasks failed; task ${first.index}: ${first.reason}`
+  return `${elements.failed - elements.stopped} of ${elements.count} tasks failed; task ${first.index}: ${first.reason}`
 }
 
 /** Drops the runs that ended first, except for those whose tasks are still ending. */

@@ -2,6 +2,7 @@
 
 import type { Reason, ReasonCode, RunState, RunTask } from '../../../protocol/work/index.ts'
 import { causeInText } from '../../../protocol/work/older-wording.ts'
+import { runIdOf } from '../../../protocol/work/run-ids.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { preemptionText } from '../core/preemptions.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
@@ -27,11 +28,22 @@ export function groupName({ name }: Job, { number }: Run): string {
   return `${name}-${number}`
 }
 
+export function submitterOf({ submitter, author }: Run): string | undefined {
+  return submitter ?? author
+}
+
 export function progressOf(run: Run): NonNullable<RunState['progress']> {
-  const { count, finished, failed } = run.elements
+  const { count, finished, failed, stopped } = run.elements
   const running = run.members.length
   const waiting = isActive(run) ? Math.max(0, count - finished - failed - running) : 0
-  return { count, finished, failed, running, waiting }
+  return {
+    count,
+    finished,
+    failed: failed - stopped,
+    running,
+    waiting,
+    ...(stopped > 0 && { stopped }),
+  }
 }
 
 export function preemptionsOf({ preemptions }: Run): string | undefined {
@@ -64,7 +76,10 @@ export class RunDescriber {
     this.#room -= tasks.length
     const usage = usageOfRun(run)
     const settings = ownSettings(job, run)
+    const failed = firstFailed(run)
     return {
+      id: runIdOf(job.name, job.created_ms, number),
+      ...defined({ submitter: submitterOf(run) }),
       number,
       due: due_ms / 1000,
       cause,
@@ -78,9 +93,8 @@ export class RunDescriber {
       ...(settings && { settings }),
       progress: progressOf(run),
       ...(usage && { usage }),
-      tasks: tasks.map(({ index, task_id, agent_id, hostname }) =>
-        defined({ index, task_id, hostname, agent_id }),
-      ),
+      tasks: tasks.map(recorded),
+      ...(failed.length > 0 && { failed_tasks: failed.map(recorded) }),
       ...(!fits && { tasks_omitted: true }),
     }
   }
@@ -100,6 +114,22 @@ export class RunDescriber {
     this.#shares ??= new Shares(this.#state)
     return explainWait(this.#state, wait.group, this.#sees, this.#shares)
   }
+}
+
+function recorded({ index, task_id, agent_id, hostname }: RunTask): RunState['tasks'][number] {
+  return defined({ index, task_id, hostname, agent_id })
+}
+
+function firstFailed(run: Run): RunTask[] {
+  const { elements } = run
+  const wanted = Math.min(FIRST_TASKS, elements.failed - elements.stopped)
+  const found: RunTask[] = []
+  for (let index = 0; index < elements.count && found.length < wanted; index++) {
+    const element = elements.get(index)
+    if (element?.state === 'failed' && !element.stopped)
+      found.push(...tasksOf(run, index + 1, index))
+  }
+  return found
 }
 
 /** What the stored reason of a run is about. */
@@ -151,13 +181,13 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
         ...counts,
         ...defined({ reason }),
       }
-    } else if (element !== undefined) {
+    } else if (element?.task_id) {
       const { task_id, agent_id, host, state, reason, exit_code } = element
       const { unhealthy, failed_part, missing_volume } = element
       yield {
         ...defined({ index, task_id, agent_id, hostname: host, reason, exit_code }),
         ...counts,
-        state: state === 'waiting' && !isActive(run) ? 'stopped' : state,
+        state: element.stopped || (state === 'waiting' && !isActive(run)) ? 'stopped' : state,
         ...(reason !== undefined && causeInText(reason)),
         ...defined({ unhealthy, failed_part, missing_volume }),
         ...(element.used && usageFrom(element.used, run.document.cpus)),

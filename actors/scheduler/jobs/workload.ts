@@ -9,6 +9,7 @@ import { taskTimeLimitOf } from '../../../src/workloads/time-limit.ts'
 import { secretsIn, sentAddresses } from '../../../src/workloads/uses.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { isPreempted } from '../core/preemptions.ts'
+import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
 import { causeOfFailure, type TaskRecord } from '../core/task-records.ts'
 import {
@@ -34,6 +35,8 @@ import { storedUsage } from './task-usage.ts'
 
 /** How long a run stays listed after somebody has asked for it. */
 const WATCHED_MS = 60_000
+/** How long a retry waits for room on another host than the one where it has failed. */
+const OTHER_HOST_MS = 60_000
 
 export class JobWorkload implements Workload {
   readonly record: string
@@ -186,7 +189,13 @@ export class JobWorkload implements Workload {
   ended(task: TaskRecord, status: TaskStatus, nowMs: number): void {
     const run = this.#runOf(task)
     if (run === undefined || !run.members.includes(task)) return
-    taskEnded(run, task, endOf(run, task, status), nowMs)
+    const end = endOf(run, task, status)
+    const { failingHosts } = this.#state.placement
+    const role = rolesOfName(this.#state.roles, this.document.name).main
+    if (end.outcome === 'finished') failingHosts.finished(role, run.members, task)
+    else if (mayBlameHost(run, task, status))
+      failingHosts.failed(role, run.members, task, end.reason, nowMs)
+    taskEnded(run, task, end, nowMs)
     if (!isActive(run) && !isStopping(run)) this.wakeChildren()
   }
 
@@ -242,6 +251,13 @@ export class JobWorkload implements Workload {
       taskTimeLimit: taskTimeLimitOf(document),
       preempted: preemptionsOf(run),
       template: () => template,
+      agentsToAvoid({ index }) {
+        const { failures = 0, agent_id } = run.elements.get(index) ?? {}
+        return failures > 0 && agent_id !== undefined ? [agent_id] : []
+      },
+      avoidsUntilMs: ({ index }) =>
+        Math.max(run.elements.get(index)?.retry_ms ?? run.resume_ms ?? 0, run.turn_ms ?? 0) +
+        OTHER_HOST_MS,
       variables: ({ index, version }) => ({
         MESETA_JOB: name,
         MESETA_RUN: String(run.number),
@@ -285,6 +301,15 @@ function endOf(run: Run, task: TaskRecord, status: TaskStatus): TaskEnd {
   }
 }
 
+/** Not if somebody has killed the task, or it has exceeded a limit of its own. */
+function mayBlameHost(run: Run, task: TaskRecord, { state, reason }: TaskStatus): boolean {
+  const limits = /^REASON_(?:MAX_COMPLETION_TIME|CONTAINER_LIMITATION|CONTAINER_PREEMPTED)/
+  const isLimit = limits.test(String(reason))
+  return state === 'TASK_FAILED' && !isLimit && isActive(run) && !run.clearing && !task.ending
+}
+
+/** The exit status of a shell for a program that it cannot find. */
+const NOT_FOUND = 127
 /** The exit status with which a command gives up on its `workdir` (src/workloads/workdir.ts). */
 const CANNOT_ENTER = 125
 
@@ -293,6 +318,7 @@ function reasonOf(document: JobDocument, { host }: TaskRecord, status: TaskStatu
   if (status.reason === 'REASON_MAX_COMPLETION_TIME_REACHED')
     return `it ran for more than its task_time_limit of ${task_time_limit} s`
   const said = status.message ?? status.state
+  if (exitStatusOf(status) === NOT_FOUND) return `${said}: probably a program is missing on ${host}`
   // The program may exit with this status too.
   return workdir !== undefined && image === undefined && exitStatusOf(status) === CANNOT_ENTER
     ? `${said}: probably its user cannot enter the workdir ${workdir} on ${host}`

@@ -18,6 +18,7 @@ import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from
 import type { Misfit } from '../core/misfit.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { barredAgents, storageNeeds, tieOf } from '../data/ties.ts'
+import { fitsElsewhere } from './avoidance.ts'
 import { FirstHosts } from './colocated-host.ts'
 import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
@@ -43,6 +44,12 @@ interface Turn {
   readonly counts: SpreadCounts
   /** Number of its placed tasks. */
   placed: number
+  /** Number of its retries that wait for another host. The tasks behind them go on. */
+  passed: number
+  /** The agents that fail everything, if it can do without them. */
+  barred?: ReadonlySet<string>
+  /** By the agents that retries avoid: whether another one could run them. */
+  readonly hasOthers: Map<string, boolean>
   /** For its last task. */
   search?: Search
 }
@@ -179,7 +186,10 @@ export class Assignment {
     const nowMs = this.#state.cx.monotonic()
     if (usable.offers.length > 0) waiter.wait.offeredMs ??= nowMs
     const patienceMs = patienceOf(waiter, nowMs)
-    for (const pendingTask of group.pending.slice(turn.placed, turn.placed + most)) {
+    const suspected = waiter.isLasting ? [] : this.#state.failingHosts.suspected(waiter.role)
+    while (launches.length < most) {
+      const pendingTask = group.pending[turn.placed + turn.passed]
+      if (pendingTask === undefined) return { launches, mayGoOn: false }
       // The versions of a service may need different roles.
       const open = waiter.isLasting ? this.#usableFor(waiter, pendingTask) : all
       const tied = this.#onItsHost(waiter, pendingTask, open)
@@ -194,10 +204,18 @@ export class Assignment {
       }
       const search = this.#searchFor(turn, usable, request)
       const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
-      const isOther = (each: RemainingOffer) =>
-        isOpen(each) && !avoided.includes(each.offer.agent_id.value)
-      const other = avoided.length > 0 ? new OfferSearch(usable, request).best(isOther) : undefined
+      const without = (ids: readonly string[]) =>
+        new OfferSearch(usable, request).best(
+          (each) => isOpen(each) && !ids.includes(each.offer.agent_id.value),
+        )
+      const other =
+        (suspected.length > 0 ? without([...avoided, ...suspected]) : undefined) ??
+        (avoided.length > 0 ? without(avoided) : undefined)
       const best = other ?? search.offers.best(isOpen)
+      if (best && !other && this.#awaitsOtherHost(waiter, pendingTask, avoided)) {
+        turn.passed++
+        continue
+      }
       if (best === undefined) {
         const left = this.#isContended
           ? usable.offers.filter((each) => each.placementFailure(request) === undefined)
@@ -223,6 +241,26 @@ export class Assignment {
       turn.placed++
     }
     return { launches, mayGoOn: true }
+  }
+
+  #awaitsOtherHost(waiter: Waiter, task: PendingTask, avoided: readonly string[]): boolean {
+    const untilMs = avoided.length > 0 ? waiter.group.avoidsUntilMs?.(task) : undefined
+    if (untilMs === undefined || untilMs <= this.#state.cx.now()) return false
+    const { hasOthers, barred = [] } = this.#turnOf(waiter)
+    const key = avoided.join()
+    if (!hasOthers.has(key))
+      hasOthers.set(key, this.#fitsWithout(waiter, new Set([...avoided, ...barred])))
+    return hasOthers.get(key) === true
+  }
+
+  #fitsWithout(waiter: Waiter, agentIds: ReadonlySet<string>): boolean {
+    const { group, role } = waiter
+    // Storage ties it to its host.
+    if (tieOf(this.#state.data, group, group.pending[0] as PendingTask) !== undefined) return false
+    const turn = this.#newTurn(group)
+    const tasks = group.together ? group.pending : group.pending.slice(0, 1)
+    const requests = tasks.map((each) => this.#request(waiter, each, turn))
+    return fitsElsewhere(this.#state, role, requests, agentIds)
   }
 
   #leavingHeadroom(waiter: Waiter, pool: OfferPool): OfferPool {
@@ -318,8 +356,19 @@ export class Assignment {
     const turn = this.#turnOf(waiter)
     const usable = this.#onItsHost(waiter, group.pending[0] as PendingTask, this.#usableFor(waiter))
     if (usable === undefined) return { launches: [], mayGoOn: false }
-    const trial = new Map(usable.offers.map((each) => [each, each.copy()]))
-    const all = placeAll(this.#requests(waiter, turn), [...trial.values()])
+    const avoided = new Set([
+      ...group.pending.flatMap((each) => group.agentsToAvoid?.(each) ?? []),
+      ...this.#state.failingHosts.suspected(waiter.role),
+    ])
+    const attempt = (offers: readonly RemainingOffer[]) => {
+      const trial = new Map(offers.map((each) => [each, each.copy()]))
+      const fresh = { ...turn, counts: SpreadCounts.ofTasks(siblingsOf(group)) }
+      return { trial, all: placeAll(this.#requests(waiter, fresh), [...trial.values()]) }
+    }
+    const others = usable.offers.filter(({ offer }) => !avoided.has(offer.agent_id.value))
+    const first = attempt(others)
+    const takesAny = first.all instanceof Map && others.length < usable.offers.length
+    const { trial, all } = takesAny ? attempt(usable.offers) : first
     if (all instanceof Map) {
       this.#failed(waiter, all, true)
       return { launches: [], mayGoOn: false }
@@ -355,14 +404,23 @@ export class Assignment {
   }
 
   #turnOf(waiter: Waiter): Turn {
-    const { group } = waiter
-    const turn = this.#turns.get(waiter) ?? {
+    const known = this.#turns.get(waiter)
+    if (known !== undefined) return known
+    const turn = this.#newTurn(waiter.group)
+    const barred = waiter.isLasting ? undefined : this.#state.failingHosts.barred(waiter.role)
+    if (barred?.size && this.#fitsWithout(waiter, barred)) turn.barred = barred
+    this.#turns.set(waiter, turn)
+    return turn
+  }
+
+  #newTurn(group: TaskGroup): Turn {
+    return {
       constraints: new Constraints(group.place, this.#state.master.region),
       counts: SpreadCounts.ofTasks(siblingsOf(group)),
       placed: 0,
+      passed: 0,
+      hasOthers: new Map(),
     }
-    this.#turns.set(waiter, turn)
-    return turn
   }
 
   *#requests(waiter: Waiter, turn: Turn): Iterable<PlacementRequest> {
@@ -372,17 +430,20 @@ export class Assignment {
   #request(
     { group, workload }: Waiter,
     pendingTask: PendingTask,
-    { constraints, counts }: Turn,
+    { constraints, counts, barred }: Turn,
   ): PlacementRequest {
     const { cx } = this.#state
     const template = group.template(pendingTask.version)
     const tie = tieOf(this.#state.data, group, pendingTask)
+    const claimed = barredAgents(this.#state.data, group.record, template)
+    const barring = (offer: RemainingOffer['offer']) =>
+      barred?.has(offer.agent_id.value) ? 'fails every task' : claimed?.(offer)
     return {
       template,
       features: featuresOf(template),
       constraints,
       counts,
-      barred: barredAgents(this.#state.data, group.record, template),
+      barred: barred ? barring : claimed,
       binding: bindingFor(group, pendingTask),
       agentId:
         tie === undefined ? pendingTask.agentId : this.#firstHosts.known(group, tie)?.agent_id,

@@ -6,6 +6,7 @@ import { resources } from '../../../src/resources/index.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { maintenanceMs, VACATE_MS } from '../core/state.ts'
 import { Assignment } from './assign.ts'
+import { avoidsHosts } from './avoidance.ts'
 import { RemainingOffer } from './fit.ts'
 import { FORECAST_MS, reviewHold, wantsHold } from './hold.ts'
 import { portsToLeave } from './host-ports.ts'
@@ -97,7 +98,8 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
         (patienceOf(each, cx.monotonic()) > 0 || lacksHost(state, each)),
     )
   const uncounted = offers.size > 0 ? waiters.filter(lacksPlaces) : []
-  if (!isContended && !spreads && uncounted.length === 0) return false
+  const avoids = offers.size > 0 && waiters.some((each) => avoidsHosts(state, each))
+  if (!isContended && !spreads && !avoids && uncounted.length === 0) return false
   surveyor.keepFresh()
   if (!surveyor.isFresh(spreads ? FRESH_MS : OUTDATED_MS)) return true
   if (surveyor.last !== undefined) for (const each of uncounted) refreshPlaces(each, surveyor.last)

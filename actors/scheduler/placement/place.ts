@@ -5,6 +5,7 @@ import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { type Core, scheduleEvaluation } from '../core/state.ts'
 import { stateDemand } from './demand.ts'
+import { FailingHosts } from './failing-hosts.ts'
 import { checkFeasibility } from './feasibility.ts'
 import { withHeadroom } from './headroom.ts'
 import { usageByAgent } from './hold.ts'
@@ -31,6 +32,7 @@ export function createPlacement(
       () => scheduleEvaluation(core),
     ),
     holders: new Holders(core.cx),
+    failingHosts: new FailingHosts(core),
     offers: new Map(),
     agents: new Map(),
     isRevived: new Map(),

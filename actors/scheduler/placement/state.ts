@@ -5,6 +5,7 @@ import type { LaunchHook } from '../core/launch-hook.ts'
 import type { Misfit } from '../core/misfit.ts'
 import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
+import type { FailingHosts } from './failing-hosts.ts'
 import type { Holders } from './holders.ts'
 import type { Surveyor } from './survey.ts'
 import type { Hold, Wait } from './waiting.ts'
@@ -16,6 +17,7 @@ export interface PlacementState extends Core {
   readonly isRouted: (port: number) => boolean
   readonly surveyor: Surveyor
   readonly holders: Holders
+  readonly failingHosts: FailingHosts
   /** Unanswered offers. */
   readonly offers: Map<string, Offer>
   /** The last offer of each agent, and when it came (monotonic). */

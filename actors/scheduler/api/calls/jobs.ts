@@ -1,6 +1,8 @@
 /** Calls about jobs, and about the files that are sent with documents. */
 
 import type { JobState, workJobCalls } from '../../../../protocol/work/index.ts'
+import { runIdOf } from '../../../../protocol/work/run-ids.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import { chunkOf, linesOf, problemOfFiles, receiveChunk } from '../../files/sent-files.ts'
@@ -16,10 +18,12 @@ import {
   problemOfQueue,
   requestRun,
   retryRun,
+  STOPPED,
+  stopElements,
 } from '../../jobs/runs.ts'
 import { changeDocument, withSettings } from '../../jobs/settings.ts'
 import type { JobsState } from '../../jobs/state.ts'
-import { RunDescriber, tasksOf } from '../../jobs/status.ts'
+import { RunDescriber, submitterOf, tasksOf } from '../../jobs/status.ts'
 import {
   type JobWorkload,
   jobOf,
@@ -30,7 +34,7 @@ import {
 import { loginsState } from '../../logins/list.ts'
 import type { SeesFramework } from '../../placement/holders.ts'
 import { forgetPlan } from '../../placement/place.ts'
-import { frameworksSeenBy, maySee } from '../access.ts'
+import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
 
@@ -57,7 +61,16 @@ export const jobCalls: Handlers<JobsState, Types> = {
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     const describe = (workload: JobWorkload) =>
       jobState(state, workload, new RunDescriber(state.placement, frameworksSeenBy(caller)))
-    answer.listed({ get_jobs: { jobs: entries(all, describe) } })
+    const hosts = state.placement.failingHosts
+      .list()
+      .filter(({ role }) => mayUse(caller, `${role}/`))
+    answer.listed({
+      get_jobs: {
+        jobs: entries(all, describe),
+        ...(hosts.length > 0 && { failing_hosts: hosts }),
+        ...defined({ caller: caller?.principal }),
+      },
+    })
   },
 
   GET_JOB(state, { get_job: { name } }, answer, caller) {
@@ -67,7 +80,9 @@ export const jobCalls: Handlers<JobsState, Types> = {
       const describer = new RunDescriber(state.placement, frameworksSeenBy(caller))
       const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
       const job = jobState(state, workload, describer)
-      answer.done({ get_job: { job, document, next, runs: summary } })
+      answer.done({
+        get_job: { job, document, next, runs: summary, ...defined({ caller: caller?.principal }) },
+      })
     })
   },
 
@@ -90,7 +105,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  START_JOB(state, { start_job: { name, env = {}, document: given } }, answer, caller) {
+  START_JOB(state, { start_job: { name, env = {}, document: given, one_off } }, answer, caller) {
     withJob(state, name, answer, (workload) => {
       const job = workload.document
 
@@ -100,6 +115,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
       const problem = problemOfFiles(state.files, name, document)
       if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
       if (refusedAsFull(job, answer)) return
+      if (one_off) job.one_off = true
       const nowMs = state.cx.now()
       const round = roundToRepair(job)
       const request = { cause: 'by hand', by_hand: true, env, document, ...(round && { round }) }
@@ -136,7 +152,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  FOLLOW_RUNS(state, { follow_runs: { name } }, answer) {
+  FOLLOW_RUNS(state, { follow_runs: { name, one_off } }, answer) {
     withJob(state, name, answer, (workload) => {
       const job = workload.document
       const lookUp = lookUpIn(state)
@@ -146,6 +162,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
           : `${name} follows no other job.`
         return answer.refused(conflict(problem))
       }
+      if (one_off) job.one_off = true
       const run = followLastRuns(job, lookUp, state.cx.now())
       giveTurns(job, state.cx.now())
       const awaited = parentsOf(job.document)
@@ -154,8 +171,9 @@ export const jobCalls: Handlers<JobsState, Types> = {
           const last = currentRun(parent, lookUp)
           return { job: parent, ...(last && briefly(state, lookUp(parent) as Job, last)) }
         })
+      const next = { next_id: runIdOf(job.name, job.created_ms, job.number + 1) }
       answer.save(workload, () => ({
-        follow_runs: { ...(run && briefly(state, job, run)), awaited, last_run: job.number },
+        follow_runs: { ...(run ? briefly(state, job, run) : next), awaited, last_run: job.number },
       }))
     })
   },
@@ -167,13 +185,16 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  STOP_RUN(state, { stop_run: { name, run: number } }, answer) {
-    withJob(state, name, answer, (workload) => {
-      const run = workload.document.runs.find((each) => each.number === number && isActive(each))
-      if (run === undefined) return answer.refused(notFound('active run', `${name} ${number}`))
-      endRun(run, 'stopped', 'stopped by an operator', state.cx.now())
+  STOP_RUN(state, { stop_run }, answer) {
+    const { indexes } = stop_run
+    const stop = (workload: JobWorkload, run: Run) => {
+      if (indexes === undefined) endRun(run, 'stopped', STOPPED, state.cx.now())
+      else if (refusedIndexes(workload.document, run, indexes, answer)) return
+      else stopElements(run, indexes, state.cx.now())
+      if (!isActive(run)) workload.wakeChildren()
       answer.save(workload)
-    })
+    }
+    withRun(state, stop_run, answer, stop, 'active run')
   },
 }
 
@@ -190,14 +211,18 @@ function withJob(
 
 function withRun(
   state: JobsState,
-  { name, run: number }: { readonly name: string; readonly run: number },
+  { name, run: number, id }: { readonly name: string; readonly run: number; readonly id?: string },
   answer: Answer,
   then: (workload: JobWorkload, run: Run) => void,
+  kind: 'run' | 'active run' = 'run',
 ): void {
   withJob(state, name, answer, (workload) => {
-    const run = workload.document.runs.find((each) => each.number === number)
-    if (run !== undefined) then(workload, run)
-    else answer.refused(notFound('run', `${name} ${number}`))
+    const { runs, created_ms } = workload.document
+    const run = runs.find((each) => each.number === number && (kind === 'run' || isActive(each)))
+    if (id !== undefined && id !== runIdOf(name, created_ms, number))
+      answer.refused(notFound(kind, id))
+    else if (run === undefined) answer.refused(notFound(kind, `${name} ${number}`))
+    else then(workload, run)
   })
 }
 
@@ -208,6 +233,17 @@ function refusedRetry(job: Job, run: Run, answer: Answer): boolean {
     return true
   }
   return !isActive(run) && refusedAsFull(job, answer)
+}
+
+function refusedIndexes(job: Job, run: Run, indexes: readonly number[], answer: Answer): boolean {
+  const { count } = run.elements
+  const which = `run ${run.number} of ${job.name}`
+  const beyond = indexes.find((index) => index >= count)
+  if (run.document.together)
+    answer.refused(conflict(`The tasks of ${which} run together, so stop the whole run.`))
+  else if (beyond !== undefined)
+    answer.refused(invalid(`${which} has the tasks 0 to ${count - 1}, not ${beyond}`))
+  return run.document.together || beyond !== undefined
 }
 
 function refusedAsFull(job: Job, answer: Answer): boolean {
@@ -224,7 +260,8 @@ function briefly(state: JobsState, job: Job, run: Run, sees?: SeesFramework) {
 
 function jobState(state: JobsState, workload: JobWorkload, describer: RunDescriber): JobState {
   const job = workload.document
-  const { name, owner, document, paused, runs } = job
+  const { name, owner, author, document, paused, runs } = job
+  const submitters = [...new Set(runs.flatMap((run) => submitterOf(run) ?? []))]
   const { description, schedule, after, zone } = document
   const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
   const place = schedule === undefined ? 'after ' : ''
@@ -236,7 +273,10 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
   const parents = awaitedParents(job, lookUpIn(state))
   return {
     name,
-    ...(owner !== undefined && { owner }),
+    ...defined({ owner, author }),
+    ...(submitters.length > 0 && { submitters }),
+    created: job.created_ms / 1000,
+    ...(schedule !== undefined && { scheduled: true }),
     ...(description !== undefined && { description }),
     ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
     paused,

@@ -1,5 +1,7 @@
 /** Removes services and jobs from all parts. */
+import { teamOfRole } from '../../../../src/security/acl/index.ts'
 import { notFound } from '../../core/reasons.ts'
+import { rolesOfName } from '../../core/roles.ts'
 import {
   killOf,
   type PendingRemoval,
@@ -11,7 +13,8 @@ import type { Workload } from '../../core/workload.ts'
 import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
 import { retainVolumes } from '../../data/retained.ts'
-import { jobOf } from '../../jobs/workload.ts'
+import { idleJobs } from '../../jobs/expiry.ts'
+import { type JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
 import { serviceOf } from '../../services/workload.ts'
@@ -20,6 +23,9 @@ import type { Handlers } from '../handlers.ts'
 
 /** How long the task of a removed service or job keeps its login at most, to stop in order. */
 const STOPPING_MS = 60_000
+const EXPIRY_MS = 15_000
+/** In one turn, so that the scheduler extends its lease in time. */
+const EXPIRED_MAX = 1000
 
 export const removalCalls: Handlers<SchedulerState, 'REMOVE_SERVICE' | 'REMOVE_JOB'> = {
   REMOVE_SERVICE(state, { remove_service: { name } }, answer) {
@@ -41,6 +47,26 @@ export const removalCalls: Handlers<SchedulerState, 'REMOVE_SERVICE' | 'REMOVE_J
     if (workload === undefined) answer.refused(notFound('job', name))
     else removeWorkload(state, workload, answer.removing(workload.record))
   },
+}
+
+/** From now on, removes the one-off jobs that have been idle for the `job_ttl` of their team. */
+export function expireJobs(state: SchedulerState): void {
+  const { cx, rules, roles } = state
+  cx.after('expire jobs', EXPIRY_MS, () => expireJobs(state))
+  const jobs = () => jobWorkloads(state).map(({ document }) => document)
+  if (!jobs().some(({ name, one_off }) => one_off && rolesOfName(roles, name).main !== '*')) return
+  rules.read((acls) => {
+    if (!acls.ok) return
+    const expired = [...idleJobs(jobs())].filter(([{ name }, sinceMs]) => {
+      const { job_ttl } = teamOfRole(acls.value, rolesOfName(roles, name).main) ?? {}
+      return job_ttl && cx.now() - sinceMs >= job_ttl * 1000
+    })
+    for (const [{ name }] of expired.slice(0, EXPIRED_MAX))
+      removeWorkload(state, jobOf(state, name) as JobWorkload, {
+        whenRecorded: (then) => then(),
+        done: () => cx.log('info', `the job ${name} has expired`),
+      })
+  })
 }
 
 /** Removes a service or job, and kills its tasks. */

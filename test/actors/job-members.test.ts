@@ -1,0 +1,130 @@
+/** The jobs of a team's members, on a cluster in memory: ids, accounts, stopped tasks and expiry. */
+import type { JobState, RunTask, WorkCall } from '../../protocol/work/index.ts'
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('the jobs of members')
+
+async function team(settings: object = {}) {
+  const w = await WorkWorld.start({ agents: 1, master: { authenticate: true } })
+  const admin = (type: string, fields: object) =>
+    w.request('meseta.master.call', { type, [type.toLowerCase()]: fields })
+  await w.until(async () => (await admin('GET_ACLS', {}))?.get_acls)
+  await admin('ADD_TEAM', { name: 'lab', settings })
+  for (const name of ['ann', 'bob', 'root']) await admin('ADD_MEMBER', { team: 'lab', name })
+  await w.world.advance(1000)
+  const call = async (login: string | undefined, type: string, fields: object = {}) => {
+    const answer = await w.call({ type, [type.toLowerCase()]: fields } as WorkCall, login)
+    return answer.error ?? answer[type.toLowerCase()]
+  }
+  const apply = (login: string | undefined, job: object) => call(login, 'APPLY_WORK', { work: { job } })
+  /** As `meseta job run` does with a command. */
+  const submit = async (login: string | undefined, name: string, document: object) => {
+    await apply(login, { [name]: document })
+    return (await call(login, 'START_JOB', { name, document, one_off: true })).run
+  }
+  const ended = async (name: string, login: string | undefined) => {
+    const now = async () => (await call(login, 'GET_RUN', { name, run: 1 })).run
+    await w.until(async () => (await now()).ended !== undefined && !(await now()).stopping)
+    return now()
+  }
+  return { w, call, apply, submit, ended }
+}
+
+test('an id never finds the run of a later job with the same name', async () => {
+  const { w, call, submit } = await team()
+  const first = await submit('ann', 'fit', { command: 'true' })
+  assert.match(first.id, /^lab\/fit@\w+\.1$/)
+  await call('ann', 'REMOVE_JOB', { name: 'fit' })
+  await w.world.advance(1)
+  const second = await submit('bob', 'fit', { command: 'sleep 60' })
+  assert.equal([second.number, second.submitter], [1, 'bob'])
+  for (const type of ['GET_RUN', 'GET_RUN_TASKS', 'STOP_RUN', 'RETRY_RUN'])
+    assert.is((await call('ann', type, { name: 'fit', run: 1, id: first.id })).code, 'NOT_FOUND')
+  assert.is(
+    (await call('ann', 'GET_RUN', { name: 'fit', run: 1, id: second.id })).run.id,
+    second.id,
+  )
+  await w.removeJobs()
+  await w.stop()
+})
+
+test("each member is warned when she replaces the other's document", async () => {
+  const { w, apply } = await team()
+  const warningsOf = async (login: string, command: string) =>
+    String((await apply(login, { fit: { command } })).changes[0].warnings ?? '')
+  assert.is(await warningsOf('ann', 'a'), '')
+  assert.match(await warningsOf('bob', 'b'), 'belongs to ann')
+  assert.is(await warningsOf('bob', 'c'), '')
+  assert.match(await warningsOf('ann', 'd'), 'belongs to bob')
+  await w.stop()
+})
+
+test('with member_users, a member runs tasks as her own account, and as no other member', async () => {
+  const { w, call, apply, submit, ended } = await team({
+    member_users: true,
+    users: ['bob', 'web'],
+  })
+  const codeAs = async (user: string, login = 'ann') =>
+    (await apply(login, { probe: { command: 'true', user } })).code
+  for (const user of ['bob', 'team-lab', 'root', 'nobody', '1000', 'ann:bob'])
+    assert.is(await codeAs(user), 'DENIED', user)
+  assert.is(await codeAs('root', 'root'), 'DENIED')
+  assert.equal([await codeAs('ann'), await codeAs('web')], [undefined, undefined])
+
+  await submit('ann', 'fit', { command: 'exit 1', retries: 0 })
+  assert.is((await call('ann', 'GET_JOB', { name: 'fit' })).document.user, 'ann')
+  await ended('fit', 'ann')
+  assert.is((await call('bob', 'START_JOB', { name: 'fit' })).code, 'DENIED')
+  await apply('bob', { fit: { command: 'true' } })
+  assert.is((await call('bob', 'RETRY_RUN', { name: 'fit', run: 1 })).code, 'DENIED')
+  assert.is((await call('ann', 'RETRY_RUN', { name: 'fit', run: 1 })).run.state, 'waiting')
+  await w.removeJobs()
+  await w.stop()
+})
+
+test('stopped tasks of an array do not start again, even after a failover, until it is retried', async () => {
+  const { w, call, submit, ended } = await team()
+  await submit(undefined, 'fit', { command: 'sleep 30', count: 4, parallelism: 2 })
+  await w.until(async () => w.running().length === 2)
+  const stop = (indexes: number[]) => call(undefined, 'STOP_RUN', { name: 'fit', run: 1, indexes })
+  assert.match((await stop([1, 4])).message, 'has the tasks 0 to 3, not 4')
+  await stop([1, 3])
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.until(async () => (await w.call({ type: 'GET_JOBS' })) !== undefined)
+  const { state, progress, failures } = await ended('fit', undefined)
+  assert.equal([state, failures], ['stopped', 0])
+  assert.equal(progress, { count: 4, finished: 2, failed: 0, running: 0, waiting: 0, stopped: 2 })
+  const { tasks } = await call(undefined, 'GET_RUN_TASKS', { name: 'fit', run: 1 })
+  assert.equal(
+    tasks.map(({ index, state }: RunTask) => `${index} ${state}`),
+    ['0 finished', '1 stopped', '2 finished'],
+  )
+  await call(undefined, 'RETRY_RUN', { name: 'fit', run: 1 })
+  assert.is((await ended('fit', undefined)).state, 'finished')
+  await w.stop()
+})
+
+test('one-off jobs expire after their end, and all others stay', async () => {
+  const { w, call, apply, submit } = await team({ job_ttl: 60 })
+  const names = async () => (await call('ann', 'GET_JOBS')).jobs.map(({ name }: JobState) => name)
+  const quick = { command: 'true', retries: 0 }
+  for (const name of ['done', 'reapplied', 'parent']) await submit('ann', name, quick)
+  await submit('ann', 'waits', { ...quick, cpus: 100 })
+  await apply('ann', { reapplied: quick, manual: quick, child: { ...quick, after: ['parent'] } })
+  await call('ann', 'START_JOB', { name: 'manual' })
+  await w.world.advance(50_000)
+  assert.ok((await names()).includes('lab/done'))
+  await w.world.advance(60_000)
+  assert.equal(await names(), [
+    'lab/child',
+    'lab/manual',
+    'lab/parent',
+    'lab/reapplied',
+    'lab/waits',
+  ])
+  await w.stop()
+})
+
+test.run()
