@@ -72,6 +72,8 @@ export async function frameworkCandidates(client: ClusterClient) {
   return (await frameworksOf(client)).map((row) => ({
     id: idOf(row),
     names: [row.framework.framework_info.name],
+    // Masters end an id with a number, and the scheduler begins one with a digest.
+    ...(!/^[0-9a-f]{8}|-\d{4,}$/.test(idOf(row)) && { chosen: idOf(row) }),
     row,
   }))
 }

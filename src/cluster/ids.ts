@@ -13,6 +13,8 @@ export interface Candidate {
   readonly names?: readonly string[]
   /** Its label in an error if the id alone is not unique. Default: the id. */
   readonly label?: string
+  /** The beginning of the id that a person has chosen. An irreversible command needs all of it. */
+  readonly chosen?: string
 }
 
 /** Number of candidates that an error lists. */
@@ -88,7 +90,20 @@ export async function resolveToEnd<C extends Candidate>(
   candidates: readonly C[],
   caution: Caution<C>,
 ): Promise<C> {
-  return confirmMatch(kind, given, resolveId(kind, given, candidates), caution)
+  const meant = candidates.filter((each) => !isOtherName(given, each))
+  if (!meant.some(({ id, names }) => id.startsWith(given) || names?.includes(given)))
+    throw notFound(kind, given, candidates)
+  return confirmMatch(kind, given, resolveId(kind, given, meant), caution)
+}
+
+/** Whether the id only begins like what was given, as `web-admin-0` does like `web`, and `web-12` like `web-1`. */
+function isOtherName(given: string, { id, names, chosen }: Candidate): boolean {
+  if (chosen === undefined || names?.includes(given) || !id.startsWith(given)) return false
+  const splitsNumber =
+    /(?:^|[\W_])\d+$/.test(given) && /^\d{1,5}(?:[\W_]|$)/.test(id.slice(given.length))
+  const generatedAt = /[0-9a-f]{8}|-[0-9a-f]{6}(?:-\d+)?$/.exec(id.slice(chosen.length))?.index
+  const reachesGenerated = generatedAt !== undefined && given.length > chosen.length + generatedAt
+  return given.length < chosen.length || (splitsNumber && !reachesGenerated)
 }
 
 /** Asks unless `given` is the id or a name of the match. @throws CommandError USAGE */

@@ -1,6 +1,7 @@
 /** Lists the master's tasks, and finds the one that a user names. */
 
 import { GetTasks } from '../../protocol/operator/index.ts'
+import { workloadLabel } from '../../protocol/usage.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { Task } from '../../protocol/v1/task.ts'
@@ -139,8 +140,36 @@ async function candidatesOf(client: ClusterClient) {
     const label = `${task.framework_id.value}/${task.task_id.value}`
     const role = task.resources?.[0]?.allocation_info?.role?.split('/')[0]
     const isLive = !isTerminal(task.state)
-    return { id: task.task_id.value, names: [label], label, isLive, role, task }
+    return {
+      id: task.task_id.value,
+      names: [label],
+      label,
+      chosen: chosenIn(task),
+      isLive,
+      role,
+      task,
+    }
   })
+}
+
+/** The record of the service or job that a task belongs to, as in `job/lab/fit`. */
+function workloadOf({ labels }: Task): string | undefined {
+  return labels?.labels?.find(({ key }) => key === workloadLabel)?.value
+}
+
+/** The name of its service, its job or its `meseta run`, as its id spells it. */
+function chosenIn(task: Task): string {
+  const id = task.task_id.value
+  const name = idPrefixOf(workloadOf(task)?.replace(/^\w+\//, '') ?? '')
+  if (name !== '' && id.startsWith(name)) return name
+  return /^(.+)-[0-9a-f]{6}(?:-\d+)?$/.exec(id)?.[1] ?? ''
+}
+
+/** Where a task stands in its job; undefined if it has none. */
+export function elementOf(task: Task): { job: string; run: string; index: string } | undefined {
+  const [, job] = /^job\/(.+)/.exec(workloadOf(task) ?? '') ?? []
+  const [, run, index] = /-(\d+)-(\d+)-[0-9a-f]{8}$/.exec(task.task_id.value) ?? []
+  return job && run && index ? { job, run, index } : undefined
 }
 
 export async function findTask(client: ClusterClient, typed: string): Promise<Task> {

@@ -16,6 +16,15 @@ export function runSentence(name: string, { number, state, reason }: RunState): 
   return `run ${number} of ${name} is ${state}${reason ? `: ${reason}` : ''}`
 }
 
+/** In the same order otherwise. A task that waits for its retry follows those that have failed for good. */
+export function failedFirst<T extends Pick<RunTask, 'index'> & Partial<RunTask>>(
+  tasks: readonly T[],
+): T[] {
+  const rank = ({ state, failures }: T) =>
+    state === 'failed' ? 0 : state === 'waiting' && failures ? 1 : 2
+  return tasks.toSorted((a, b) => rank(a) - rank(b))
+}
+
 /** Why a run has no task to show, and where to look if it still waits for one. */
 export function withoutTasks(
   name: string,
@@ -39,8 +48,8 @@ export const waitingAdvice =
 export function progressText(run: RunState): string {
   const { progress } = run
   if (progress === undefined) return '-'
-  const others = (['failed', 'running', 'waiting'] as const)
-    .filter((state) => progress[state] > 0)
+  const others = (['failed', 'stopped', 'running', 'waiting'] as const)
+    .filter((state) => progress[state])
     .map(
       (state) =>
         `, ${progress[state]} ${state === 'running' && !isActive(run) ? 'stopping' : state}`,
@@ -120,6 +129,8 @@ export const runListing: Listing<RunState> = {
       value: ({ progress }) => (progress ? `${progress.finished}/${progress.count}` : '-'),
       right: true,
     },
+    { title: 'SUBMITTER', value: ({ submitter }) => submitter ?? '-', wide: true },
+    { title: 'ID', value: ({ id }) => id ?? '-', wide: true },
     { title: 'REASON', value: ({ reason }) => reason ?? '-' },
   ],
 }

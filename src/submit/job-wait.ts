@@ -54,6 +54,12 @@ export const waitSettings = {
 export interface RunId {
   readonly name: string
   readonly run: number
+  /** With it, a call never finds the run of a later job with the same name. */
+  readonly id?: string
+}
+
+export function idOfRun(name: string, { number, id }: RunState): RunId {
+  return { name, run: number, ...(id !== undefined && { id }) }
 }
 
 interface WaitOptions {
@@ -225,7 +231,9 @@ function report(name: string, run: RunState, tasks: readonly RunTask[], terminal
   if (failed.length > FAILURES_SHOWN)
     terminal.note(`To list all: meseta job tasks ${id} --state failed`)
   if (failed[0] !== undefined)
-    terminal.note(`To see why: meseta job logs ${id} ${failed[0].index} --stderr`)
+    terminal.note(
+      `To see why${isArray ? '' : ` it failed on ${failed[0].hostname}`}: meseta job logs ${id} ${failed[0].index} --stderr`,
+    )
   terminal.note(`To repeat what did not finish: meseta job retry ${id}`)
   return failed.reduce<number>(
     (code, task) => Math.max(code, task.exit_code ?? 0),

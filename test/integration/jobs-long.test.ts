@@ -301,6 +301,57 @@ test('a new limit says that running tasks keep theirs, and how to restart them',
   await meseta('job', 'rm', 'long')
 })
 
+test('an id means its submission, whatever takes the name later', slow, async () => {
+  const submit = async (...args: string[]) =>
+    (await meseta('job', 'run', '--print-id', '--retries', '0', ...args)).stdout.trim()
+  const first = await submit('step', 'echo first; exit 7')
+  const child = await submit('--generate-name', '--after', `${first}:failure`, '_next', 'true')
+  assert.match(child, /^next-[0-9a-f]{8}@\w+\.1$/)
+  assert.is((await meseta('job', 'wait', child)).code, 0)
+  const second = await submit('step', 'echo second')
+  assert.is((await meseta('job', 'wait', second, first)).code, 7)
+  assert.is((await meseta('job', 'status', first, second)).stdout, 'failed\nsuccess\n')
+  assert.is((await meseta('job', 'logs', first)).stdout, 'first\n')
+  assert.is((await meseta('job', 'stop', first)).stdout, `${first} has already ended\n`)
+  assert.match((await meseta('job', 'rm', first)).stderr, 'step has other runs')
+  assert.is((await meseta('job', 'rm', 'job/step', child)).code, 0)
+  await submit('step', 'true')
+  assert.is((await meseta('job', 'wait', first)).code, exitCodeFor('NOT_FOUND'))
+})
+
+test('a name is never taken for a longer one, and failed tasks come first', slow, async () => {
+  const line = 'echo task $MESETA_INDEX; case $MESETA_INDEX in 1) sleep 1000;; 2) exit 3;; esac'
+  await meseta('job', 'run', '-n', '3', '--cpus', '0.1', '--retries', '0', 'part-12', line)
+  const failed = ['job', 'tasks', 'part-12', '--state', 'failed', '-o', 'name']
+  await until(async () => (await meseta(...failed)).stdout === '2\n', { what: 'the failure' })
+  for (const verb of ['job stop', 'job retry', 'job pause', 'task kill --yes']) {
+    const { code, stderr } = await meseta(...verb.split(' '), 'part-1')
+    assert.is(code, exitCodeFor('NOT_FOUND'), stderr)
+  }
+  assert.is((await meseta('job', 'stop', 'part-12', '--index', '')).code, 2)
+  await meseta('job', 'stop', 'part-12', '--index', '1')
+  const { stderr } = await meseta('job', 'wait', 'part-12')
+  assert.match(stderr, 'failed: 1 of 3 finished, 1 failed, 1 stopped')
+  assert.match((await meseta('job', 'tasks', 'part-12')).stdout, /^INDEX.*\n +2 +failed/)
+  assert.is((await meseta('job', 'logs', 'part-12')).stdout, 'task 2\n')
+})
+
+test('many jobs are stopped and removed at once, but not those with a schedule', slow, async () => {
+  const inRole = (line: string) => meseta('job', ...line.split(' '), '--role', 'many')
+  const jobs = Array.from({ length: 1000 }, (_, at) => `[job.j${at}]\ncommand = "true"\n`)
+  const nightly = '[job.nightly]\ncommand = "true"\nschedule = "0 0 29 2 *"\n'
+  const path = file('many.toml', `role = "many"\n${nightly}${jobs.join('')}`)
+  await meseta('apply', '-f', path, '--request-timeout-ms', '60000')
+  await meseta('job', 'run', '--cpus', '9999', 'many/waits', 'true')
+  assert.match((await inRole('stop --state waiting')).stderr, 'would stop 1 run of many/waits')
+  assert.is((await inRole('stop --state Waiting --yes')).stdout, 'ending run 1 of many/waits\n')
+  assert.match((await inRole('rm --older-than 7 --yes')).stderr, 'needs a unit')
+  assert.match((await inRole('rm --older-than 1d --yes')).stderr, 'Nothing matches')
+  assert.is((await inRole('rm --state ended --yes')).stdout, 'many/waits is removed\n')
+  assert.is((await inRole('rm --older-than 1ms --yes')).code, 0)
+  assert.is((await inRole('ls -o name')).stdout, 'many/nightly\n')
+})
+
 test('work that will not run has an exit code that says so', slow, async () => {
   const alone = file('alone.toml', '[job.alone]\ncommand = "sleep 1000"\noverlap = "skip"')
   assert.is((await meseta('job', 'run', alone)).code, 0)

@@ -9,6 +9,7 @@ import type { Page } from 'playwright-core'
 import { browserFor, browserMissing, findChromium } from '../support/browser.ts'
 import { meseta, Running, RunningUp } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
+import { until } from '../support/wait.ts'
 
 const test = suite('the member of a team')
 const slow = { timeoutMs: 180_000 }
@@ -102,6 +103,42 @@ test('with -o json, her plan gives warnings and refusals with their codes', slow
 test('commands that are not for members name those that are', slow, async () => {
   assert.match(await as('bob', 'run -- true', 5), /member.*meseta job run --wait/s)
   assert.match(await as('bob', 'events', 5), /member.*web UI/s)
+})
+
+test("a name means her own runs, and a teammate's only with a warning", slow, async () => {
+  await as('admin', `team member add lab ann --dir ${join(up.directory, 'security')}`)
+  await as('admin', `security issue member ann --dir ${join(up.directory, 'security')}`)
+  await until(() => as('ann', 'job ls'), { what: 'her login' })
+  await as('bob', 'job run --mem 32 --wait fit -- echo of-bob')
+  assert.match(await as('ann', 'job logs fit'), /of-bob\n.*was submitted by bob/s)
+  assert.match(await as('ann', 'job run --cpus 99 fit -- echo of-ann'), 'belongs to bob')
+  assert.match(
+    await as('bob', 'job wait fit'),
+    /ann has submitted lab\/fit too.*run 1 of \S+ finished/s,
+  )
+  await as('bob', 'job stop fit', 3)
+  assert.match(
+    await as('bob', 'job rm --owner bob --yes'),
+    'others have submitted them too: lab/fit',
+  )
+  assert.match(await as('bob', 'job rm fit'), 'has the work of ann')
+})
+
+test('she runs a command with her input, as a job that ends with it', slow, async () => {
+  const words = [
+    'run',
+    '-i',
+    '--mem',
+    '32',
+    '--',
+    'sh',
+    '-c',
+    'read word; echo "got $word"; exit 7',
+  ]
+  const running = new Running(words, configOf('bob'), Buffer.from('this\n'))
+  const { code, stdout, stderr } = await running.ended
+  assert.equal([code, stdout], [7, 'got this\n'], stderr)
+  assert.is(await as('bob', 'job ls -o name'), '')
 })
 
 if (chromium === undefined) {

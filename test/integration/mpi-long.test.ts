@@ -96,6 +96,13 @@ test('a script behind its interpreter runs here, with the variables from here', 
   assert.equal(stdout.trim().split('\n').sort(), [`${here} hello 0`, `${here} hello 1`], stderr)
 })
 
+test('a detached program is a run with an id, and ends at its time limit', slow, async () => {
+  const { code, stdout } = await mpi('--detach', '--time-limit', '3s', 'sleep', '1000')
+  assert.equal([code, /^mpi-sleep-\w+@\S+\n$/.test(stdout)], [0, true], stdout)
+  const { stderr } = await begin('job', 'wait', stdout.trim()).ended
+  assert.match(stderr, 'failed: it ran for more than 3 s')
+})
+
 test('a program that the ranks cannot find is named', slow, async () => {
   const { code, stderr } = await mpi('no-such-solver')
   assert.match(stderr, /no-such-solver is not in the PATH of the ranks on \S+ .*--inherit-env/)

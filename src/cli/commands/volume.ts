@@ -10,7 +10,7 @@ import type { Resource } from '../../../protocol/v1/resources.ts'
 import { usage } from '../../base/command-error.ts'
 import { agentsOf, findAgent } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { resolveAllToEnd, resolveId } from '../../cluster/ids.ts'
+import { resolveAllToEnd, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/member.ts'
 import { agentIdOf, kindOf, spaceFor, type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
 import { roleFilter } from '../../cluster/roles.ts'
@@ -118,7 +118,9 @@ const shrink = clusterCommand({
   examples: [['meseta volume shrink db 256', 'by 256 MB']],
   async run({ client, operands, terminal }) {
     const [given = '', amount = ''] = operands
-    const { agent, id, resource } = await findVolume(client, given)
+    const unasked = { yes: true, terminal }
+    const { entry } = await resolveToEnd('volume', given, await volumeCandidates(client), unasked)
+    const { agent, id, resource } = entry
     const subtract = { value: megabytes(amount) }
     await client.master(ShrinkVolume, {
       shrink_volume: { agent_id: { value: agentIdOf(agent) }, volume: resource, subtract },
@@ -167,7 +169,9 @@ async function findVolume(client: ClusterClient, given: string): Promise<VolumeE
 async function volumeCandidates(client: ClusterClient) {
   return volumesOf(await agentsOf(client)).map((entry) => {
     const label = `${entry.agent.agent_info.hostname}/${entry.role}/${entry.id}`
-    return { id: entry.id, names: [label], label, entry }
+    // The ids of the scheduler's volumes go on with a generated part.
+    const chosen = entry.id.replace(/(?<=-\d+-)[0-9a-f]{8}-.*/, '')
+    return { id: entry.id, names: [label], label, chosen, entry }
   })
 }
 

@@ -2,6 +2,7 @@
 import type { Message, Reply } from '../../../protocol/message.ts'
 import { isList } from '../../../protocol/paging.ts'
 import {
+  type FailingHost,
   GetJobs,
   GetServices,
   type JobState,
@@ -18,6 +19,7 @@ export type Work =
       readonly scheduler: 'up'
       readonly services: readonly ServiceState[]
       readonly jobs: readonly JobState[]
+      readonly failing_hosts?: readonly FailingHost[]
     }
   /** `none`: the cluster runs without one. `denied`: the login may not ask it. */
   | { readonly scheduler: 'silent' | 'none' | 'denied' }
@@ -53,7 +55,7 @@ async function askScheduler(
     ) as Promise<Reply<M>>
   try {
     const [{ get_services }, { get_jobs }] = await Promise.all([list(GetServices), list(GetJobs)])
-    return { scheduler: 'up', services: get_services.services, jobs: get_jobs.jobs }
+    return { scheduler: 'up', services: get_services.services, ...get_jobs }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     if (error.code === 'DENIED') return { scheduler: 'denied' }

@@ -115,6 +115,27 @@ test('a strict command needs --yes for a prefix in a script, too', async () => {
   assert.equal(await ending('3fa', { strict: true, yes: true }), ['3fa-S0'])
 })
 
+test('an irreversible command never takes one name for another, but takes a prefix of the generated part', async () => {
+  const end = (given: string, id: string, chosen: string) =>
+    resolveToEnd('task', given, [{ id, chosen }], { yes: true, terminal: {} }).then(
+      () => true,
+      () => false,
+    )
+  for (const [given, id, chosen, isMeant] of [
+    ['step-1', 'step-12-1-0-1a790bac', 'step-12', false],
+    ['web', 'web-admin-0-1a790bac', 'web-admin', false],
+    ['web-1', 'web-12-1a790bac', 'web', false],
+    ['task-1', 'task-12', '', false],
+    ['db', 'db-old', 'db-old', false],
+    ['db', 'db-0-15e0d473-data', 'db-0-', false],
+    ['web', 'web-12-1a790bac', 'web', true],
+    ['web-12-1234', 'web-12-12345678', 'web', true],
+    ['make-12', 'make-123456', 'make', true],
+    ['3f', '3f9a1c2b-7d41-4c2e-9a55-0c1d2e3f4a5b', '', true],
+  ] as const)
+    assert.is(await end(given, id, chosen), isMeant, `${given} for ${id}`)
+})
+
 test('a filter can warn of a word that nothing matches, and passes ids that appear later', () => {
   const warnings: string[] = []
   const passes = idFilter('agent', 'hots-a', agents, (line) => warnings.push(line))

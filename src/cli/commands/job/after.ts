@@ -1,27 +1,62 @@
 /** `job run --after`: the job also follows the runs that its parents have already begun. */
 import { FollowRuns, GetJob, GetJobs } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
-import { codeOf, exitCodes } from '../../../base/command-error.ts'
+import { parseRunId } from '../../../../protocol/work/run-ids.ts'
+import { CommandError, codeOf, exitCodes } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { callScheduler } from '../../../submit/client.ts'
 import { isActive, runSentence } from '../../../submit/job-listings.ts'
-import { type RunId, waitForParents } from '../../../submit/job-wait.ts'
+import { idOfRun, type RunId, waitForParents } from '../../../submit/job-wait.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
+import { findJob } from './finding.ts'
+
+/** The entries of `--after`, as in `fit` and `fit:failure`, and the ids of runs among their jobs. */
+export function parentsIn(given: readonly string[]): { after: string[]; ids: string[] } {
+  const entries = given.flatMap((each) => each.split(',')).map((each) => each.split(':'))
+  return {
+    after: entries.map(([job = '', ...on]) => [parseRunId(job)?.name ?? job, ...on].join(':')),
+    ids: entries.flatMap(([job = '']) => (parseRunId(job) === undefined ? [] : job)),
+  }
+}
+
+/** A job follows the last run of its parent, so the id of an earlier one would mean another run. */
+export async function checkParentIds(
+  client: ClusterClient,
+  ids: readonly string[],
+  terminal: Terminal,
+): Promise<void> {
+  for (const id of ids) {
+    const found = await findJob(client, id, [], { terminal })
+    if (found.isAwaited || found.one(found.runs) === found.runs[0]) continue
+    throw new CommandError(
+      'CONFLICT',
+      `--after ${id}: ${found.name} was submitted again since, and a job follows the last run of its parent`,
+      'Give each submission a job of its own, with --generate-name.',
+    )
+  }
+}
 
 /** A job behind a misspelt name would wait for ever. @throws CommandError NOT_FOUND */
 export async function checkParents(
   client: ClusterClient,
   name: string,
   { after }: JobDocument,
+  terminal: Terminal,
 ): Promise<void> {
-  for (const { job } of after)
-    await callScheduler(client, GetJob, {
+  for (const { job } of after) {
+    const parent = await callScheduler(client, GetJob, {
       get_job: { name: qualifyName(job, roleOfName(name)) },
     }).catch((error) => {
       // No permission would help: the scheduler refuses a parent in another role, and says so.
       if (codeOf(error) !== 'DENIED' || roleOfName(job) === undefined) throw error
     })
+    const { caller, runs: [last] = [] } = parent?.get_job ?? {}
+    if (caller !== undefined && last?.submitter !== undefined && last.submitter !== caller)
+      terminal.note(
+        `warning: the last run of ${job}, which ${name} follows, was submitted by ${last.submitter}`,
+      )
+  }
 }
 
 /**
@@ -61,18 +96,23 @@ export async function parentStates(
 /**
  * For a job that has just been applied. Resolves with its run, if it has one by now, or with the exit
  * code of a command that has waited for it in vain.
+ * @param onId gets the id of that run, even if its parents have yet to start it
  */
 export async function followRuns(
   client: ClusterClient,
   name: string,
   waits: boolean,
+  onId: (id: string | undefined) => void,
   terminal: Terminal,
 ): Promise<RunId | number | undefined> {
-  const { follow_runs } = await callScheduler(client, FollowRuns, { follow_runs: { name } })
-  const { run, awaited, last_run } = follow_runs
+  const { follow_runs } = await callScheduler(client, FollowRuns, {
+    follow_runs: { name, one_off: true },
+  })
+  const { run, awaited, last_run, next_id } = follow_runs
+  onId(run?.id ?? next_id)
   if (run !== undefined) {
     terminal.note(`started run ${run.number} of ${name}, ${run.cause}`)
-    return { name, run: run.number }
+    return idOfRun(name, run)
   }
   for (const { job, run } of awaited) {
     const which = run && `run ${run.number} of ${job}`
@@ -86,7 +126,7 @@ export async function followRuns(
   if (failed !== undefined) return failed
   const { runs } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job
   const next = runs.findLast(({ number }) => number > last_run)
-  if (next !== undefined) return { name, run: next.number }
+  if (next !== undefined) return idOfRun(name, next)
   terminal.note(`${name} did not run: none of the jobs that it follows is at work`)
   return exitCodes.failure
 }

@@ -3,20 +3,23 @@ import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
 import { GetTasks } from '../../../../protocol/operator/index.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
-import { GetJob, type RunState } from '../../../../protocol/work/index.ts'
+import type { RunState } from '../../../../protocol/work/index.ts'
 import { partTaskId, splitTaskId } from '../../../../protocol/work/names.ts'
-import { CommandError, commandError } from '../../../base/command-error.ts'
+import { parseRunId } from '../../../../protocol/work/run-ids.ts'
+import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
-import { callScheduler, roleSetting } from '../../../submit/client.ts'
-import { isActive, waitingAdvice, withoutTasks } from '../../../submit/job-listings.ts'
-import { resolveWorkload } from '../../../submit/names.ts'
+import { roleSetting } from '../../../submit/client.ts'
+import { failedFirst, isActive, waitingAdvice, withoutTasks } from '../../../submit/job-listings.ts'
+import { waitForParents } from '../../../submit/job-wait.ts'
+import { oneOffService } from '../../../submit/one-off-service.ts'
 import { tasksOfRun } from '../../../submit/sandboxes.ts'
 import { printTask, printTasks } from '../../../submit/task-output.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
-import { hasIndex, logSettings, requirePart, withPart } from '../../options/logs.ts'
-import { runAmong } from './finding.ts'
+import { hasIndex, logSettings, requirePart, withPart, withSinceMs } from '../../options/logs.ts'
+import { type FoundJob, findJob, jobOf } from './finding.ts'
+import { printOneOff } from './one-off.ts'
 
 const ATTEMPTS_SHOWN = 5
 const LOOK_MS = 500
@@ -25,7 +28,8 @@ export const jobLogs = command({
   name: 'logs',
   operands: '<name> [run] [index]',
   summary: 'Print the output of a run.',
-  about: 'The output is readable for as long as the agent keeps the sandbox.',
+  about:
+    'The id of a run stands for the name and the run. Without an index, it shows the first task that has failed, or else task 0. The output is readable for as long as the agent keeps the sandbox.',
   examples: [
     ['meseta job logs backup', 'the last run'],
     ['meseta job logs backup 17 --stderr', 'standard error of run 17'],
@@ -40,27 +44,42 @@ export const jobLogs = command({
       short: 'a',
     }),
   },
-  run: ({ options, operands: [given = '', number, index], terminal }) =>
-    withCluster(options, async (client) => {
-      const name = await resolveWorkload(client, 'job', given)
-      if (options.part !== '') {
-        const { get_job } = await callScheduler(client, GetJob, { get_job: { name } })
-        requirePart(name, options.part, [get_job])
+  run: ({ options: all, operands: [given = '', ...numbers], terminal }) =>
+    withCluster(all, async (client) => {
+      const options = withSinceMs(all)
+      const isId = parseRunId(given) !== undefined
+      if (isId && numbers.length > 1) throw usage(`after the id ${given}, give only an index`)
+      const [number, index] = isId ? [undefined, numbers[0]] : numbers
+      const service = isId ? undefined : await oneOffService(client, given)
+      if (service !== undefined) return printOneOff(client, service, index, options, terminal)
+      let found = await findJob(client, given, [number], { terminal })
+      const { name } = found
+      if (options.part !== '') requirePart(name, options.part, [found])
+      if (options.follow && found.isAwaited) {
+        const failed = await waitForParents(client, name, 0, terminal)
+        if (failed !== undefined) return failed
+        found = await findJob(client, given, [], { terminal })
       }
-      if (options.follow) await awaitTask(client, name, number, terminal)
-      const runs = await runsOf(client, name)
-      const run = chosenRun(name, runs, number)
+      const chosen = chosenRun(found)
+      const run = options.follow ? await withTask(client, name, chosen, terminal) : chosen
       if (run.tasks.length === 0) {
         const { problem, advice } = withoutTasks(name, run)
         throw new CommandError('NOT_FOUND', problem, advice)
       }
-      const [latest = run] = runs
-      if (number === undefined && latest !== run && isActive(latest))
+      const [latest = run] = found.runs
+      if (
+        found.numbers.length === 0 &&
+        latest.number !== run.number &&
+        isActive(latest) &&
+        found.has([latest])
+      )
         terminal.note(`showing run ${run.number}, because ${withoutTasks(name, latest).problem}`)
-      const wanted = index ?? (options.all ? '' : '0')
+      const failed = run.failed_tasks?.[0]
+      const shown = index ?? String(failed?.index ?? 0)
+      const wanted = index ?? (options.all ? '' : shown)
       const filter = /^\d{1,9}$/.test(wanted) ? { index: Number(wanted) } : {}
       const list = async () => {
-        const now = (await runsOf(client, name)).find((each) => each.number === run.number)
+        const now = await current(client, name, run)
         const isLive = now?.state === 'waiting' || now?.state === 'running'
         const listed = now === undefined ? [] : await tasksOfRun(client, name, now, filter)
         const tasks = listed.map((task) => withPart(options.part)({ ...task, isLive }))
@@ -68,13 +87,15 @@ export const jobLogs = command({
       }
       const source = { client, terminal, list }
       const first = await list()
-      const task = first.tasks.find(hasIndex(index ?? '0'))
+      const task = first.tasks.find(hasIndex(shown))
       if (options.all && first.tasks.length > 0)
-        return printTasks(source, first, first.tasks, options)
-      if (task === undefined) throw missingTask(name, run, index ?? '0')
+        return printTasks(source, first, failedFirst(first.tasks), options)
+      if (task === undefined) throw missingTask(name, run, shown)
       const count = run.progress?.count ?? 1
       if (index === undefined && count > 1)
-        terminal.note(`showing task 0 of ${count} tasks; --all shows them all`)
+        terminal.note(
+          `showing task ${shown} of ${count} tasks${failed ? `, which failed on ${failed.hostname}` : ''}; --all shows them all`,
+        )
       await noteEarlierAttempts(client, run, task.task_id, terminal)
       return printTask(source, task, options)
     }),
@@ -108,27 +129,30 @@ async function noteEarlierAttempts(
     )
 }
 
-/** The run with this number, or else the latest that has a task. @throws CommandError NOT_FOUND */
-function chosenRun(name: string, runs: readonly RunState[], number?: string): RunState {
+/** The run that the user has named, or else the latest that has a task. @throws CommandError NOT_FOUND */
+function chosenRun(found: FoundJob): RunState {
+  const { runs } = found
   const started = runs.filter(({ tasks }) => tasks.length > 0)
   // The earliest of several waiting runs is next, and the others only wait for it.
-  const candidates = [...new Set([...started, ...runs.filter(isActive).reverse(), ...runs])]
-  return runAmong(candidates, 'run', name, number)
+  return found.one([...new Set([...started, ...runs.filter(isActive).reverse(), ...runs])])
 }
 
-/** Resolves when the run has a task, or has ended without one. */
-async function awaitTask(
+/** Resolves with the run when it has a task, or has ended without one. */
+async function withTask(
   client: ClusterClient,
   name: string,
-  number: string | undefined,
+  run: RunState,
   terminal: Terminal,
-): Promise<void> {
-  for (let isFirst = true; ; isFirst = false) {
-    const run = chosenRun(name, await runsOf(client, name), number)
-    if (run.tasks.length > 0 || !isActive(run)) return
-    if (isFirst) terminal.note(`waiting, because ${withoutTasks(name, run).problem}`)
+): Promise<RunState> {
+  const waits = (each: RunState) => each.tasks.length === 0 && isActive(each)
+  if (waits(run)) terminal.note(`waiting, because ${withoutTasks(name, run).problem}`)
+  let now: RunState | undefined = run
+  while (now !== undefined && waits(now)) {
     await pause(LOOK_MS)
+    now = await current(client, name, run)
   }
+  if (now !== undefined) return now
+  throw commandError('NOT_FOUND', { kind: 'run', id: run.id ?? String(run.number) })
 }
 
 function missingTask(name: string, run: RunState, index: string): CommandError {
@@ -138,7 +162,12 @@ function missingTask(name: string, run: RunState, index: string): CommandError {
   return new CommandError('NOT_FOUND', problem, waitingAdvice)
 }
 
-/** The latest first. */
-async function runsOf(client: ClusterClient, name: string): Promise<RunState[]> {
-  return (await callScheduler(client, GetJob, { get_job: { name } })).get_job.runs
+async function current(
+  client: ClusterClient,
+  name: string,
+  { number, id }: RunState,
+): Promise<RunState | undefined> {
+  return (await jobOf(client, name)).runs.find(
+    (each) => each.number === number && each.id === (id ?? each.id),
+  )
 }

@@ -1,28 +1,37 @@
 /** The commands that submit work: `job run` and `job start`. */
+import { randomUUID } from 'node:crypto'
 import Type from 'typebox'
-import { GetJob, type RunState, StartJob } from '../../../../protocol/work/index.ts'
-import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
+import { type RunState, StartJob } from '../../../../protocol/work/index.ts'
+import { qualifyName, roleOfName, shortName } from '../../../../protocol/work/names.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
-import { applyWork, renderChanges } from '../../../submit/applying.ts'
+import { applyWork, noteWarnings, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { runSentence } from '../../../submit/job-listings.ts'
-import { prepareResults, type RunId, waitForRuns, waitSettings } from '../../../submit/job-wait.ts'
+import {
+  idOfRun,
+  prepareResults,
+  type RunId,
+  waitForRuns,
+  waitSettings,
+} from '../../../submit/job-wait.ts'
 import { packFiles, sendFiles } from '../../../submit/local-files.ts'
-import { resolveWorkload } from '../../../submit/names.ts'
+import { exactWorkload } from '../../../submit/names.ts'
 import { readWork } from '../../../submit/reading.ts'
 import { archiveOf, type FileToSend, fileToSend, sendFile } from '../../../submit/sending.ts'
 import { fromSubmitter, withOwnValues } from '../../../submit/submitter.ts'
 import { documentHints } from '../../../submit/tasks/document.ts'
 import { variablesOf, wordsOf } from '../../../submit/variables.ts'
 import { renderJson } from '../../../terminal/listing.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
-import { checkParents, followRuns, warnOfFollowers } from './after.ts'
+import { checkParentIds, checkParents, followRuns, parentsIn, warnOfFollowers } from './after.ts'
 import { PLACEHOLDER, readList, withItem } from './each-line.ts'
 import { described, describesJob, jobSettings } from './fields.ts'
+import { jobOf } from './finding.ts'
 
 const shared = { ...connectionSettings, ...outputSettings, ...roleSetting }
 
@@ -44,6 +53,16 @@ const inputSettings = {
   }),
 }
 
+const idSetting = {
+  print_id: Type.Boolean({
+    description: 'print only the id of the run, which all commands about runs accept',
+    default: false,
+  }),
+}
+
+/** Leaves room for the suffix of `--generate-name`. */
+const STEM_LENGTH_MAX = 55
+
 export const runCommand = command({
   name: 'run',
   operands: '<file-or-name> [command...]',
@@ -58,6 +77,7 @@ export const runCommand = command({
       'every night at three',
     ],
     ['meseta job run --after prepare fit -- ./fit.sh', 'when the job prepare has succeeded'],
+    ['meseta job run --print-id --generate-name fit -- ./fit.sh', 'from a script, as with sbatch'],
     ['meseta job run --wait once -- /srv/migrate.sh', 'now, and exit with its result'],
     [
       'meseta job run --send fit.py --each samples.txt --results out fit -- python3 fit.py {}',
@@ -73,19 +93,28 @@ export const runCommand = command({
     ...jobSettings,
     ...inputSettings,
     ...waitSettings,
+    ...idSetting,
+    generate_name: Type.Boolean({
+      description: 'add a random suffix to the name, so that the submission is a job of its own',
+      default: false,
+    }),
   },
   unknownOptionHint: {
     ...documentHints,
     '--timeout': 'The time limit of a run is --time-limit, and that of a task --task-time-limit.',
   },
-  run: ({ options, operands: [name = '', ...rest], terminal }) => {
+  run: ({ options, operands: [stem = '', ...rest], terminal }) => {
     if (/^--?\w/.test(rest[0] ?? ''))
-      throw usage(`put ${rest[0]} with the other options: all before ${name}, or all after it`)
+      throw usage(`put ${rest[0]} with the other options: all before ${stem}, or all after it`)
     const words = wordsOf(rest)
     const isFile = words.length === 0 && options.image === ''
+    if (isFile && options.generate_name)
+      throw usage('--generate-name: needs a command, because a file names its jobs itself')
+    const name = options.generate_name ? generatedName(stem) : stem
+    const { after, ids: parentIds } = parentsIn(options.after)
     const given = isFile
       ? jobsIn(name)
-      : described(name, withGangPort(fromSubmitter(options, terminal)), words)
+      : described(name, withGangPort(fromSubmitter({ ...options, after }, terminal)), words)
     if (isFile && describesJob(options))
       terminal.note(
         `warning: ${name} describes the job, so options such as --count and --env are ignored`,
@@ -95,6 +124,8 @@ export const runCommand = command({
     const follows = !isFile && options.after.length > 0
     if (waits && starts.length === 0 && !follows)
       throw usage('there is nothing to wait for, because no job starts now')
+    if (options.print_id && starts.length === 0 && !follows)
+      throw usage('--print-id: there is no run, because no job starts now')
     if (options.each !== '' && Object.keys(given).length > 1)
       throw usage(`--each needs one job, but ${name} has several`)
     if (options.each !== '' && options.count > 1)
@@ -113,28 +144,44 @@ export const runCommand = command({
     const { job } = packed.documents
     prepareResults(options)
     return withCluster(options, async (client) => {
-      if (follows) await checkParents(client, name, job[name] as JobDocument)
+      if (follows) await checkParents(client, name, job[name] as JobDocument, terminal)
+      if (follows) await checkParentIds(client, parentIds, terminal)
       const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
       for (const each of byRole.values()) await inputs.send(client, each)
       await sendFiles(client, packed)
       const changes = await applyWork(client, { job })
-      if (options.output !== 'json') terminal.out(renderChanges(changes, options.output, terminal))
-      if (!isFile && (starts.length > 0 || follows))
+      if (options.print_id) noteWarnings(changes, terminal)
+      else if (options.output !== 'json')
+        terminal.out(renderChanges(changes, options.output, terminal))
+      if (!isFile && !options.generate_name && (starts.length > 0 || follows))
         await warnOfFollowers(client, changes[0]?.name ?? name, terminal)
       const started: RunId[] = []
+      const ids = new Map<string, string | undefined>()
+      const onId = (name: string, id: string | undefined) => {
+        ids.set(shortName(name), id)
+        if (options.print_id) printId(id, terminal)
+      }
       for (const name of starts) {
         // With its document, because somebody else may apply another one in between.
-        const run = await startRun(client, { name, document: job[name] as JobDocument })
+        const run = await startRun(client, {
+          name,
+          document: job[name] as JobDocument,
+          one_off: !isFile,
+        })
         checkAccepted(name, run)
         terminal.note(`started run ${run.number} of ${name}${run.reason ? `: ${run.reason}` : ''}`)
-        started.push({ name, run: run.number })
+        onId(name, run.id)
+        started.push(idOfRun(name, run))
       }
-      const followed = follows ? await followRuns(client, name, waits, terminal) : undefined
+      const followed = follows
+        ? await followRuns(client, name, waits, (id) => onId(name, id), terminal)
+        : undefined
       if (typeof followed === 'object') started.push(followed)
-      if (options.output === 'json') {
+      if (options.output === 'json' && !options.print_id) {
         const withRuns = changes.map((change) => ({
           ...change,
           run: started.find(({ name }) => shortName(name) === shortName(change.name))?.run,
+          id: ids.get(shortName(change.name)),
         }))
         terminal.out(renderChanges(withRuns, options.output, terminal))
       }
@@ -158,34 +205,63 @@ export const startCommand = command({
     ],
   ],
   shared,
-  own: { ...inputSettings, ...waitSettings },
+  own: { ...inputSettings, ...waitSettings, ...idSetting },
   run: ({ options, operands: [given = '', ...pairs], terminal }) => {
     const env = variablesOf(withOwnValues(pairs, terminal.env))
     const inputs = inputsOf(options)
     prepareResults(options)
     return withCluster(options, async (client) => {
-      const name = await resolveWorkload(client, 'job', given)
-      const own = async () => {
-        const { document } = (await callScheduler(client, GetJob, { get_job: { name } })).get_job
-        await inputs.send(client, name)
-        return { document: inputs.addTo(document as JobDocument) }
-      }
-      const run = await startRun(client, { name, env, ...(!inputs.isEmpty && (await own())) })
-      if (options.output === 'json') terminal.out(renderJson(run))
+      const name = await exactWorkload(client, 'job', given)
+      const { job, document, caller } = await jobOf(client, name)
+      const { author = job.owner } = job
+      if (caller !== undefined && author !== undefined && author !== caller)
+        terminal.note(`${name} has the document of ${author}.`)
+      await inputs.send(client, name)
+      const own = !inputs.isEmpty && { document: inputs.addTo(document as JobDocument) }
+      const run = await startRun(client, { name, env, ...own })
+      if (options.print_id) printId(run.id, terminal)
+      else if (options.output === 'json') terminal.out(renderJson(run))
       else if (options.output === 'name') terminal.out(`${run.number}\n`)
       else if (run.state !== 'skipped') terminal.out(`${runSentence(name, run)}\n`)
       checkAccepted(name, run)
       if (!options.wait && options.results === '') return
-      return (await waitForRuns(client, [{ name, run: run.number }], options, terminal)).code
+      return (await waitForRuns(client, [idOfRun(name, run)], options, terminal)).code
     })
   },
 })
 
 async function startRun(
   client: ClusterClient,
-  start_job: { name: string; env?: Record<string, string>; document?: JobDocument },
+  start_job: {
+    name: string
+    env?: Record<string, string>
+    document?: JobDocument
+    one_off?: boolean
+  },
 ): Promise<RunState> {
   return (await callScheduler(client, StartJob, { start_job })).start_job.run
+}
+
+function printId(id: string | undefined, terminal: Terminal): void {
+  if (id === undefined)
+    throw new CommandError(
+      'CONFLICT',
+      'the run is submitted, but the scheduler is too old to give it an id',
+      'Upgrade it.',
+    )
+  terminal.out(`${id}\n`)
+}
+
+/** Workflow tools name a job after its rule, which may be long or begin with an underscore. */
+function generatedName(given: string): string {
+  const stem =
+    shortName(given)
+      .replaceAll(/[^\w-]+/g, '-')
+      .replace(/^[-_]+/, '') || 'job'
+  return qualifyName(
+    `${stem.slice(0, STEM_LENGTH_MAX)}-${randomUUID().slice(0, 8)}`,
+    roleOfName(given),
+  )
 }
 
 function checkAccepted(name: string, run: RunState): void {

@@ -16,12 +16,18 @@ import type { Values } from '../../../settings/settings.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { isActive, progressText, settingsText } from '../../../submit/job-listings.ts'
-import { prepareResults, type RunId, waitForRuns, waitSettings } from '../../../submit/job-wait.ts'
+import {
+  idOfRun,
+  prepareResults,
+  type RunId,
+  waitForRuns,
+  waitSettings,
+} from '../../../submit/job-wait.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import { amount, duration, type Field, integer } from '../../../workloads/fields.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { checkTaskTimeLimit } from './fields.ts'
-import { findJob, runAmong } from './finding.ts'
+import { findJob } from './finding.ts'
 
 const LOOK_MS = 200
 const LOOKS_MAX = 10
@@ -87,12 +93,17 @@ export const updateCommand = clusterCommand({
     const settings = settingsOf(options)
     if (settings === undefined)
       throw usage('give --parallelism, --mem, --task-time-limit or --time-limit')
-    const { name, runs } = await findJob(client, given)
-    const active = runs.filter(isActive).reverse()
-    const first = runAmong(active, 'active run', name, number)
+    const found = await findJob(client, given, [number], { terminal, exact: true })
+    const { name } = found
+    const active = found.runs.filter(isActive).reverse()
     const changed: RunState[] = []
-    for (const { number: run } of number === undefined ? active : [first]) {
-      const answer = await callScheduler(client, UpdateRun, { update_run: { name, run, settings } })
+    for (const each of found.has(active)
+      ? found.all(active, 'active run')
+      : [found.one(active, 'active run')]) {
+      const run = each.number
+      const answer = await callScheduler(client, UpdateRun, {
+        update_run: { ...idOfRun(name, each), settings },
+      })
       changed.push(answer.update_run.run)
       if (options.output === 'name') terminal.out(`${run}\n`)
       else if (options.output !== 'json')
@@ -123,20 +134,24 @@ export const retryCommand = clusterCommand({
   own: { ...runSettings, ...waitSettings },
   async run({ client, options, operands: [given = '', number], terminal }) {
     const settings = settingsOf(options)
-    const { name, runs } = await findJob(client, given)
+    const found = await findJob(client, given, [number], { terminal, exact: true })
+    const { name, runs } = found
     const hasFailures = ({ state, progress }: RunState) =>
-      state === 'failed' || state === 'stopped' || (progress?.failed ?? 0) > 0
-    const { number: run } =
-      number === undefined
-        ? runAmong(runs.filter(hasFailures), 'failed run', name)
-        : runAmong(runs, 'run', name, number)
+      state === 'failed' || state === 'stopped' || Boolean(progress?.failed || progress?.stopped)
+    const id = idOfRun(
+      name,
+      found.numbers.length === 0
+        ? found.one(runs.filter(hasFailures), 'failed run')
+        : found.one(runs),
+    )
+    const { run } = id
     prepareResults(options)
     const { run: retried } =
       settings === undefined
-        ? (await callScheduler(client, RetryRun, { retry_run: { name, run } })).retry_run
+        ? (await callScheduler(client, RetryRun, { retry_run: id })).retry_run
         : (
             await callScheduler(client, UpdateRun, {
-              update_run: { name, run, settings, retry: true },
+              update_run: { ...id, settings, retry: true },
             })
           ).update_run
     // Also those that were not given, for somebody who has changed the job and expects its values.
@@ -148,8 +163,8 @@ export const retryCommand = clusterCommand({
         `retrying run ${run} of ${name}${own && ` with ${own}`}: ${progressText(retried)}\n`,
       )
     if (options.wait || options.results !== '')
-      return (await waitForRuns(client, [{ name, run }], options, terminal)).code
-    const obstacle = settings?.mem && (await lastingObstacle(client, { name, run }))
+      return (await waitForRuns(client, [id], options, terminal)).code
+    const obstacle = settings?.mem && (await lastingObstacle(client, id))
     if (obstacle) terminal.note(`warning: run ${run} of ${name} ${obstacle}`)
     return undefined
   },

@@ -23,6 +23,7 @@ import { documentSettings } from '../../../submit/tasks/document.ts'
 import { variablesOf } from '../../../submit/variables.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { job as jobField } from '../../../workloads/spec.ts'
+import { parseAge } from '../../options/ages.ts'
 import { command } from '../../options/command.ts'
 
 /** How often to check whether the run has started. */
@@ -42,6 +43,10 @@ export const mpiCommand = command({
     ['meseta mpi -n 16 --inherit-env python3 solve.py', 'a script here, with your variables'],
     ['meseta mpi -n 16 --cpus 0.5 ./solver', 'two ranks per cpu'],
     ['meseta mpi -n 16 --per-task 4 ./solver', 'in groups of four on one host'],
+    [
+      'meseta mpi -n 16 --detach --time-limit 8h ./solver',
+      'in the background, for 8 hours at most',
+    ],
     ['meseta mpi -n 16 --role lab ./solver', 'within the share of the role lab'],
   ],
   shared: {
@@ -78,10 +83,21 @@ export const mpiCommand = command({
       placeholder: 'PATH',
     }),
     user: documentSettings.user,
+    time_limit: Type.String({
+      description: 'end the program if it runs longer, as in 2h',
+      default: '',
+      placeholder: 'DURATION',
+    }),
+    detach: Type.Boolean({
+      description: 'print the id of its run and exit; "meseta job" then shows and ends it',
+      default: false,
+      short: 'd',
+    }),
   },
   run: ({ options, operands, terminal }) => {
     const words = operands[0] === '--' ? operands.slice(1) : operands
     const { ranks, mem, user } = options
+    const limitMs = options.time_limit === '' ? 0 : parseAge(options.time_limit, '--time-limit')
     const { env } = fromSubmitter(options, terminal)
     // A relative path is that of the caller, as with mpirun.
     const workdir = options.workdir || (needsDirectory(words, '.') ? '.' : '')
@@ -101,6 +117,7 @@ export const mpiCommand = command({
         ports: ['mpi'],
         together: true,
         retries: 0,
+        ...(limitMs > 0 && { time_limit: limitMs / 1000 }),
         ...(user !== '' && { user }),
         env: {
           // Ranks that wait for a message would keep the others from their shared processor.
@@ -123,12 +140,19 @@ export const mpiCommand = command({
         terminal.note(`The cluster is small: each rank gets ${cpus} of a processor.`)
       }
       await applyWork(client, { job: { [name]: describe(cpus) } })
+      const start = () => callScheduler(client, StartJob, { start_job: { name, one_off: true } })
+      if (options.detach) {
+        const { id = name } = (await start()).start_job.run
+        terminal.out(`${id}\n`)
+        terminal.note(`To follow its output: meseta job logs --follow ${id}`)
+        return exitCodes.ok
+      }
       const interrupted = new Promise<number>((resolve) => {
         for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
           process.once(signal, () => resolve(exitCodes.interrupted))
       })
       try {
-        await callScheduler(client, StartJob, { start_job: { name } })
+        await start()
         const endings = [follow(client, name, terminal), lossOfHost(client, name, terminal)]
         return await Promise.race([...endings, interrupted])
       } finally {

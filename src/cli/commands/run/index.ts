@@ -1,8 +1,10 @@
 /** `meseta run`: runs a command as tasks and follows them to the end. */
 
 import { basename } from 'node:path'
+import { loginTags } from '../../../../protocol/teams.ts'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
+import { tagsOfLogin } from '../../../cluster/login.ts'
 import { fromSubmitter } from '../../../submit/submitter.ts'
 import { attributesOf } from '../../../submit/tasks/container.ts'
 import {
@@ -17,6 +19,7 @@ import { renderJson, renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
+import { runAsJob } from './as-job.ts'
 import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
 import { singleWork } from './specs.ts'
@@ -83,6 +86,12 @@ export const runCommand = command({
     if (operands.length === 0 && options.image === '' && options.file === '' && !options.plan)
       throw usage('the command is missing', 'Example: meseta run -- echo hello')
     const run = { options, terminal, operands, name: nameOf(options, operands), ...times }
+    if (
+      (options.interactive || options.tty) &&
+      !options.plan &&
+      tagsOfLogin(options).includes(loginTags.member)
+    )
+      return withCluster(options, (client) => runAsJob({ client, ...run }))
     const work = options.file === '' ? singleWork(run) : groupWork(run)
     return withCluster(options, async (client) => {
       if (!options.plan) return follow({ client, ...run, work })

@@ -14,6 +14,7 @@ import {
 } from '../../../settings/shared-settings.ts'
 import { amountsOf, number, sumAmounts } from '../../../terminal/amounts.ts'
 import { printOrWatch, renderFacts, renderJson, renderTable } from '../../../terminal/listing.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
@@ -87,7 +88,7 @@ async function summarise(client: ClusterClient, cluster: string) {
 }
 
 /** How many there are, and the names of those that need attention. */
-function workOf({ services, jobs }: Extract<Work, { scheduler: 'up' }>) {
+function workOf({ services, jobs, failing_hosts = [] }: Extract<Work, { scheduler: 'up' }>) {
   const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
   const hasFailed = (state: string | undefined) => state === 'failed' || state === 'missed'
   return {
@@ -96,6 +97,7 @@ function workOf({ services, jobs }: Extract<Work, { scheduler: 'up' }>) {
       incomplete: names(services.filter(lacksInstances)),
     },
     jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => hasFailed(last?.state))) },
+    ...(failing_hosts.length > 0 && { failing_hosts }),
   }
 }
 
@@ -207,7 +209,7 @@ function adviceOf({ health }: Summary, { color }: Terminal): string {
 const namesShown = 5
 
 function workFacts(
-  { scheduler, services, jobs }: Summary,
+  { scheduler, services, jobs, failing_hosts = [] }: Summary,
   { color }: Terminal,
 ): Array<[string, string]> {
   const line = (total: number, names: readonly string[], what: string, command: string) => {
@@ -220,6 +222,13 @@ function workFacts(
     return [
       ['services', line(services.total, services.incomplete, 'incomplete', 'service')],
       ['jobs', line(jobs.total, jobs.failed, 'failed', 'job')],
+      ...failing_hosts.map(({ hostname, role, failures, reason }): [string, string] => {
+        const tasks = `${failures} tasks${role === '*' ? '' : ` of ${role}`}`
+        return [
+          'avoided',
+          `${color.yellow(hostname)}, where ${tasks} failed in a row: ${oneLine(reason)}`,
+        ]
+      }),
     ]
   if (scheduler !== 'silent') return []
   return ['services', 'jobs'].map((name) => [name, 'unknown without the scheduler'])

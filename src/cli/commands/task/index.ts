@@ -10,7 +10,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { frameworkCandidates } from '../../../cluster/frameworks.ts'
 import { idFilter, namesIn } from '../../../cluster/ids.ts'
 import { firstTaskAdvice } from '../../../cluster/login.ts'
-import { allTasks, findTask, findTasks } from '../../../cluster/tasks.ts'
+import { allTasks, elementOf, findTask, findTasks } from '../../../cluster/tasks.ts'
 import { UsageReader } from '../../../cluster/usage.ts'
 import {
   connectionSettings,
@@ -163,10 +163,11 @@ const kill = clusterCommand({
   name: 'kill',
   operands: '<id...>',
   summary: 'Kill tasks.',
-  about: 'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
+  about:
+    'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes. A prefix must contain the whole name. A service replaces a killed task, and a job retries it.',
   examples: [
     ['meseta task kill web-3 web-4', 'two tasks'],
-    ['meseta task kill web', 'the only instance of web, or the task whose id begins with web'],
+    ['meseta task kill web', 'the only task of web'],
   ],
   shared: { ...yesSetting, ...roleSetting },
   own: {
@@ -195,6 +196,11 @@ const kill = clusterCommand({
       const when =
         state === 'TASK_UNREACHABLE' ? 'will be killed when its agent is back' : 'is being killed'
       terminal.out(`${task_id.value} ${when}\n`)
+      const { job, run, index } = elementOf(task) ?? {}
+      if (job !== undefined)
+        terminal.note(
+          `Its job counts that as a failure, and may retry it. To end it for good: meseta job stop ${job} ${run} --index ${index}`,
+        )
     }
   },
 })

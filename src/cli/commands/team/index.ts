@@ -19,10 +19,11 @@ import { confirmed, outputSettings, yesSetting } from '../../../settings/shared-
 import { callScheduler } from '../../../submit/client.ts'
 import { scalarsText } from '../../../terminal/amounts.ts'
 import { type Listing, renderFacts, renderJson, renderListing } from '../../../terminal/listing.ts'
+import { durationText } from '../../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
 import { endMembership, memberCommand } from './members.ts'
-import { seccompNote, setShare, settingsOf, teamOptions } from './settings.ts'
+import { seccompNote, setShare, settingsOf, teamOptions, withRootImages } from './settings.ts'
 import { findTeam, type TeamRow, teamRowsOf } from './teams.ts'
 import { userWarnings } from './user-warnings.ts'
 
@@ -39,10 +40,12 @@ const add = clusterCommand({
   ],
   own: teamOptions,
   async run({ client, options, operands: [name = ''], terminal }) {
-    const settings = settingsOf(options)
-    const problem = teamProblem(name, settings)
+    const given = settingsOf(options)
+    const problem = teamProblem(name, given)
     if (problem !== undefined) throw usage(problem)
     const { teams } = await teamsOf(client)
+    const present = teams.find((each) => each.name === name)?.settings
+    const settings = options.root_images ? withRootImages(given, present) : given
     await refuseOldAgents(client)
     // The share first, so that the team never exists without its limit.
     await setShare(client, name, options, terminal)
@@ -79,12 +82,13 @@ const set = clusterCommand({
   ],
   own: teamOptions,
   async run({ client, options, operands: [name = ''], terminal }) {
-    const settings = settingsOf(options)
-    const hasSettings = Object.keys(settings).length > 0
+    const given = settingsOf(options)
+    const hasSettings = Object.keys(given).length > 0 || options.root_images
     if (!hasSettings && (options.limit ?? options.guarantee ?? options.weight) === undefined)
       throw usage('give an option to change, such as --limit')
     const { teams } = await teamsOf(client)
     const team = findTeam(teams, name)
+    const settings = options.root_images ? withRootImages(given, team.settings) : given
     if (hasSettings && team.settings === undefined)
       throw new CommandError(
         'CONFLICT',
@@ -222,8 +226,10 @@ function taskFacts({ name, settings }: TeamRow): Fact[] {
   if (settings === undefined)
     return [['tasks', `as the ACL document allows; for a user of its own: meseta team add ${name}`]]
   const { user, own_user, users, new_privileges, memory_limit, processes, files_mib } = settings
+  const shared = own_user ? `${user.name} (${user.uid})` : 'any but root and those of other teams'
+  const { job_ttl } = settings
   return [
-    ['user', own_user ? `${user.name} (${user.uid})` : 'any but root and those of other teams'],
+    ['user', settings.member_users ? "each member's own account" : shared],
     ['other users', namesText(users)],
     ['new privileges', new_privileges ? 'allowed' : 'denied'],
     ['capabilities', namesText(settings.capabilities)],
@@ -231,6 +237,7 @@ function taskFacts({ name, settings }: TeamRow): Fact[] {
     ['memory limit', memory_limit ? 'what each task asks for' : 'none'],
     ['processes', processes === 0 ? 'no limit' : `${processes} for each task`],
     ['stored files', files_mib === undefined ? 'an equal part' : `${files_mib} MiB`],
+    ['one-off jobs', job_ttl ? `expire ${durationText(job_ttl * 1000)} after their end` : 'stay'],
     ['host names', namesText(settings.hosts)],
   ]
 }
@@ -248,7 +255,8 @@ const listing: Listing<TeamRow> = {
     { title: 'CONSUMED', value: ({ quota }) => scalarsText(quota?.consumed) },
     {
       title: 'USER',
-      value: ({ settings }) => (settings?.own_user ? settings.user.name : '-'),
+      value: ({ settings }) =>
+        settings?.member_users ? 'each member' : settings?.own_user ? settings.user.name : '-',
       wide: true,
     },
   ],

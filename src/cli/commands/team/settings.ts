@@ -5,10 +5,11 @@ import type { Team } from '../../../../protocol/teams.ts'
 import type { QuotaConfig } from '../../../../protocol/v1/quota.ts'
 import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { allCapabilities } from '../../../containers/images/index.ts'
+import { allCapabilities, imageCapabilities } from '../../../containers/images/index.ts'
 import { parseAmount } from '../../../resources/amount.ts'
 import type { Values } from '../../../settings/settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { parseAge } from '../../options/ages.ts'
 import { parseAmounts, warnOfUnknownResources } from '../../options/amounts.ts'
 
 const text = (description: string, placeholder: string) =>
@@ -33,15 +34,27 @@ export const teamOptions = {
     default: false,
   }),
   own_user: toggle("run its tasks as the team's own user (at first on)"),
+  member_users: toggle(
+    "run each member's tasks as the account with her name, which the agents must have (at first off)",
+  ),
   users: text('other users that members may name, as in postgres,root; or "none"', 'NAMES'),
   new_privileges: toggle('let its tasks gain privileges through setuid programs (at first off)'),
   capabilities: text('Linux capabilities that its tasks may ask for; or "all" or "none"', 'NAMES'),
+  root_images: Type.Boolean({
+    description:
+      "let images start as root, as those of nginx and s6 do: adds root to --users, and Docker's capabilities to --capabilities",
+    default: false,
+  }),
   seccomp: toggle(
     'filter the system calls of its tasks with an image; if off, they get no filter by default and may choose any (at first on)',
   ),
   memory_limit: toggle('hold each task to the memory that it asks for (at first on)'),
   processes: text('processes and threads of each task, or "none" (at first 4096)', 'COUNT'),
   files: text('its part of the stored files, as in 200MB (at first an equal part)', 'SIZE'),
+  job_ttl: text(
+    'remove one-off jobs this long after their end, as in 7d; or "none" (at first none)',
+    'DURATION',
+  ),
   hosts: text('host names that only this team may route, as in *.shop.example; or "none"', 'NAMES'),
 }
 type Options = Values<typeof teamOptions>
@@ -58,6 +71,8 @@ export function settingsOf(options: Options): Partial<Team> {
   const host = (name: string) => name.toLowerCase().replace(/\.$/, '')
   return {
     ...(own_user !== undefined && { own_user }),
+    ...(options.member_users !== undefined && { member_users: options.member_users }),
+    ...(options.job_ttl !== undefined && { job_ttl: secondsOf(options.job_ttl) }),
     ...(users !== undefined && { users: listOf(users) }),
     ...(new_privileges !== undefined && { new_privileges }),
     ...(capabilities !== undefined && { capabilities: listOf(capabilities).flatMap(capability) }),
@@ -66,6 +81,16 @@ export function settingsOf(options: Options): Partial<Team> {
     ...(processes !== undefined && { processes: processesOf(processes) }),
     ...(files !== undefined && { files_mib: mebibytesOf(files) }),
     ...(hosts !== undefined && { hosts: listOf(hosts).map(host) }),
+  }
+}
+
+/** The settings with what `--root-images` adds to the lists that the team has or gets. */
+export function withRootImages(settings: Partial<Team>, present: Team | undefined): Partial<Team> {
+  const { users = [], capabilities = [] } = { ...present, ...settings }
+  return {
+    ...settings,
+    users: [...new Set([...users, 'root'])],
+    capabilities: [...new Set([...capabilities, ...imageCapabilities])],
   }
 }
 
@@ -82,6 +107,13 @@ function processesOf(given: string): number {
   throw usage(
     `--processes: must be a whole number above 0, or "none", not ${JSON.stringify(given)}`,
   )
+}
+
+function secondsOf(given: string): number {
+  if (isNone(given)) return 0
+  const seconds = Math.ceil(parseAge(given, '--job-ttl') / 1000)
+  if (seconds > 0) return seconds
+  throw usage('--job-ttl: must be above 0, or "none"')
 }
 
 function mebibytesOf(given: string): number {
