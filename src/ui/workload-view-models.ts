@@ -65,6 +65,7 @@ export interface RunRow {
   readonly number: number
   readonly due: number
   readonly cause: string
+  readonly submitter?: string
   readonly state: string
   readonly begun?: number
   readonly ended?: number
@@ -74,12 +75,18 @@ export interface RunRow {
   readonly settings?: readonly Fact[]
   /** Number of its tasks, in all and by state. */
   readonly progress?: Readonly<
-    Record<'count' | 'finished' | 'failed' | 'running' | 'waiting', number>
+    Record<'count' | 'finished' | 'failed' | 'running' | 'waiting', number> & { stopped?: number }
   >
   /** Once it has ended. */
   readonly used?: UsageSummary
-  /** The first ones, with the addresses of their output. */
-  readonly tasks: readonly { readonly id: string; readonly index: number; readonly link: string }[]
+  /** The first ones, those that have failed before all others, with the addresses of their output. */
+  readonly tasks: readonly {
+    readonly id: string
+    readonly index: number
+    readonly link: string
+    /** The host, if it has failed. */
+    readonly failedOn?: string
+  }[]
 }
 
 export interface JobRow {

@@ -36,6 +36,18 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     reason: `${name}why`,
     tasks: [{ index: 0, task_id: `${name}backup-7`, hostname: `${name}host-1` }],
   }
+  const elements = [0, 1, 2, 3].map((index) => ({
+    index,
+    task_id: `${name}backup-6-${index}`,
+    hostname: `host-${index}`,
+  }))
+  const failedRun = {
+    ...{ ...run, number: 6, state: 'failed', ended: now - 20, failures: 1 },
+    reason: '1 of 4 tasks failed; task 3: Command exited with status 9',
+    progress: { count: 4, finished: 3, failed: 1, running: 0, waiting: 0 },
+    tasks: elements,
+    failed_tasks: elements.slice(3),
+  }
   const job = {
     name: `${name}backup`,
     trigger: 'every 1m',
@@ -85,6 +97,8 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     GET_SCHEDULER: () => ({ get_scheduler: { framework_ids: ['f-1'] } }),
     GET_QUEUE: () => ({ get_queue: { queue: [waitingRun] } }),
     GET_JOBS: () => ({ get_jobs: { jobs: [job] } }),
-    GET_JOB: () => ({ get_job: { job, document, next: [now + 30, now + 90], runs: [run] } }),
+    GET_JOB: () => ({
+      get_job: { job, document, next: [now + 30, now + 90], runs: [run, failedRun] },
+    }),
   }
 }

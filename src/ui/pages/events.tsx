@@ -72,7 +72,7 @@ function WholeEvent({ event }: { event: EventRow }) {
       <button type="button" class="link small" aria-expanded={text !== ''} onClick={toggle}>
         JSON
       </button>
-      {text !== '' && <pre>{text}</pre>}
+      {text !== '' && <pre tabindex={0}>{text}</pre>}
     </EventLine>
   )
 }

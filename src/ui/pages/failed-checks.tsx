@@ -13,7 +13,7 @@ export function FailedChecks({ rows }: { rows: readonly FailedCheckRow[] }) {
           <p>
             {problem}; first seen <Time at={since} />
           </p>
-          {output.length > 0 && <pre>{output.join('\n')}</pre>}
+          {output.length > 0 && <pre tabindex={0}>{output.join('\n')}</pre>}
         </section>
       ))}
     </>

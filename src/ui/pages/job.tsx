@@ -10,9 +10,9 @@ import { Used } from './used.tsx'
 
 function Tasks({ run: { progress } }: { run: RunRow }) {
   if (progress === undefined || progress.count === 1) return <span class="muted">–</span>
-  const others = (['failed', 'running', 'waiting'] as const)
-    .filter((state) => progress[state] > 0)
-    .map((state) => `, ${count(progress[state])} ${state}`)
+  const others = (['failed', 'stopped', 'running', 'waiting'] as const)
+    .filter((state) => progress[state])
+    .map((state) => `, ${count(progress[state] ?? 0)} ${state}`)
   return <>{`${count(progress.finished)} of ${count(progress.count)} finished${others.join('')}`}</>
 }
 
@@ -21,16 +21,22 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
   { title: 'State', look: 'cell right end', cell: ({ state }) => <State state={state} /> },
   { title: 'Due', look: 'number cell below', cell: ({ due }) => <Time at={due} /> },
   { title: 'Took', look: 'number cell below-right end', cell: (run) => <Took run={run} /> },
-  { title: 'Cause', look: 'minor', cell: ({ cause }) => cause },
+  {
+    title: 'Cause',
+    look: 'minor',
+    cell: ({ cause, submitter }) => (submitter ? `${cause}, ${submitter}` : cause),
+  },
   { title: 'Tasks', cell: (run) => <Tasks run={run} /> },
   {
     title: 'Output',
+    look: 'cell line',
     cell: ({ tasks, progress }) => (
       <>
-        {tasks.map(({ id, index, link }) => (
+        {tasks.map(({ id, index, link, failedOn }) => (
           <span key={id}>
             <a href={`#${link}`} title={id}>
               {progress?.count === 1 ? id : `task ${index}`}
+              {failedOn !== undefined && progress?.count !== 1 && ` (failed on ${failedOn})`}
             </a>{' '}
           </span>
         ))}
@@ -40,12 +46,12 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
   },
   {
     title: 'Result',
-    look: 'remark muted',
+    look: 'remark muted cell line',
     cell: ({ reason }) => <span title={reason}>{reason}</span>,
   },
   {
     title: <span class="unseen">Change</span>,
-    look: 'number',
+    look: 'number cell line',
     cell: ({ number, state }) =>
       state === 'running' || state === 'waiting' ? (
         <Confirm

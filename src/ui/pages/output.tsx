@@ -212,6 +212,7 @@ export function Output({ task, location }: { task: TaskFiles; location: PageLoca
           ref={box}
           class={`output${wrap ? ' wrap' : ''}`}
           role="log"
+          tabindex={0}
           aria-live="off"
           aria-label={`${file} of ${task.name || task.id}`}
           onScroll={scrolled}
@@ -315,7 +316,7 @@ export function LastLines({ task, whole }: { task: TaskFiles; whole: string }) {
           Whole output
         </a>
       </div>
-      <pre>
+      <pre tabindex={0}>
         {lines.slice(-summaryLines).map((line, index) => (
           <div key={index}>
             {spansOf(line).map(({ text: part, look }, location) => (

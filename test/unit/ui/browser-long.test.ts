@@ -104,6 +104,19 @@ if (chromium === undefined) {
     )
   }
 
+  test(
+    'on a phone, a failed run shows its reason, its failed task first, and Retry',
+    slow,
+    async () => {
+      const { page } = await open(at('/jobs/backup'), { viewport: { width: 390, height: 844 } })
+      const row = page.getByRole('table', { name: 'Runs' }).locator('tbody tr').last()
+      await row.getByText('Command exited with status 9').waitFor()
+      assert.is(await row.getByRole('link').first().textContent(), 'task 3 (failed on host-3)')
+      await row.getByRole('button', { name: 'Retry' }).click()
+      await row.getByRole('button', { name: 'Yes, repeat what did not finish' }).waitFor()
+    },
+  )
+
   test('the tasks of an agent or framework stay clear of the side column', slow, async () => {
     const { page } = await open(at('/'))
     for (const address of ['/agents/a-1', '/frameworks/f-1']) {

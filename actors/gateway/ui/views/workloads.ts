@@ -233,19 +233,25 @@ const tasksShown = 3
 
 function runRow(run: RunState): RunRow {
   const { number, due, cause, state, begun, ended, reason, failures, tasks, progress } = run
+  const { failed_tasks: failed = [] } = run
+  const others = tasks.filter(({ index }) => !failed.some((each) => each.index === index))
   return {
     number,
     due: due * 1000,
     cause,
     state,
     failures,
-    tasks: tasks
-      .slice(0, tasksShown)
-      .map((task) => ({ id: task.task_id, index: task.index, link: outputLink(task) })),
+    tasks: [...failed, ...others].slice(0, tasksShown).map((task) => ({
+      id: task.task_id,
+      index: task.index,
+      link: outputLink(task),
+      ...(failed.includes(task) && { failedOn: task.hostname }),
+    })),
     ...withoutUndefined({
       begun: begun && begun * 1000,
       ended: ended && ended * 1000,
       reason,
+      submitter: run.submitter,
       progress,
       used: run.usage,
       settings: run.settings && factsOf(withWordsForNone(run.settings)),
