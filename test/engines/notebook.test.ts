@@ -91,6 +91,17 @@ cluster.test('a job reaches it by name with the token, and another team gets not
   assert.match(await queryInJob('shop/guess', 'wrong'), /refused: .*UNAUTHENTICATED/s)
 })
 
+cluster.test('a saved table outlives a restart of the server', async () => {
+  const python = (code: string) =>
+    onLaptop(
+      `python -c 'from pyspark.sql import SparkSession; spark = SparkSession.builder.getOrCreate(); ${code}'`,
+    )
+  await python('spark.range(10, numPartitions=1).write.saveAsTable("kept")')
+  await laptop.run('meseta service restart spark-connect')
+  await cluster.healthy('lab/spark-connect')
+  assert.is(await python('print(spark.table("kept").count())'), '10\n')
+})
+
 cluster.test('the executors end with the service', async () => {
   await laptop.run('meseta service rm spark-connect --yes')
   await soon('the tasks to end', async () => (await cluster.meseta('task ls -o name')) === '')

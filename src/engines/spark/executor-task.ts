@@ -21,10 +21,12 @@ done
 [ -z "$python" ] || export PATH="$python:$PATH"
 has_spark() { [ -f "$1/jars/$core" ] && SPARK_HOME=$(cd "$1" && pwd); }
 find_spark() {
-  for each in "$home" "$SPARK_HOME" "$MESOS_SANDBOX"/*/ /opt/spark; do has_spark "$each" && return; done
+  for each in "$home" "$SPARK_HOME" "$MESOS_SANDBOX"/*/ /opt/spark /opt/pyspark/lib/*/site-packages/pyspark; do
+    has_spark "$each" && return
+  done
   has_spark "$(python3 -c 'import importlib.util as u; print(u.find_spec("pyspark").submodule_search_locations[0])' 2>/dev/null)"
 }
-find_spark || fail "this agent lacks Spark: there is no jars/$core in $home, in /opt/spark or in Python's packages"
+find_spark || fail "this agent lacks Spark: there is no jars/$core in $home, in /opt/spark, in /opt/pyspark or in Python's packages"
 host=\${SPARK_LOCAL_IP:-\${MESETA_IP:-$(hostname)}}
 export SPARK_HOME SPARK_LOCAL_IP="$host" SPARK_LOCAL_DIRS="\${SPARK_LOCAL_DIRS:-$MESOS_SANDBOX}"
 case $host in *:*) host=[$host] ;; esac

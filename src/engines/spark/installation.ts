@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
   existsSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -12,7 +13,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { userInfo } from 'node:os'
+import { hostname, userInfo } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { syncToDisk } from '../../adapters/storage/whole-file.ts'
@@ -37,9 +38,12 @@ export async function findSpark(env: Environment): Promise<Installation | undefi
   const submit = onPath('spark-submit', env)
   // pip puts its scripts next to the Python of a virtual environment.
   const beside = submit && join(dirname(realpathSync(submit)), 'python3')
-  const pythons = [onPath(env.PYSPARK_PYTHON, env), beside, onPath('python3', env)].filter(
-    (path): path is string => path !== undefined && existsSync(path),
-  )
+  const pythons = [
+    onPath(env.PYSPARK_PYTHON, env),
+    beside,
+    onPath('python3', env),
+    '/opt/pyspark/bin/python3',
+  ].filter((path): path is string => path !== undefined && existsSync(path))
   const at = (home: string, python = onPath('python3', env)): Installation | undefined => {
     const jars = existsSync(join(home, 'jars')) ? readdirSync(join(home, 'jars')) : []
     const coreJar = jars.find((name) => /^spark-core_.*\.jar$/.test(name))
@@ -51,7 +55,7 @@ export async function findSpark(env: Environment): Promise<Installation | undefi
     if (given !== undefined) return given
     throw new CommandError(
       'NOT_FOUND',
-      `SPARK_HOME is ${env.SPARK_HOME}, which has no jars/spark-core_*.jar`,
+      `SPARK_HOME is ${env.SPARK_HOME}, which has no jars/spark-core_*.jar on ${hostname()}`,
       'Set it to the folder of Spark, or unset it.',
     )
   }
@@ -71,8 +75,8 @@ export async function requireSpark(env: Environment): Promise<Installation> {
   if (found !== undefined) return found
   throw new CommandError(
     'NOT_FOUND',
-    'Spark is not installed here',
-    'Install it with "pip install pyspark", or set SPARK_HOME.',
+    `Spark is not installed on ${hostname()}`,
+    'Install it there in /opt/spark, or with "pip install pyspark", as in a virtual environment /opt/pyspark. Or set SPARK_HOME.',
   )
 }
 
@@ -150,6 +154,22 @@ export function defaultCacheDirectory(): string | undefined {
 }
 
 /**
+ * For a driver in a task, whose home may be its sandbox. Undefined if another user has taken the name,
+ * and could have their code run.
+ */
+export function hostCacheDirectory(): string | undefined {
+  const path = `/var/tmp/meseta-spark-${process.getuid?.()}`
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 })
+    const found = lstatSync(path)
+    const isOwn = found.isDirectory() && found.uid === process.getuid?.() && !(found.mode & 0o022)
+    return isOwn ? path : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/**
  * The folder with the classes of the cluster manager. They are compiled once for each release of Spark.
  * @param directories where to keep them; the first that can be written
  * @throws CommandError NOT_FOUND without Java, START_FAILED if they do not compile
@@ -162,8 +182,14 @@ export async function clusterManagerFor(
 ): Promise<string> {
   const java = env.JAVA_HOME ? onPath(join(env.JAVA_HOME, 'bin', 'java'), env) : onPath('java', env)
   if (java === undefined) {
-    const problem = env.JAVA_HOME ? `JAVA_HOME is ${env.JAVA_HOME}, which has no bin/java` : ''
-    throw new CommandError('NOT_FOUND', problem || 'Java is not installed here', javaAdvice)
+    const problem = env.JAVA_HOME
+      ? `JAVA_HOME is ${env.JAVA_HOME}, which has no bin/java on ${hostname()}`
+      : ''
+    throw new CommandError(
+      'NOT_FOUND',
+      problem || `Java is not installed on ${hostname()}`,
+      javaAdvice,
+    )
   }
   const source = installedData('src/engines/spark/MesetaClusterManager.scala')
   const digest = createHash('sha256').update(readFileSync(source)).digest('hex').slice(0, 16)
@@ -172,7 +198,7 @@ export async function clusterManagerFor(
   if (cached !== undefined) return cached
 
   const draft = newFolderIn(directories)
-  note(`compiling the cluster manager for ${spark.coreJar}; this happens once`)
+  note(`compiling the cluster manager for ${spark.coreJar}; this happens once on ${hostname()}`)
   const classPath = [join(spark.home, 'jars', '*'), env.SPARK_DIST_CLASSPATH].filter(Boolean)
   try {
     await run(

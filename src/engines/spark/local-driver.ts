@@ -23,6 +23,7 @@ import {
   clusterManagerFor,
   defaultCacheDirectory,
   environmentOf,
+  hostCacheDirectory,
   requireSpark,
 } from './installation.ts'
 import { placementOf, type SparkOptions, sparkArguments } from './options.ts'
@@ -118,11 +119,17 @@ export async function runLocalDriver(
   })
   try {
     const cache = options.cache_dir || defaultCacheDirectory()
-    const classes = await clusterManagerFor(spark, env, cache ? [cache, scratch] : [scratch], note)
+    const { MESOS_SANDBOX } = env
+    const lasts = cache !== undefined && !(MESOS_SANDBOX && cache.startsWith(MESOS_SANDBOX))
+    const ofHost = lasts || !MESOS_SANDBOX ? undefined : hostCacheDirectory()
+    const places = [ofHost, cache, scratch].filter((each) => each !== undefined)
+    const classes = await clusterManagerFor(spark, env, places, note)
+    // Downloads may be large, and nothing would remove them from the host's folder.
+    const keepsDownloads = ofHost === undefined && isWritable(dirname(classes))
     unpacked = await unpackForDriver(archives, {
       ...{ env, settings, scratch, signal, note },
       isInCluster: handover !== undefined,
-      cache: join(isWritable(dirname(classes)) ? dirname(classes) : scratch, 'downloads'),
+      cache: join(keepsDownloads ? dirname(classes) : scratch, 'downloads'),
     })
     if (signal.aborted) return exitCodes.interrupted
     const { python } = unpacked
