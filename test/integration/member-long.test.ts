@@ -1,6 +1,6 @@
 /** The member of a team at work, with the command and in a browser. */
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -125,6 +125,8 @@ test("a name means her own runs, and a teammate's only with a warning", slow, as
 })
 
 test('she runs a command with her input, as a job that ends with it', slow, async () => {
+  // The team's user must reach the pipes of its session.
+  chmodSync(up.directory, 0o711)
   const words = [
     'run',
     '-i',
