@@ -123,7 +123,7 @@ async function measure(agents: number) {
       ? undefined
       : startHeartbeats(bench, await masters.leaderPid(), agents)
     // All hosts link to the master, and the last instances get their names.
-    await sleep(quick ? pollMs : 2 * heartbeatMs)
+    await sleep(quick ? pollMs : 5 * heartbeatMs)
 
     const leader = await masters.leader()
     const servers = [leader, scheduler, bench.broker]
@@ -136,7 +136,7 @@ async function measure(agents: number) {
     )
     const beatsPerSecond = heartbeats && (1000 * (heartbeats.received - beatsBefore)) / idleMs
     heartbeats?.stop()
-    if (heartbeats !== undefined) await sleep(1.5 * heartbeatMs)
+    if (heartbeats !== undefined) await sleep(2.5 * heartbeatMs)
 
     let added = 0
     const addInstance = async () => {

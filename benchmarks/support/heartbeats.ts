@@ -5,6 +5,7 @@
 import { subjects } from '../../protocol/subjects.ts'
 import { LINK } from '../../src/runtime/actor/envelope.ts'
 import { type Pid, parsePid, pid } from '../../src/runtime/index.ts'
+import { CROWDED } from '../../src/runtime/remote/peers.ts'
 import { encodeEnvelope, encodeFrame, KIND_ENVELOPES } from '../../src/runtime/remote/wire.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 
@@ -30,15 +31,22 @@ export function startHeartbeats(
   const link = encodeEnvelope(LINK, pid('agent', '_'), master, 0, null, toIncarnation)
   const heartbeat = encodeEnvelope('@heartbeat', pid(nodeId, '_'), pid(nodeId, '_'), 0, null, '')
   let received = 0
+  let intervalMs = heartbeatMs
   const subscription = nats.subscribe(`${cluster}.pid.*.${nodeId}`, {
-    callback(_error, { subject }) {
-      if (subject.includes('.host-')) received++
+    callback(_error, { subject, data }) {
+      if (!subject.includes('.host-')) return
+      received++
+      // Like nodes, they leave out every second heartbeat while the master does.
+      intervalMs = Buffer.from(data).includes(CROWDED) ? 2 * heartbeatMs : heartbeatMs
     },
   })
-  const beginMs = performance.now()
+  let lastMs = performance.now()
+  let due = 0
   let sent = 0
   const timer = setInterval(() => {
-    const due = (hosts * (performance.now() - beginMs)) / heartbeatMs
+    const nowMs = performance.now()
+    due += (hosts * (nowMs - lastMs)) / intervalMs
+    lastMs = nowMs
     for (; sent < due; sent++) {
       const host = `host-${sent % hosts}`
       const sequence = Math.floor(sent / hosts) + 1

@@ -42,6 +42,11 @@ const PEERS_MAX = 65_536
 /** Number of peers handled in one turn: some milliseconds of work, however many there are. */
 const BEAT_PEERS_MAX = 500
 /**
+ * With more linked peers than this, heartbeats are most of an idle node's work, so both sides leave out every second
+ * one. Two still fit into the time for which a peer may be silent, also on releases that do not know of this.
+ */
+const CROWD = 2000
+/**
  * Number of past incarnations of a peer that are remembered, so that their late frames are ignored.
  * A peer cannot have more within the time that a frame may take, even if its program dies every
  * second.
@@ -61,6 +66,9 @@ const question = encodeHeartbeat(1, null)
 const LOST = 'lost'
 /** Says that frames of the receiver were lost, in case it has heard nothing from here before. */
 const complaint = encodeHeartbeat(0, LOST)
+export const CROWDED = 'crowded'
+/** Says that the sender has a crowd of peers. */
+const crowded = encodeHeartbeat(0, CROWDED)
 
 export interface Peer extends Address, Ties<Cell> {
   readonly name: string
@@ -81,6 +89,10 @@ export interface Peer extends Address, Ties<Cell> {
   unlinked?: Pid | undefined
   /** Whether its release knows opening streams. */
   knowsOpening?: boolean
+  /** Whether its last heartbeat said that it has a crowd of peers. */
+  isCrowded: boolean
+  /** Whether it got a heartbeat in the last round. */
+  hadBeat: boolean
 }
 
 export interface PeerOptions {
@@ -97,6 +109,9 @@ export class Peers {
   readonly #reassembler = new Reassembler()
   /** Peers that still have to get the current heartbeat. */
   #round: Iterator<Peer> | undefined
+  /** Number of linked peers in that round so far, and in the whole one before. */
+  #linked = 0
+  #linkedBefore = 0
   /** First stream of a new peer: higher than any stream of a forgotten peer. */
   #firstStream = 0
   /** Number of invalid frames. */
@@ -130,6 +145,8 @@ export class Peers {
       received: 0,
       heardMs: nowMs,
       spokeMs: nowMs,
+      isCrowded: false,
+      hadBeat: false,
       links: new Map(),
       monitors: new Map(),
       watchers: new Map(),
@@ -331,6 +348,7 @@ export class Peers {
       const stale = header.seen !== peer.stream && !isKept(peer, header)
       if (id === NODE_ID) {
         repeat ||= stale || envelope.ask !== 0
+        peer.isCrowded = envelope.body === CROWDED
         if (envelope.body === LOST && peer.asks.size > 0) this.#end(peer, 'told')
       } else {
         const isIgnored = stale && links.isControl(envelope.type)
@@ -358,6 +376,8 @@ export class Peers {
       const { done, value } = round.next()
       if (done) {
         this.#round = undefined
+        this.#linkedBefore = this.#linked
+        this.#linked = 0
         break
       }
       this.#beatOne(value)
@@ -375,8 +395,11 @@ export class Peers {
       if (peer.asks.size > 0) this.#sender.queue(peer, NODE_ID, question, true)
       return
     }
+    this.#linked++
+    const isCrowded = this.#linkedBefore > CROWD
+    peer.hadBeat = !(peer.hadBeat && (isCrowded || peer.isCrowded))
     if (silent) this.#breakAloud(peer, 'heartbeat')
-    else this.#sender.queue(peer, NODE_ID, heartbeat, true)
+    else if (peer.hadBeat) this.#sender.queue(peer, NODE_ID, isCrowded ? crowded : heartbeat, true)
   }
 
   /** Ends all ties between the two nodes, and tells the peer. */
