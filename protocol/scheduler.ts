@@ -6,6 +6,7 @@
  * `ErrorReply`. Events report its results.
  */
 import Type, { type Static, type TProperties } from 'typebox'
+import { CompactOffers, CompactOffersCapability, OfferRanges } from './compact-offers.ts'
 import { type AnyOf, type Member, member, validator } from './family.ts'
 import { Bytes, Double, Empty, Int32, named, Uint64 } from './schema.ts'
 import { MasterInfo } from './v1/agent.ts'
@@ -100,6 +101,8 @@ export const SubscribeCall = member(
        * framework's login allows no other id. Set it only until the first SUBSCRIBE has succeeded.
        */
       reuse_id: Type.Optional(Type.Boolean()),
+      /** Meseta only: the subscriber can read `offers.compact`. */
+      compact_offers: Type.Optional(CompactOffersCapability),
     }),
   },
   SubscribeReply,
@@ -119,7 +122,11 @@ export const AcceptCall = call(
 )
 
 export const DeclineCall = call('DECLINE', 'Declines offers for a while.', {
-  decline: Type.Object(forOffers),
+  decline: Type.Object({
+    ...forOffers,
+    /** Meseta only: further offers, by the numbers in their ids. */
+    offer_ranges: Type.Optional(OfferRanges),
+  }),
 })
 
 export const AcceptInverseOffersCall = call(
@@ -366,7 +373,11 @@ export const SubscribedEvent = event('SUBSCRIBED', 'The framework is subscribed.
 })
 
 export const OffersEvent = event('OFFERS', 'Offers resources to the framework.', {
-  offers: Type.Object({ offers: Type.Optional(Type.Array(Offer)) }),
+  offers: Type.Object({
+    offers: Type.Optional(Type.Array(Offer)),
+    /** Meseta only: instead of `offers`, for a subscription with `compact_offers`. */
+    compact: Type.Optional(CompactOffers),
+  }),
 })
 
 export const InverseOffersEvent = event('INVERSE_OFFERS', 'Requests to give back agents.', {

@@ -8,7 +8,7 @@ import { type Handlers, statechart } from '../../src/runtime/index.ts'
 import {
   addAgent,
   type NewAgent,
-  recoverShare,
+  recoverShares,
   removeAgent,
   setAgentActive,
   setWhitelist,
@@ -85,8 +85,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   // This does not trigger a run. Otherwise a framework that declines at once would be offered the
   // same resources at once.
   RECOVER_RESOURCES(state, { shares, refuse_seconds, used }, cx) {
-    const nowMs = cx.monotonic()
-    for (const share of shares) recoverShare(state.cluster, share, refuse_seconds, nowMs, used)
+    recoverShares(state.cluster, shares, refuse_seconds, cx.monotonic(), used)
   },
   // Shares include offered resources as well as resources in use.
   USE_RESOURCES(state, { shares }) {

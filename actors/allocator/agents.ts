@@ -153,34 +153,43 @@ export function useShare(cluster: Cluster, share: Share): void {
 }
 
 /**
- * Frees a share, which was `used` or only offered. Ignores shares whose agent, framework or holding
+ * Frees shares, which were `used` or only offered. Ignores shares whose agent, framework or holding
  * no longer exists, because they were freed with it. With `refuseSeconds`, an active framework gets
- * a filter.
+ * a filter for each.
  */
-export function recoverShare(
+export function recoverShares(
   cluster: Cluster,
-  share: Share,
+  shares: readonly Share[],
   refuseSeconds: number | undefined,
   nowMs: number,
   used = false,
 ): void {
-  const agent = agentOfShare(cluster, share)
-  const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
-  if (agent === undefined || client === undefined) return
-  const held = release(cluster, agent, client, share.resources)
-  if (!used) {
-    removeOffered(cluster, client, agent, share.resources)
-    noteReturn(cluster, client, agent, share.resources, nowMs)
-  }
   const durationMs = refuseSeconds === undefined ? 0 : refusalMs(refuseSeconds)
-  if (durationMs > 0 && held !== EMPTY && client.subscribed && client.framework.active) {
-    const lastsMs = Math.max(durationMs, cluster.settings.allocationIntervalMs)
-    const declined: readonly Resource[] = share.resources
-    const isWhole = equals(held.resources, declined as Resources)
-    const refused = isWhole ? held : bundleOf(merge(declined), cluster.names)
-    if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs: nowMs + lastsMs })
+  const untilMs = nowMs + Math.max(durationMs, cluster.settings.allocationIntervalMs)
+  // The shares of one client usually come in a row.
+  for (let at = 0, end = 0; at < shares.length; at = end) {
+    const { framework_id, role } = shares[at]!
+    do end++
+    while (shares[end]?.framework_id === framework_id && shares[end]!.role === role)
+    const client = cluster.frameworks.get(framework_id)?.clients.get(role)
+    if (client === undefined) continue
+    const isRefusing = durationMs > 0 && client.subscribed && client.framework.active
+    for (; at < end; at++) {
+      const agent = agentOfShare(cluster, shares[at]!)
+      if (agent === undefined) continue
+      const { resources } = shares[at]!
+      const held = release(cluster, agent, client, resources)
+      if (!used) {
+        removeOffered(cluster, client, agent, resources)
+        noteReturn(cluster, client, agent, resources, nowMs)
+      }
+      if (!isRefusing || held === EMPTY) continue
+      const isWhole = equals(held.resources, resources as readonly Resource[] as Resources)
+      const refused = isWhole ? held : bundleOf(merge(resources), cluster.names)
+      if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })
+    }
+    if (client.agents.size === 0) refresh(cluster, client)
   }
-  if (client.agents.size === 0) refresh(cluster, client)
 }
 
 /** Changes the total of an agent. Its holdings stay. */

@@ -281,8 +281,9 @@ export class ShareTree {
   /** Moves an active node to its place. Its siblings must be sorted. */
   #reposition(node: number): void {
     const parent = this.#parent[node]!
-    if (this.#sortedAt[parent] !== this.#version) return
     const active = this.#activeCount[parent]!
+    // A second child makes the order stale, so the rank of an only child is never read.
+    if (active === 1 || this.#sortedAt[parent] !== this.#version) return
     const children = this.#children[parent]!
     // Usually the first one was served. Methods of typed arrays are slow to call.
     const from = children[0] === node ? 0 : children.indexOf(node)

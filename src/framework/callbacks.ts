@@ -101,4 +101,9 @@ export interface SchedulerOptions {
    * agents. Default 30,000; 0: do not hold back any.
    */
   readonly oldTasksMs?: number
+  /**
+   * How many agents the SDK remembers, so that the master sends only what has changed in an offer.
+   * Default 65,536; 0: the master sends whole offers. The callback gets the same either way.
+   */
+  readonly offerCacheSize?: number
 }

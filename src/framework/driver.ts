@@ -3,6 +3,7 @@
  * sent in order. They have no answers: callbacks report the results.
  */
 import { decode, encode } from '../../protocol/codec.ts'
+import { shortenIds } from '../../protocol/compact-offers.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
 import type { Call, RequestReply } from '../../protocol/scheduler.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
@@ -31,6 +32,8 @@ export class Driver {
    * The current subscription, to which calls belong; undefined without one. Set by the scheduler.
    */
   streamId: string | undefined
+  /** How the ids of the last compact offers begin. Set by the scheduler. */
+  offerIdPrefix: string | undefined
   /** Called with needs that no agent can ever satisfy. Set by the scheduler. */
   onUnsatisfiable: ((all: readonly Unsatisfiable[]) => void) | undefined
   readonly #cx: Context
@@ -99,8 +102,9 @@ export class Driver {
 
   decline(offers: readonly Offer[], filters?: Filters): void {
     for (let at = 0; at < offers.length; at += DECLINE_MAX) {
-      const offer_ids = offers.slice(at, at + DECLINE_MAX).map(({ id }) => id)
-      this.call({ ...this.#call('DECLINE'), decline: { offer_ids, ...(filters && { filters }) } })
+      const ids = offers.slice(at, at + DECLINE_MAX).map(({ id }) => id)
+      const decline = { ...shortenIds(ids, this.offerIdPrefix), ...(filters && { filters }) }
+      this.call({ ...this.#call('DECLINE'), decline })
     }
   }
 

@@ -4,6 +4,7 @@ import type { Event } from '../../protocol/scheduler.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Context } from '../runtime/index.ts'
 import type { SchedulerCallbacks } from './callbacks.ts'
+import { offersIn, wholeOffers } from './compact-offers.ts'
 import { CallError, type Driver } from './driver.ts'
 import { takePreemptions } from './preemptions.ts'
 import type { SchedulerState } from './scheduler-state.ts'
@@ -35,8 +36,12 @@ export function handle(state: SchedulerState, event: Event, cx: Context): void {
         cx.raise({ type: 'LOST', reason: 'the event SUBSCRIBED was lost' })
       break
     case 'OFFERS': {
-      const offers = event.offers.offers ?? []
-      if (state.oldTasks?.hold(offers) !== true) giveOffers(callbacks, offers, driver)
+      state.offerCache ??= wholeOffers(state.frameworkId)
+      const offers = offersIn(event, state.offerCache)
+      driver.offerIdPrefix = event.offers.compact?.id_prefix
+      if (offers === undefined) cx.raise({ type: 'LOST', reason: 'an event with offers was lost' })
+      else if (offers.length > 0 && state.oldTasks?.hold(offers) !== true)
+        giveOffers(callbacks, offers, driver)
       break
     }
     case 'RESCIND': {

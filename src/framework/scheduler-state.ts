@@ -2,6 +2,7 @@
 
 import type { Event } from '../../protocol/scheduler.ts'
 import type { SchedulerOptions } from './callbacks.ts'
+import type { WholeOffers } from './compact-offers.ts'
 import type { Driver } from './driver.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
@@ -22,6 +23,8 @@ export interface SchedulerState {
   early: Event[]
   /** The stream that has begun with SUBSCRIBED. */
   begunStream: string | undefined
+  /** The parts of compact offers that the current subscription has been sent. */
+  offerCache?: WholeOffers | undefined
   heartbeatMs: number
   /** Counts SUBSCRIBE calls. An answer to an earlier one is void. */
   attempt: number

@@ -244,6 +244,8 @@ function subscribe(state: SchedulerState, cx: Context): void {
   const attempt = ++state.attempt
   state.driver.streamId = undefined
   state.early = []
+  state.offerCache = undefined
+  const { offerCacheSize: cache_size } = state.options
   const id = { value: state.frameworkId }
   const { requests } = state.driver
   const call: Call = {
@@ -253,6 +255,7 @@ function subscribe(state: SchedulerState, cx: Context): void {
       framework_info: { ...state.options.framework, id },
       suppressed_roles: state.driver.idleRoles ?? [...(state.options.suppressedRoles ?? [])],
       ...(requests.length > 0 && { requests }),
+      ...(cache_size !== 0 && { compact_offers: cache_size === undefined ? {} : { cache_size } }),
       // Later, it would undo a teardown by an operator.
       ...(state.options.reuseId === true && state.epoch === 0 && { reuse_id: true }),
     },

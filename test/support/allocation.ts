@@ -6,7 +6,7 @@
 import {
   addAgent,
   type NewAgent,
-  recoverShare,
+  recoverShares,
   removeAgent,
 } from '../../actors/allocator/agents.ts'
 import { ResourceNames } from '../../actors/allocator/bundle.ts'
@@ -110,7 +110,7 @@ export function books(options: AllocationOptions = {}, seed = 1): Books {
       return run.take()
     },
     recover(shares, refuseSeconds) {
-      for (const share of shares) recoverShare(cluster, share, refuseSeconds, this.nowMs)
+      recoverShares(cluster, shares, refuseSeconds, this.nowMs)
     },
     share(role, framework) {
       const node =

@@ -57,7 +57,8 @@ export class ExtremeCluster {
     this.#connection = connection
     connection.subscribe('meseta.framework.*.event', ({ data }) => {
       // Those of a stream over HTTP count only if they arrive there.
-      if (this.#streamId === '') this.events.push(documentOf(data))
+      const event = documentOf(data)
+      if (this.#streamId === '' && event.offers?.compact === undefined) this.events.push(event)
     })
     master.world.ports('a').processes.script(
       ({ env }) => 'MESETA_EXECUTOR_CALL' in env,

@@ -22,9 +22,9 @@ export type Cluster = Pick<OwnCluster, keyof OwnCluster>
 
 /** The same access, with the login in all calls. */
 export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster {
-  const { traffic, agents, retries, scheduler, clock } = cluster
+  const { traffic, agents, offerIds, retries, scheduler, clock } = cluster
   return {
-    ...{ traffic, agents, retries, scheduler, clock },
+    ...{ traffic, agents, offerIds, retries, scheduler, clock },
     get underWay() {
       return cluster.underWay
     },
@@ -39,6 +39,8 @@ export class OwnCluster {
   /** For the gateway's own work. */
   readonly traffic = new TrafficMetrics()
   readonly agents = new AgentAddresses()
+  /** How the ids of the last compact offers begin, for `shortenIds`. */
+  readonly offerIds: { prefix?: string } = {}
   readonly retries: Retries
   readonly scheduler: SchedulerCalls
   readonly clock: Clock

@@ -1,7 +1,8 @@
 /**
  * One subscription of a scheduler over HTTP: an actor that lives as long as the stream. It is never
  * restarted. When the stream ends, the client subscribes again. That is how a client learns of
- * everything that may have lost an event: a new leader, a disconnected broker, a stopped gateway.
+ * everything that may have lost an event: a new leader, a disconnected broker, a stopped gateway, a gap
+ * in compact offers.
  */
 import { decode, encode } from '../../../protocol/codec.ts'
 import { failure } from '../../../protocol/errors.ts'
@@ -13,7 +14,7 @@ import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { MasterAddress } from './documents.ts'
-import { offersRecord } from './offer-records.ts'
+import { OfferRecords } from './offer-records.ts'
 import type { Wire } from './protobuf/index.ts'
 import { schedulerEvent } from './scheduler-events.ts'
 
@@ -27,6 +28,7 @@ export interface SchedulerStreamArgs {
   readonly output: ResponseStream
   readonly master: MasterAddress
   readonly agents: AgentAddresses
+  readonly offerIds: { prefix?: string }
   /** Subscribed, with this stream id. */
   readonly begun: (streamId: string) => void
   readonly refused: (error: CallRefused) => void
@@ -34,6 +36,7 @@ export interface SchedulerStreamArgs {
 
 interface State extends SchedulerStreamArgs {
   readonly subjects: Subjects
+  readonly offers: OfferRecords
   /** Events that arrived before the answer to SUBSCRIBE. */
   early: Uint8Array[]
   stream: SubscribeReply | undefined
@@ -49,6 +52,7 @@ const behaviour = table<State, [], SchedulerStreamArgs>({
     const state: State = {
       ...args,
       subjects: subjects(cx.cluster),
+      offers: new OfferRecords(args.wire, args.agents),
       early: [],
       stream: undefined,
       silenceMs: 0,
@@ -57,7 +61,8 @@ const behaviour = table<State, [], SchedulerStreamArgs>({
     const { framework_id } = args.call
     if (framework_id !== undefined) listen(state, framework_id.value, cx)
     const subject = state.subjects.frameworkCall(framework_id?.value ?? newFramework)
-    cx.request(subject, encode(args.call), { timeoutMs: args.timeoutMs }, (outcome) => {
+    const call = { ...args.call, subscribe: { ...args.call.subscribe, compact_offers: {} } }
+    cx.request(subject, encode(call), { timeoutMs: args.timeoutMs }, (outcome) => {
       if (outcome.ok) onAnswer(state, outcome.value, cx)
       else refuse(state, new CallRefused(outcome.error), cx)
     })
@@ -112,8 +117,7 @@ function onAnswer(state: State, data: Uint8Array, cx: Context): void {
 }
 
 function forward(state: State, stream: SubscribeReply, data: Uint8Array, cx: Context): void {
-  const offers = offersRecord(state.wire, data, state.agents)
-  const event = (offers?.event as Event | undefined) ?? read<Event>(data)
+  const event = read<Event>(data)
   if (event === undefined) return
   const { epoch = 0, stream_id } = event
   if (epoch > (stream.epoch ?? 0)) {
@@ -128,7 +132,14 @@ function forward(state: State, stream: SubscribeReply, data: Uint8Array, cx: Con
   }
   state.heard = true
   awaitEvents(state, cx)
-  write(state, offers?.record ?? recordOf(state, event), cx)
+  const compact = event.type === 'OFFERS' ? event.offers.compact : undefined
+  if (compact === undefined) write(state, recordOf(state, event), cx)
+  else {
+    state.offerIds.prefix = compact.id_prefix
+    const record = state.offers.read(stream.framework_id, compact)
+    if (record === undefined) cx.stop()
+    else if (record.length > 0) write(state, record, cx)
+  }
   if (event.type === 'ERROR') cx.stop()
 }
 

@@ -1,5 +1,6 @@
 /** `POST /api/v1/scheduler`: SUBSCRIBE opens a stream of events, all other calls are answered at once. */
-import { type CallOf, validateCall } from '../../../protocol/scheduler.ts'
+import { shortenIds } from '../../../protocol/compact-offers.ts'
+import { type Call, type CallOf, validateCall } from '../../../protocol/scheduler.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
 import type { GatewayContext } from '../context.ts'
@@ -47,7 +48,7 @@ async function answerCall(request: Request, context: GatewayContext): Promise<Re
   const stream_id = fromUuid(uuid ?? '') ?? noStream
   try {
     const subject = context.subjects.frameworkCall(call.framework_id.value)
-    const send = () => context.cluster.call(subject, { ...call, stream_id })
+    const send = () => context.cluster.call(subject, { ...shortened(call, context), stream_id })
     if (call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS') {
       await context.cluster.retries.send(send)
     } else {
@@ -63,19 +64,25 @@ async function answerCall(request: Request, context: GatewayContext): Promise<Re
   return empty(call.type === 'UPDATE_FRAMEWORK' ? 200 : 202)
 }
 
+function shortened(call: Call, { cluster }: GatewayContext): Call {
+  if (call.type !== 'DECLINE' || call.decline.offer_ranges !== undefined) return call
+  const { offer_ids = [], ...rest } = call.decline
+  return { ...call, decline: { ...rest, ...shortenIds(offer_ids, cluster.offerIds.prefix) } }
+}
+
 async function subscribe(
   call: CallOf<'SUBSCRIBE'>,
   wire: Wire,
   context: GatewayContext,
 ): Promise<Response> {
-  const { agents, traffic } = context.cluster
+  const { agents, offerIds, traffic } = context.cluster
   const output = traffic.stream('scheduler')
   try {
     await agents.load(context.reads)
     const streamId = await context.cluster.turn<string>((cx, begun, refused) => {
       const { call_timeout_ms: timeoutMs } = context.options
       const master = context.address()
-      const args = { call, wire, timeoutMs, output, master, agents, begun, refused }
+      const args = { call, wire, timeoutMs, output, master, agents, offerIds, begun, refused }
       cx.spawn(schedulerStream(cx.newId(), args))
     })
     return streamResponse(output.body, { 'content-type': wire, [streamHeader]: toUuid(streamId) })

@@ -17,7 +17,6 @@ import {
   type Task,
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
-import { Chain } from '../../../src/base/chain.ts'
 import type { Resources } from '../../../src/resources/index.ts'
 import { type Context, nameOf, type Pid } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
@@ -94,7 +93,7 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
     missedPings: 0,
     tasks: new Set(),
     executors: noEntries,
-    offers: new Chain(),
+    offers: open(state).offers.newList(),
     encoded: encodeAgentPart(info, unavailability),
     unavailability,
     inverseAnswers: noEntries,

@@ -3,23 +3,26 @@ import type { Share } from '../../../protocol/allocator.ts'
 import { encodeText } from '../../../protocol/codec.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import { agentPart, resourceEncoder, variantOf } from './encoding.ts'
-import type { Agent, Framework, MasterState, Offer } from './state.ts'
+import type { Agent, Framework, MasterState, OfferBatch } from './state.ts'
 
 const textEncoder = new TextEncoder()
 const resourcesText = resourceEncoder(encodeText)
 /** By the same part in MessagePack, which is replaced whenever the agent changes. */
 const agentTexts = new WeakMap<Fields, string>()
 
-/** An OFFERS event. All offers must be for the same framework. */
-export function encodeJsonOffers(state: MasterState, offers: readonly Offer[]): Uint8Array {
-  const { framework } = offers[0]!
+/** An OFFERS event. */
+export function encodeJsonOffers(
+  state: MasterState,
+  { framework, agents, shares }: OfferBatch,
+): Uint8Array {
   // Without its closing quote, because the number follows.
   const beforeSerial = `{"id":{"value":${encodeText(state.offers.prefix).slice(0, -1)}`
   const afterSerial = `"},${fieldsText({ framework_id: { value: framework.id } })},`
   const shareText = shareEncoder(framework)
-  const texts = offers.map(({ serial, agent, share }) => {
+  const texts = shares.map((share, index) => {
+    const agent = agents[index]!
     const rest = agentText(agent) + shareText(share) + executorsText(agent, framework)
-    return `${beforeSerial}${serial}${afterSerial}${rest}}`
+    return `${beforeSerial}${state.offers.nextSerial + index}${afterSerial}${rest}}`
   })
   const head = fieldsText({ type: 'OFFERS', epoch: state.epoch, stream_id: framework.streamId })
   return textEncoder.encode(`{${head},"offers":{"offers":[${texts.join(',')}]}}`)

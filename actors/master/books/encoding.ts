@@ -5,6 +5,7 @@
  */
 import type { Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
+import type { AgentPart, AllocationPart } from '../../../protocol/compact-offers.ts'
 import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type {
@@ -17,7 +18,7 @@ import type {
 import { extended } from '../../../src/base/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
-import type { Agent, Framework, MasterState, Offer } from './state.ts'
+import type { Agent, Framework, MasterState, Offer, OfferBatch } from './state.ts'
 
 /** The fields of an offer that depend only on its agent. */
 export function encodeAgentPart(
@@ -45,37 +46,62 @@ export function agentPart(
   }
 }
 
-/** An offer in the format for its framework. */
-export function offerDocument({ id, framework, agent, share }: Offer): OfferDocument {
-  const multiRole = framework.capabilities.has('MULTI_ROLE')
-  const executors = agent.executors.get(framework.id)
+/** The same with the framework's executors. */
+export function agentPartFor({ id }: Framework, agent: Agent): AgentPart {
+  const part: AgentPart = agentPart(agent.info, agent.unavailability)
+  const executors = agent.executors.get(id)
+  if (executors !== undefined) part.executor_ids = [...executors.keys()].map((value) => ({ value }))
+  return part
+}
+
+/** The fields of an offer that depend only on its share, in the format for the framework. */
+export function allocationPart(framework: Framework, { role, resources }: Share): AllocationPart {
   return {
-    id: { value: id },
-    framework_id: { value: framework.id },
-    ...agentPart(agent.info, agent.unavailability),
-    resources: offeredResources(framework, share.role, share.resources),
-    ...(multiRole && { allocation_info: { role: share.role } }),
-    ...(executors !== undefined && {
-      executor_ids: [...executors.keys()].map((value) => ({ value })),
-    }),
+    resources: offeredResources(framework, role, resources),
+    ...(framework.capabilities.has('MULTI_ROLE') && { allocation_info: { role } }),
   }
 }
 
-/** An OFFERS event in MessagePack. All offers must be for the same framework. */
-export function encodeOffers(state: MasterState, offers: readonly Offer[]): Uint8Array {
-  const { framework } = offers[0]!
+/** An offer in the format for its framework. */
+export function offerDocument(offer: Omit<Offer, 'serial' | 'createdMs'>): OfferDocument {
+  const { id, framework, agent, share } = offer
+  const { executor_ids, ...ofAgent } = agentPartFor(framework, agent)
+  return {
+    id: { value: id },
+    framework_id: { value: framework.id },
+    ...ofAgent,
+    ...allocationPart(framework, share),
+    ...(executor_ids && { executor_ids }),
+  }
+}
+
+/** An OFFERS event in MessagePack. */
+export function encodeOffers(
+  state: MasterState,
+  { framework, agents, shares }: OfferBatch,
+): Uint8Array {
   const { head, idPrefix, roles } = layoutOf(state, framework)
+  const first = state.offers.nextSerial
   const splicer = new Splicer()
   splicer.put(head)
-  splicer.array(offers.length)
-  for (const offer of offers) {
-    const { role } = offer.share
-    let rolePart = roles.get(role)
+  splicer.array(shares.length)
+  for (let index = 0; index < shares.length; index++) {
+    const agent = agents[index]!
+    const share = shares[index]!
+    let rolePart = roles.get(share.role)
     if (rolePart === undefined) {
-      rolePart = encodeRolePart(framework, role)
-      roles.set(role, rolePart)
+      rolePart = encodeRolePart(framework, share.role)
+      roles.set(share.role, rolePart)
     }
-    spliceOffer(splicer, offer, rolePart, idPrefix)
+    const { fields, variant } = rolePart
+    const resources = encodedResources(framework, share, variant)
+    const running = executorIds(agent, framework)
+    splicer.map(fields.count + running.count + agent.encoded.count + resources.count)
+    splicer.put(fields.bytes)
+    splicer.numbered(idPrefix, first + index)
+    if (running.count > 0) splicer.put(running.bytes)
+    splicer.put(agent.encoded.bytes)
+    splicer.put(resources.bytes)
   }
   return splicer.end()
 }
@@ -122,22 +148,6 @@ function encodeRolePart(framework: Framework, role: string): RolePart {
 /** A copy without the `null` at the end, which takes one byte. */
 function withoutLastValue(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.subarray(0, -1))
-}
-
-function spliceOffer(
-  splicer: Splicer,
-  { serial, framework, agent, share }: Offer,
-  { fields, variant }: RolePart,
-  idPrefix: Uint8Array,
-): void {
-  const resources = encodedResources(framework, share, variant)
-  const running = executorIds(agent, framework)
-  splicer.map(fields.count + running.count + agent.encoded.count + resources.count)
-  splicer.put(fields.bytes)
-  splicer.numbered(idPrefix, serial)
-  if (running.count > 0) splicer.put(running.bytes)
-  splicer.put(agent.encoded.bytes)
-  splicer.put(resources.bytes)
 }
 
 const noFields = encodeFields({})

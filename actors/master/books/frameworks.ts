@@ -12,11 +12,11 @@ import {
 } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
-import { Chain } from '../../../src/base/chain.ts'
 import { FairMap } from '../../../src/base/fair.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { ownerOfFramework } from '../../../src/security/acl/owners.ts'
 import type { Subscription } from '../frameworks/validation.ts'
+import { CompactWriter } from './compact-offers.ts'
 import { count } from './counters.ts'
 import { frameworkDocument } from './documents.ts'
 import { announce } from './events.ts'
@@ -45,6 +45,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     constraints: undefined,
     phase: 'recovered',
     format: 'msgpack',
+    compact: undefined,
     streamId: '',
     registeredMs: undefined,
     reregisteredMs: undefined,
@@ -53,7 +54,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     completed: new FairMap(state.options.max_completed_tasks_per_framework),
     acknowledged: new Map(),
     operations: new Map(operationsOf(state, id)),
-    offers: new Chain(),
+    offers: open(state).offers.newList(),
     probe: undefined,
     rounds: 0,
     reconciliations: [],
@@ -112,6 +113,8 @@ export function subscribeFramework(
   else framework.reregisteredMs = cx.now()
   framework.phase = 'subscribing'
   framework.format = format
+  const { compact_offers } = subscription
+  framework.compact = compact_offers && new CompactWriter(state.offers, compact_offers.cache_size)
   framework.streamId = `${state.epoch}-${++open(state).nextStream}`
   describe(framework, subscription)
   if (known === undefined) addToAllocator(state, framework, cx)
@@ -184,6 +187,7 @@ export function markSuspect(state: MasterState, framework: Framework, cx: Contex
 export function disconnectFramework(state: MasterState, framework: Framework, cx: Context): void {
   // Set first, because otherwise it would be notified of each ended offer.
   open(framework).phase = 'disconnected'
+  open(framework).compact = undefined
   rescindOffers(state, [...framework.offers], cx)
   endInverseOffersOf(state, framework, cx)
   const { id } = framework

@@ -1,18 +1,24 @@
 /**
- * The outstanding offers. An id is a prefix and a serial number, and that number is the offer's slot
- * in a page. Building and hashing ids for a `Map` would cost more than all the rest of an offer.
+ * The outstanding offers, in the batches in which they were made. Most are declined before anything asks for them,
+ * so an offer gets an object of its own, and a place in the lists of its agent and its framework, only on demand.
  */
 import type { Share } from '../../../protocol/allocator.ts'
-import type { ChainLink } from '../../../src/base/chain.ts'
-import type { Agent, Framework, Offer } from './state.ts'
-import { type NewOffer, type OpenOffers, open } from './write.ts'
+import { serialIn } from '../../../protocol/compact-offers.ts'
+import { Chain, type ChainLink } from '../../../src/base/chain.ts'
+import type { Agent, Framework, Offer, OfferBatch } from './state.ts'
+import { type OpenOffers, open } from './write.ts'
 
-/** Few, because a single offer keeps its page in memory. */
-const PAGE_SLOTS = 64
-
-interface Page {
-  readonly slots: Array<Entry | undefined>
-  used: number
+interface Booked {
+  readonly framework: Framework
+  readonly createdMs: number
+  /** The serial numbers of its first offer, and of the one after its last. */
+  readonly first: number
+  readonly end: number
+  readonly agents: readonly Agent[]
+  /** Undefined: the offer has ended. */
+  readonly shares: Array<Share | undefined>
+  readonly entries: Array<Entry | undefined>
+  outstanding: number
 }
 
 /** It is its own link among the offers of its framework. */
@@ -25,17 +31,15 @@ class Entry implements Offer, ChainLink<Offer> {
   readonly createdMs: number
   previous: ChainLink<Offer> | undefined
   next: ChainLink<Offer> | undefined
-  readonly inAgent: ChainLink<Offer>
+  #inAgent: ChainLink<Offer> | undefined
 
-  constructor(prefix: string, serial: number, { framework, agent, share, createdMs }: NewOffer) {
+  constructor(prefix: string, batch: Booked, index: number) {
     this.#prefix = prefix
-    this.serial = serial
-    this.framework = framework
-    this.agent = agent
-    this.share = share
-    this.createdMs = createdMs
-    open(framework).offers.append(this)
-    this.inAgent = open(agent).offers.add(this)
+    this.serial = batch.first + index
+    this.framework = batch.framework
+    this.agent = batch.agents[index]!
+    this.share = batch.shares[index]!
+    this.createdMs = batch.createdMs
   }
 
   get member(): Offer {
@@ -45,13 +49,46 @@ class Entry implements Offer, ChainLink<Offer> {
   get id(): string {
     return `${this.#prefix}${this.serial}`
   }
+
+  link(): void {
+    open(this.framework).offers.append(this)
+    this.#inAgent = open(this.agent).offers.add(this)
+  }
+
+  unlink(): void {
+    if (this.#inAgent === undefined) return
+    open(this.framework).offers.remove(this)
+    open(this.agent).offers.remove(this.#inAgent)
+  }
+}
+
+/** The offers of one agent or framework. */
+class OfferList extends Chain<Offer> {
+  readonly #table: OfferTable
+
+  constructor(table: OfferTable) {
+    super()
+    this.#table = table
+  }
+
+  override get size(): number {
+    this.#table.fillLists()
+    return super.size
+  }
+
+  override [Symbol.iterator](): Iterator<Offer> {
+    this.#table.fillLists()
+    return super[Symbol.iterator]()
+  }
 }
 
 export class OfferTable implements OpenOffers {
   readonly prefix: string
-  /** By number, which is also the order of insertion. */
-  readonly #pages = new Map<number, Page>()
+  /** Those with outstanding offers, oldest first. */
+  readonly #batches: Booked[] = []
   #nextSerial = 0
+  /** Offers from this one on are in no list yet. */
+  #unlisted = 0
   #size = 0
 
   constructor(masterId: string) {
@@ -62,59 +99,103 @@ export class OfferTable implements OpenOffers {
     return this.#size
   }
 
+  get nextSerial(): number {
+    return this.#nextSerial
+  }
+
   reserveId(): string {
     return `${this.prefix}${this.#nextSerial++}`
   }
 
-  add(offer: NewOffer): Offer {
-    const entry = new Entry(this.prefix, this.#nextSerial++, offer)
-    let page = this.#pages.get(pageOf(entry.serial))
-    if (page === undefined) {
-      page = { slots: new Array(PAGE_SLOTS), used: 0 }
-      this.#pages.set(pageOf(entry.serial), page)
-    }
-    page.slots[entry.serial % PAGE_SLOTS] = entry
-    page.used++
-    this.#size++
-    return entry
+  newList(): Chain<Offer> {
+    return new OfferList(this)
   }
 
-  delete({ serial }: Offer): void {
-    const page = this.#pages.get(pageOf(serial))
-    const entry = page?.slots[serial % PAGE_SLOTS]
-    if (page === undefined || entry === undefined) return
-    page.slots[serial % PAGE_SLOTS] = undefined
-    if (--page.used === 0) this.#pages.delete(pageOf(serial))
-    this.#size--
-    open(entry.framework).offers.remove(entry)
-    open(entry.agent).offers.remove(entry.inAgent)
+  fillLists(): void {
+    if (this.#unlisted === this.#nextSerial) return
+    for (const entry of this.#entriesFrom(this.#unlisted)) entry.link()
+    this.#unlisted = this.#nextSerial
+  }
+
+  add({ framework, agents, shares }: OfferBatch, createdMs: number): void {
+    const first = this.#nextSerial
+    const outstanding = shares.length
+    const end = first + outstanding
+    this.#batches.push({
+      framework,
+      createdMs,
+      first,
+      end,
+      agents,
+      shares: shares.slice(),
+      entries: [],
+      outstanding,
+    })
+    this.#nextSerial = end
+    this.#size += outstanding
+  }
+
+  take(framework: Framework, first: number, count: number, taken: Share[]): void {
+    const end = first + count
+    for (let at = this.#placeOf(first); at < this.#batches.length; at++) {
+      const batch = this.#batches[at]!
+      if (batch.first >= end) return
+      if (batch.framework !== framework) continue
+      const { shares, entries } = batch
+      const last = Math.min(end, batch.end) - batch.first
+      const before = taken.length
+      for (let index = Math.max(0, first - batch.first); index < last; index++) {
+        const share = shares[index]
+        if (share === undefined) continue
+        taken.push(share)
+        shares[index] = undefined
+        if (index >= entries.length) continue
+        entries[index]?.unlink()
+        entries[index] = undefined
+      }
+      this.#size -= taken.length - before
+      batch.outstanding -= taken.length - before
+      if (batch.outstanding === 0) this.#batches.splice(at--, 1)
+    }
   }
 
   get(id: string): Offer | undefined {
     const serial = serialIn(id, this.prefix)
     if (serial === undefined) return undefined
-    return this.#pages.get(pageOf(serial))?.slots[serial % PAGE_SLOTS]
+    const batch = this.#batches[this.#placeOf(serial)]
+    return batch && this.#entry(batch, serial - batch.first)
   }
 
-  *values(): Generator<Offer, void> {
-    for (const { slots } of this.#pages.values()) {
-      for (const entry of slots) if (entry !== undefined) yield entry
+  values(): IterableIterator<Offer> {
+    return this.#entriesFrom(0)
+  }
+
+  /** Offers may end during the iteration. */
+  *#entriesFrom(serial: number): Generator<Entry, void> {
+    let batch = this.#batches[this.#placeOf(serial)]
+    for (; batch !== undefined; batch = this.#batches[this.#placeOf(batch.end)]) {
+      for (let index = 0; index < batch.shares.length; index++) {
+        const entry = this.#entry(batch, index)
+        if (entry !== undefined) yield entry
+      }
     }
   }
-}
 
-function pageOf(serial: number): number {
-  return Math.floor(serial / PAGE_SLOTS)
-}
-
-/** Accepts only the spelling that ids have: no sign, no leading zeros. */
-function serialIn(id: string, prefix: string): number | undefined {
-  if (id.length === prefix.length || id.indexOf(prefix) !== 0) return undefined
-  let serial = 0
-  for (let at = prefix.length; at < id.length; at++) {
-    const digit = id.charCodeAt(at) - 0x30
-    if (digit < 0 || digit > 9 || (serial === 0 && at > prefix.length)) return undefined
-    serial = 10 * serial + digit
+  #entry(batch: Booked, index: number): Entry | undefined {
+    if (batch.shares[index] === undefined) return undefined
+    batch.entries[index] ??= new Entry(this.prefix, batch, index)
+    return batch.entries[index]
   }
-  return serial
+
+  /** The index of the first batch that does not end before this offer. */
+  #placeOf(serial: number): number {
+    let low = 0
+    let high = this.#batches.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#batches[middle]!.end <= serial) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
 }

@@ -9,7 +9,8 @@ import {
   UseResources,
 } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
-import type { Resource } from '../../../protocol/v1/index.ts'
+import { type OfferRange, serialIn } from '../../../protocol/compact-offers.ts'
+import type { OfferId, Resource } from '../../../protocol/v1/index.ts'
 import {
   type Conversion,
   none,
@@ -19,20 +20,41 @@ import {
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
 import { sendEvent } from './events.ts'
-import type { Agent, Framework, MasterState, Offer } from './state.ts'
-import type { NewOffer } from './write.ts'
+import type { Agent, Framework, MasterState, Offer, OfferBatch } from './state.ts'
 import { open } from './write.ts'
 
-export function addOffer(state: MasterState, offer: NewOffer): Offer {
-  return open(state).offers.add(offer)
+export function addOffers(state: MasterState, batch: OfferBatch, cx: Context): void {
+  open(state).offers.add(batch, cx.monotonic())
+  count(state, 'master/offers_made', batch.shares.length)
+}
+
+/** Ends the named offers. Ignores those that have ended, and those of other frameworks. */
+export function declineOffers(
+  state: MasterState,
+  framework: Framework,
+  ids: readonly OfferId[],
+  ranges: readonly OfferRange[],
+  refuseSeconds: number | undefined,
+  cx: Context,
+): void {
+  const { offers } = open(state)
+  const declined: Share[] = []
+  for (const { id_prefix, first, count } of ranges)
+    if (id_prefix === offers.prefix) offers.take(framework, first, count, declined)
+  for (const { value } of ids) {
+    const serial = serialIn(value, offers.prefix)
+    if (serial !== undefined) offers.take(framework, serial, 1, declined)
+  }
+  count(state, 'master/offers_declined', declined.length)
+  returnShares(state, declined, refuseSeconds, cx)
 }
 
 /**
  * Removes an offer from the books. Its resources stay allocated until `returnShares` or
  * `settleOffers`.
  */
-export function takeOffer(state: MasterState, offer: Offer): void {
-  open(state).offers.delete(offer)
+function takeOffer(state: MasterState, { framework, serial }: Offer): void {
+  open(state).offers.take(framework, serial, 1, [])
 }
 
 /** The same for an accepted offer, which is remembered to recognise a repeated call. */

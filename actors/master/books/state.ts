@@ -10,6 +10,7 @@
 import type { LRUCache } from 'lru-cache'
 import type { Share } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
+import type { CompactOffers } from '../../../protocol/compact-offers.ts'
 import type { AgentHealth, HealthReport } from '../../../protocol/operator/index.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import type { Subjects } from '../../../protocol/subjects.ts'
@@ -98,11 +99,28 @@ export interface Offer {
   readonly createdMs: number
 }
 
+/** The offers of one event, before they are booked. Their ids count from `Offers.nextSerial`. */
+export interface OfferBatch {
+  readonly framework: Framework
+  /** The agent of each share. */
+  readonly agents: readonly Agent[]
+  readonly shares: readonly Share[]
+}
+
+/** The compact offers of one subscription. */
+export interface CompactStream {
+  /** Assumes that the subscriber gets the result. */
+  write(batch: OfferBatch): CompactOffers
+  /** The last result was not sent after all. */
+  withdraw(written: CompactOffers): void
+}
+
 /** All outstanding offers. */
 export interface Offers {
   readonly size: number
   /** What their ids begin with. */
   readonly prefix: string
+  readonly nextSerial: number
   get(id: string): Offer | undefined
   /** Oldest first. */
   values(): IterableIterator<Offer>
@@ -151,6 +169,8 @@ export interface Framework {
   readonly phase: FrameworkPhase
   /** The format of its SUBSCRIBE call. */
   readonly format: Format
+  /** Undefined: its subscription gets whole offers. */
+  readonly compact: CompactStream | undefined
   /** Id of its current subscription; empty while recovered. */
   readonly streamId: string
   readonly registeredMs: number | undefined

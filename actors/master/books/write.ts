@@ -4,6 +4,7 @@
  */
 
 import type { LRUCache } from 'lru-cache'
+import type { Share } from '../../../protocol/allocator.ts'
 import type {
   ExecutorInfo,
   Operation as OperationDocument,
@@ -20,6 +21,7 @@ import type {
   MasterState,
   Notice,
   Offer,
+  OfferBatch,
   Offers,
   Operation,
   Task,
@@ -43,15 +45,14 @@ export interface OpenFramework extends Writable<Framework> {
   offers: Chain<Offer>
 }
 
-export type NewOffer = Omit<Offer, 'id' | 'serial'>
-
 export interface OpenOffers extends Offers {
   /** An id that no offer will have. */
   reserveId(): string
-  /** Enters an offer here, and among those of its framework and its agent. */
-  add(offer: NewOffer): Offer
-  /** Does nothing if the offer has ended. */
-  delete(offer: Offer): void
+  /** For the field `offers` of an agent or a framework, which the table then keeps. */
+  newList(): Chain<Offer>
+  add(batch: OfferBatch, createdMs: number): void
+  /** Ends the framework's offers among `count` consecutive ones, and appends their shares to `taken`. */
+  take(framework: Framework, first: number, count: number, taken: Share[]): void
 }
 
 export interface OpenState extends Writable<MasterState> {

@@ -10,6 +10,7 @@ export interface Subscription {
   readonly framework_info: FrameworkInfo
   readonly suppressed_roles?: readonly string[]
   readonly offer_constraints?: OfferConstraints
+  readonly compact_offers?: { readonly cache_size?: number }
 }
 
 /** Maximum number of seconds in an int64 of nanoseconds. */

@@ -2,7 +2,7 @@
 import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf, EventOf } from '../../../protocol/scheduler.ts'
 import type { Filters } from '../../../protocol/v1/index.ts'
 import { contains, isShared, resources } from '../../../src/resources/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
@@ -10,7 +10,13 @@ import { count } from '../books/counters.ts'
 import { encodeOffers, offerDocument } from '../books/encoding.ts'
 import { encodeJsonOffers } from '../books/encoding-json.ts'
 import { silenceSubject } from '../books/events.ts'
-import { addOffer, isWatched, rescindOffers, returnShares, takeOffer } from '../books/offers.ts'
+import {
+  addOffers,
+  declineOffers,
+  isWatched,
+  rescindOffers,
+  returnShares,
+} from '../books/offers.ts'
 import {
   type Agent,
   type Framework,
@@ -18,10 +24,12 @@ import {
   isInService,
   type MasterState,
   type Offer,
+  type OfferBatch,
 } from '../books/state.ts'
 
 /** Maximum number of offers in one event: a few milliseconds of work. */
-const EVENT_OFFERS_MAX = 128
+const WHOLE_OFFERS_MAX = 128
+const COMPACT_OFFERS_MAX = 250
 /** Maximum payload, which every broker accepts (NATS' default limit is 1 MiB). */
 const EVENT_BYTES_MAX = 512 * 1024
 /** How long other frameworks get the resources of an offer that could not be sent. */
@@ -55,35 +63,52 @@ function* offering(
     if (batch === undefined) batches.set(share.framework_id, [share])
     else batch.push(share)
   }
-  for (const [id, batch] of batches) {
-    for (let i = 0; i < batch.length; i += EVENT_OFFERS_MAX) {
-      offerTo(state, state.frameworks.get(id), batch.slice(i, i + EVENT_OFFERS_MAX), cx)
+  for (const [id, all] of batches) {
+    for (let at = 0; at < all.length; ) {
+      const framework = state.frameworks.get(id)
+      const most = compactStreamOf(state, framework, cx) ? COMPACT_OFFERS_MAX : WHOLE_OFFERS_MAX
+      offerTo(state, framework, all.slice(at, at + most), cx)
+      at += most
       yield
     }
   }
 }
 
+/** Operators who watch offers get the same bytes as the framework, and could not read compact ones. */
+function compactStreamOf(state: MasterState, framework: Framework | undefined, cx: Context) {
+  return isWatched(state, cx) ? undefined : framework?.compact
+}
+
 function offerTo(
   state: MasterState,
   framework: Framework | undefined,
-  shares: readonly Share[],
+  given: readonly Share[],
   cx: Context,
 ): void {
-  const createdMs = cx.monotonic()
-  const offers: Offer[] = []
+  if (framework === undefined || !isActive(framework)) {
+    returnShares(state, given, undefined, cx)
+    return
+  }
+  const agents: Agent[] = []
+  const shares: Share[] = []
   const unwanted: Share[] = []
-  for (const share of shares) {
+  // Agents of a kind have the same list, so most need no search for volumes.
+  let withoutVolumes: Share['resources'] | undefined
+  for (const share of given) {
     const agent = agentOfShare(state, share)
-    const isUsable = agent && isInService(state, agent) && !hasDestroyedVolume(share, agent)
-    if (!framework || !isActive(framework) || !isUsable) {
-      unwanted.push(share)
-      continue
-    }
-    offers.push(addOffer(state, { framework, agent, share, createdMs }))
+    if (share.resources !== withoutVolumes && !share.resources.some(isShared))
+      withoutVolumes = share.resources
+    const isUsable =
+      agent !== undefined &&
+      isInService(state, agent) &&
+      (share.resources === withoutVolumes || !hasDestroyedVolume(share, agent))
+    if (isUsable) {
+      agents.push(agent)
+      shares.push(share)
+    } else unwanted.push(share)
   }
   returnShares(state, unwanted, undefined, cx)
-  if (framework && offers.length > 0) publishOffers(state, framework, offers, cx)
-  count(state, 'master/offers_made', offers.length)
+  if (shares.length > 0) publishOffers(state, { framework, agents, shares }, cx)
 }
 
 /** A shared volume can be destroyed while an allocation of it is on its way. */
@@ -91,57 +116,54 @@ function hasDestroyedVolume(share: Share, { total }: Agent): boolean {
   return share.resources.some((each) => isShared(each) && !contains(total, resources([each])))
 }
 
-/** If the event has no subscriber, these offers end at once (frameworks/liveness.ts). */
-function publishOffers(
-  state: MasterState,
-  framework: Framework,
-  offers: readonly Offer[],
-  cx: Context,
-): void {
-  const data = encodeEvent(state, framework, offers)
-  if (data.length > Math.min(EVENT_BYTES_MAX, cx.maxPayload) && offers.length > 1) {
-    const middle = offers.length >> 1
-    publishOffers(state, framework, offers.slice(0, middle), cx)
-    publishOffers(state, framework, offers.slice(middle), cx)
+/** Books and sends a batch. If the event has no subscriber, its offers end at once (frameworks/liveness.ts). */
+function publishOffers(state: MasterState, batch: OfferBatch, cx: Context): void {
+  const { framework, agents, shares } = batch
+  const stream = compactStreamOf(state, framework, cx)
+  const compact = stream?.write(batch)
+  const data = compact ? encodeEvent(state, framework, { compact }) : encodeWhole(state, batch)
+  if (data.length <= Math.min(cx.maxPayload, shares.length > 1 ? EVENT_BYTES_MAX : Infinity)) {
+    addOffers(state, batch, cx)
+    const subject = state.subjects.frameworkEvent(framework.id)
+    cx.publish(subject, data, { reply: silenceSubject(state, framework) })
+    count(state, 'master/events_sent/offers')
+    if (!compact && isWatched(state, cx))
+      cx.publish(state.subjects.offers(framework.id), data.slice())
     return
   }
-  if (data.length > cx.maxPayload) {
-    // The framework would hold it without knowing.
-    const [offer] = offers as [Offer]
-    const fields = { framework: framework.id, agent: offer.agent.id, bytes: data.length }
+  if (compact) stream?.withdraw(compact)
+  if (shares.length === 1) {
+    const fields = { framework: framework.id, agent: agents[0]!.id, bytes: data.length }
     cx.log('warn', 'an offer is too large for the broker', fields)
-    takeOffer(state, offer)
-    returnShares(state, [offer.share], UNSENDABLE_SECONDS, cx)
+    returnShares(state, shares, UNSENDABLE_SECONDS, cx)
     return
   }
-  const subject = state.subjects.frameworkEvent(framework.id)
-  cx.publish(subject, data, { reply: silenceSubject(state, framework) })
-  count(state, 'master/events_sent/offers')
-  if (isWatched(state, cx)) cx.publish(state.subjects.offers(framework.id), data.slice())
+  const middle = shares.length >> 1
+  for (const half of [[0, middle], [middle]]) {
+    const smaller = { framework, agents: agents.slice(...half), shares: shares.slice(...half) }
+    publishOffers(state, smaller, cx)
+  }
+}
+
+function encodeWhole(state: MasterState, batch: OfferBatch): Uint8Array {
+  const { framework, agents, shares } = batch
+  if (framework.format === 'json') return encodeJsonOffers(state, batch)
+  // The shared encodings contain times as integers.
+  if (framework.format === 'msgpack' || agents.every((agent) => agent.unavailability === undefined))
+    return encodeOffers(state, batch)
+  const { prefix, nextSerial } = state.offers
+  const offers = shares.map((share, index) =>
+    offerDocument({ id: prefix + (nextSerial + index), framework, agent: agents[index]!, share }),
+  )
+  return encodeEvent(state, framework, { offers })
 }
 
 function encodeEvent(
-  state: MasterState,
-  framework: Framework,
-  offers: readonly Offer[],
+  { epoch }: MasterState,
+  { streamId, format }: Framework,
+  offers: EventOf<'OFFERS'>['offers'],
 ): Uint8Array {
-  const { format } = framework
-  if (format === 'json') return encodeJsonOffers(state, offers)
-  // The shared encodings contain times as integers.
-  const canSplice =
-    format === 'msgpack' || offers.every(({ agent }) => agent.unavailability === undefined)
-  return canSplice
-    ? encodeOffers(state, offers)
-    : encode(offersEvent(state, framework, offers), format)
-}
-
-function offersEvent(state: MasterState, { streamId }: Framework, offers: readonly Offer[]) {
-  return {
-    type: 'OFFERS',
-    epoch: state.epoch,
-    stream_id: streamId,
-    offers: { offers: offers.map(offerDocument) },
-  }
+  return encode({ type: 'OFFERS', epoch, stream_id: streamId, offers }, format)
 }
 
 /** A single timer for all offers, because they are stored in the order of their creation. */
@@ -160,22 +182,13 @@ function awaitTimeout(state: MasterState, cx: Context): void {
   })
 }
 
-/** DECLINE. Ignores ended offers. */
 export function decline(
   state: MasterState,
   framework: Framework,
-  { decline: { offer_ids = [], filters } }: CallOf<'DECLINE'>,
+  { decline: { offer_ids = [], offer_ranges = [], filters } }: CallOf<'DECLINE'>,
   cx: Context,
 ): undefined {
-  const declined: Share[] = []
-  for (const { value } of offer_ids) {
-    const offer = state.offers.get(value)
-    if (offer?.framework !== framework) continue
-    takeOffer(state, offer)
-    declined.push(offer.share)
-  }
-  count(state, 'master/offers_declined', declined.length)
-  returnShares(state, declined, refuseSeconds(filters), cx)
+  declineOffers(state, framework, offer_ids, offer_ranges, refuseSeconds(filters), cx)
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Who holds what, in whatever order it is told. */
 
 import {
-  recoverShare,
+  recoverShares,
   removeAgent,
   setAgentActive,
   updateAgent,
@@ -297,7 +297,7 @@ test('nothing is held twice, and free and held resources add up to the total', (
           const [back] = offered.splice(one.pick % offered.length, 1)
           if (one.act === 'use part') {
             const part = subtract(resources(back!.resources), resources(documents('cpus:0.5')))
-            recoverShare(b.cluster, { ...back!, resources: [...part] }, one.refuse, b.nowMs)
+            recoverShares(b.cluster, [{ ...back!, resources: [...part] }], one.refuse, b.nowMs)
           } else b.recover([back!], one.refuse)
         }
         for (const agent of b.cluster.agents.values()) {

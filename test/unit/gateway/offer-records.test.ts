@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert'
 import { AgentAddresses } from '../../../actors/gateway/cluster/addresses.ts'
 import { encodeRecord } from '../../../actors/gateway/http/recordio.ts'
-import { offersRecord } from '../../../actors/gateway/v1/offer-records.ts'
+import { OfferRecords } from '../../../actors/gateway/v1/offer-records.ts'
 import { fromProtobuf, wires } from '../../../actors/gateway/v1/protobuf/index.ts'
 import { schedulerEvent } from '../../../actors/gateway/v1/scheduler-events.ts'
 import { encode } from '../../../protocol/codec.ts'
@@ -9,16 +9,17 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('records of offers')
 
-const offer = (number, more = {}) => ({
-  framework_id: { value: 'framework' },
-  allocation_info: { role: 'büro/"😀"' },
-  id: { value: `66e86ba1-8f37-474b-9000-f696bdbd4aef-O${number}` },
-  agent_id: { value: `agent-${number % 7}` },
-  hostname: `host-${number % 7}`,
-  resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value: number % 3 }, own_field: 1 }],
+const framework_id = { value: 'främework' }
+const id_prefix = '66e86ba1-8f37-474b-9000-"ü"-O'
+const agent = (number, more = {}) => ({
+  agent_id: { value: `agent-${number}` },
+  hostname: `host-${number}`,
   ...more,
 })
-const eventOf = (offers) => ({ type: 'OFFERS', epoch: 3, stream_id: '3-1', offers: { offers } })
+const allocation = (value) => ({
+  resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value }, own_field: 1 }],
+  allocation_info: { role: 'büro/"😀"' },
+})
 const added = (agent_info) =>
   encode({ type: 'AGENT_ADDED', agent_added: { agent: { agent_info } } })
 
@@ -31,73 +32,66 @@ function read(wire, record) {
     : fromProtobuf('scheduler.Event', body).value
 }
 
-function assertSameAsWhole(event, agents) {
-  for (const wire of wires) {
-    const { record, event: head } = offersRecord(wire, encode(event), agents)
-    const whole = encodeRecord(wire, 'scheduler.Event', schedulerEvent(event, {}, agents))
-    deepStrictEqual(read(wire, record), read(wire, whole))
-    assert.equal(head, { type: 'OFFERS', epoch: 3, stream_id: '3-1' })
+/** Returns a function that sends offers, as pairs of parts, and compares their records with those of whole ones. */
+function streams(addresses) {
+  const all = wires.map((wire) => [wire, new OfferRecords(wire, addresses)])
+  let sequence = 0
+  return (pairs, { areKnown = false } = {}) => {
+    const numbers = pairs.map((_, index) => index)
+    const changes = pairs.map(([agent, allocation], index) => ({ index, agent, allocation }))
+    const event = {
+      ...{ sequence: ++sequence, id_prefix, first: 95, agents: numbers, allocations: numbers },
+      ...(!areKnown && { changes }),
+    }
+    const offers = pairs.map(([agent, allocation], index) => ({
+      ...{ id: { value: id_prefix + (95 + index) }, framework_id },
+      ...{ ...agent, ...allocation },
+    }))
+    const whole = schedulerEvent({ type: 'OFFERS', offers: { offers } }, {}, addresses)
+    for (const [wire, records] of all)
+      deepStrictEqual(
+        read(wire, records.read(framework_id, event)),
+        read(wire, encodeRecord(wire, 'scheduler.Event', whole)),
+      )
   }
 }
 
-test('converted field by field, offers are the same as converted whole', () => {
+test('converted part by part, offers are the same as converted whole', () => {
   const rare = {
-    id: { value: 'O1' },
     executor_ids: [{ value: 'x'.repeat(20_000) }],
     attributes: [{ name: 'rack', type: 'TEXT', text: { value: 'ü\n' } }],
     unavailability: { start: { nanoseconds: 1_800_000_000_000_000_000 } },
-    own_field: true,
+    declared_features: ['own'],
   }
-  const many = Array.from({ length: 128 }, (_, number) => offer(number))
-  const agents = new AgentAddresses()
-  for (const offers of [[offer(1)], many, many, [offer(1, rare), offer(2)]])
-    assertSameAsWhole(eventOf(offers), agents)
-})
-
-test("an offer has only its own fields, whatever its agent's last offer and the offer before it had", () => {
-  const { framework_id, id, agent_id, hostname, resources } = offer(1)
-  const attributes = [{ name: 'rack', type: 'TEXT', text: { value: 'a' } }]
-  const executor_ids = [{ value: 'executor' }]
-  const variants = [
-    offer(1),
-    // The same agent with other resources of the same length.
-    offer(8),
-    offer(1, { attributes, allocation_info: { role: 'other' } }),
-    { framework_id, id, agent_id, hostname },
-    { framework_id, id, executor_ids, agent_id, hostname, attributes, resources },
-    { resources, hostname, agent_id, framework_id, id },
-  ]
-  const agents = new AgentAddresses()
-  for (const first of variants)
-    for (const second of variants) assertSameAsWhole(eventOf([first, second]), agents)
+  const many = Array.from({ length: 128 }, (_, at) => [agent(at % 7), allocation(at % 3)])
+  const assertSame = streams(new AgentAddresses())
+  assertSame(many)
+  assertSame(many, { areKnown: true })
+  assertSame([[agent(1, rare), allocation(1)]])
+  assertSame([[agent(1), allocation(2)]])
 })
 
 test('an offer has the current address and host name of its agent', () => {
-  const agents = new AgentAddresses()
-  assertSameAsWhole(eventOf([offer(1)]), agents)
+  const addresses = new AgentAddresses()
+  const assertSame = streams(addresses)
+  const offers = [agent(1), agent(1, { hostname: 'renamed' })].map((one) => [one, allocation(1)])
+  assertSame(offers)
   for (const ip of ['192.0.2.1', '192.0.2.2']) {
-    agents.hear(added({ id: { value: 'agent-1' }, hostname: 'host-1', ip, port: 7 }))
-    assertSameAsWhole(eventOf([offer(1)]), agents)
-    assertSameAsWhole(eventOf([offer(1, { hostname: 'renamed' })]), agents)
+    addresses.hear(added({ id: { value: 'agent-1' }, hostname: 'host-1', ip, port: 7 }))
+    assertSame(offers, { areKnown: true })
   }
-  agents.forget('agent-1')
-  assertSameAsWhole(eventOf([offer(1, { hostname: 'renamed' })]), agents)
+  addresses.forget('agent-1')
+  assertSame(offers, { areKnown: true })
 })
 
-test('other events, unusual offers and damaged bytes are left to the general conversion', () => {
-  const whole = encode(eventOf([offer(1)]))
-  const others = [
-    encode({ type: 'HEARTBEAT' }),
-    encode(eventOf([offer(1)]), 'json'),
-    encode(eventOf([offer(1, { id: { value: 'a"b' } })])),
-    encode(eventOf([offer(1, { id: { value: 'a', more: 1 } })])),
-    encode(eventOf([offer(1, { id: undefined })])),
-    encode(eventOf([offer(1, { url: { scheme: 'https' } })])),
-    Buffer.concat([whole, Uint8Array.of(0)]),
-    ...Array.from(whole, (_, length) => whole.subarray(0, length)),
-  ]
-  for (const data of others)
-    assert.is(offersRecord(wires[0], data, new AgentAddresses()), undefined)
+test('a repeated event gives no record, and one after a gap or with an unknown part is refused', () => {
+  const records = new OfferRecords(wires[0], new AgentAddresses())
+  const known = { id_prefix, first: 0, agents: [0], allocations: [0] }
+  const changes = [{ index: 0, agent: agent(1), allocation: allocation(1) }]
+  assert.ok(records.read(framework_id, { ...known, sequence: 1, changes }).length > 0)
+  assert.is(records.read(framework_id, { ...known, sequence: 1, changes }).length, 0)
+  assert.is(records.read(framework_id, { ...known, sequence: 3 }), undefined)
+  assert.is(records.read(framework_id, { ...known, sequence: 2, agents: [1] }), undefined)
 })
 
 test.run()

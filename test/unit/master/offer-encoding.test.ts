@@ -37,6 +37,13 @@ function offer(resources: Resource[], capabilities: FrameworkCapabilityType[]): 
   }
 }
 
+const state = { epoch: 3, offers: { prefix: 'M-O', nextSerial: 1 } } as MasterState
+const batchOf = (offers: Offer[]) => ({
+  framework: offers[0]!.framework,
+  agents: offers.map(({ agent }) => agent),
+  shares: offers.map(({ share }) => share),
+})
+
 const kinds: FrameworkCapabilityType[][] = [
   [],
   ['MULTI_ROLE'],
@@ -49,7 +56,7 @@ for (const capabilities of kinds) {
     const resources = [reserved, scalar('mem', 64)]
     const offers = [offer(resources, capabilities), offer(resources, ['MULTI_ROLE'])]
     for (const one of offers) {
-      const bytes = encodeOffers({ epoch: 3, offers: { prefix: 'M-O' } } as MasterState, [one])
+      const bytes = encodeOffers(state, batchOf([one]))
       const decoded = decode(bytes)
       assert.ok(decoded.ok)
       if (!decoded.ok) return
@@ -76,10 +83,7 @@ test('offers in JSON are the text of their documents, also after their agent has
         stream_id: '1-1',
         offers: { offers: offers.map(offerDocument) },
       }
-      assert.equal(
-        encodeJsonOffers({ epoch: 3, offers: { prefix: 'M-O' } }, offers),
-        encode(event, 'json'),
-      )
+      assert.equal(encodeJsonOffers(state, batchOf(offers)), encode(event, 'json'))
     }
     check()
     const info = { ...one.agent.info, hostname: '"bücher"' }
@@ -96,8 +100,7 @@ test('offers in JSON are the text of their documents, also after their agent has
 
 test('events follow a framework that subscribes again or changes its capabilities', () => {
   const one = offer([reserved], [])
-  const event = () =>
-    decode(encodeOffers({ epoch: 3, offers: { prefix: 'M-O' } }, [one])).value.value
+  const event = () => decode(encodeOffers(state, batchOf([one]))).value.value
   assert.is(event().stream_id, '1-1')
   Object.assign(one.framework, { streamId: '1-2' })
   assert.is(event().stream_id, '1-2')

@@ -51,7 +51,7 @@ export function messageTypes(): ReadonlyMap<string, MessageType> {
   return parsed
 }
 
-export function toProtobuf(name: TopMessage | 'Offer', document: object): Uint8Array {
+export function toProtobuf(name: TopMessage | 'Offer' | 'AgentInfo', document: object): Uint8Array {
   const writer = new BinaryWriter()
   writeMessage(writer, typeOf(name), document as Document)
   return writer.finish()

@@ -1,0 +1,130 @@
+/** Writes compact offers (protocol/compact-offers.ts), and remembers which parts each subscription has. */
+import { LRUCache } from 'lru-cache'
+import type { Share } from '../../../protocol/allocator.ts'
+import {
+  type AllocationPart,
+  CACHE_SIZE_DEFAULT,
+  type CompactOffers,
+} from '../../../protocol/compact-offers.ts'
+import type { Fields } from '../../../protocol/splice.ts'
+import type { Resource } from '../../../protocol/v1/index.ts'
+import { agentPartFor, allocationPart, variantOf } from './encoding.ts'
+import type { Agent, CompactStream, Framework, OfferBatch, Offers } from './state.ts'
+
+interface Allocation {
+  readonly part: AllocationPart
+  /** Identifies it without keeping it in memory. */
+  readonly serial: number
+  /**
+   * The slot of the first agent that was offered with it, and so its number. A changed offer thus replaces an outdated
+   * one of its agent, and subscribers keep no more allocations than there are agents.
+   */
+  readonly slot: number
+}
+
+/** Total size of the allocations that are recognised by their contents, in characters. */
+const TEXT_MAX = 4 * 2 ** 20
+/** Number of kept forms of one list. Usually there is one for each role. */
+const VARIANTS_MAX = 4096
+
+/** The allocations of one master. Equal ones are the same, whatever their agent and framework. */
+class Allocations {
+  readonly #byList = new WeakMap<readonly Resource[], Map<string, Allocation>>()
+  readonly #byText = new LRUCache<string, Allocation>({
+    maxSize: TEXT_MAX,
+    sizeCalculation: (_allocation, text) => text.length,
+  })
+  #serial = 0
+
+  of(framework: Framework, share: Share, variant: string, { slot }: Agent): Allocation {
+    let variants = this.#byList.get(share.resources)
+    const known = variants?.get(variant)
+    if (known !== undefined) return known
+    const part = allocationPart(framework, share)
+    const text = JSON.stringify(part)
+    const allocation = this.#byText.get(text) ?? { part, serial: this.#serial++, slot }
+    this.#byText.set(text, allocation)
+    if (variants === undefined || variants.size >= VARIANTS_MAX) variants = new Map()
+    this.#byList.set(share.resources, variants.set(variant, allocation))
+    return allocation
+  }
+}
+
+const allocationsByMaster = new WeakMap<Offers, Allocations>()
+
+type Change = NonNullable<CompactOffers['changes']>[number]
+
+export class CompactWriter implements CompactStream {
+  readonly #offers: Offers
+  readonly #known: Allocations
+  readonly #size: number
+  #sequence = 0
+  // What the subscriber has, by number. `Agent.encoded` is replaced whenever the agent changes.
+  readonly #agents: Array<Fields | undefined> = []
+  readonly #executors = new Map<number, string>()
+  readonly #allocations: number[] = []
+
+  constructor(offers: Offers, size = CACHE_SIZE_DEFAULT) {
+    this.#offers = offers
+    this.#known = allocationsByMaster.get(offers) ?? new Allocations()
+    allocationsByMaster.set(offers, this.#known)
+    this.#size = size
+  }
+
+  write({ framework, agents, shares }: OfferBatch): CompactOffers {
+    const agentNumbers: number[] = []
+    const allocationNumbers: number[] = []
+    const changes: Change[] = []
+    let last: Share | undefined
+    let variant = ''
+    let allocation!: Allocation
+    for (let index = 0; index < shares.length; index++) {
+      const agent = agents[index]!
+      const share = shares[index]!
+      if (share.role !== last?.role) variant = variantOf(framework, share.role)
+      if (share.role !== last?.role || share.resources !== last.resources)
+        allocation = this.#known.of(framework, share, variant, agent)
+      last = share
+      const agentNumber = agent.slot % this.#size
+      const allocationNumber = allocation.slot % this.#size
+      agentNumbers.push(agentNumber)
+      allocationNumbers.push(allocationNumber)
+      const isNewAgent = this.#replaceAgent(agentNumber, agent, framework)
+      const isNewAllocation = this.#allocations[allocationNumber] !== allocation.serial
+      if (!isNewAgent && !isNewAllocation) continue
+      this.#allocations[allocationNumber] = allocation.serial
+      const change: Change = { index }
+      if (isNewAgent) change.agent = agentPartFor(framework, agent)
+      if (isNewAllocation) change.allocation = allocation.part
+      changes.push(change)
+    }
+    return {
+      sequence: ++this.#sequence,
+      id_prefix: this.#offers.prefix,
+      first: this.#offers.nextSerial,
+      agents: agentNumbers,
+      allocations: allocationNumbers,
+      ...(changes.length > 0 && { changes }),
+    }
+  }
+
+  withdraw({ agents, allocations, changes = [] }: CompactOffers): void {
+    this.#sequence--
+    for (const { index } of changes) {
+      this.#agents[agents[index]!] = undefined
+      this.#allocations[allocations[index]!] = -1
+    }
+  }
+
+  /** Returns whether the subscriber had anything else under this number. */
+  #replaceAgent(number: number, { encoded, executors }: Agent, { id }: Framework): boolean {
+    const own = executors.size === 0 ? undefined : executors.get(id)
+    const running = own && JSON.stringify([...own.keys()])
+    const before = this.#executors.size === 0 ? undefined : this.#executors.get(number)
+    if (this.#agents[number] === encoded && running === before) return false
+    this.#agents[number] = encoded
+    if (running === undefined) this.#executors.delete(number)
+    else this.#executors.set(number, running)
+    return true
+  }
+}
