@@ -4,6 +4,7 @@
  */
 import Value from 'typebox/value'
 import agentModule, { type AgentOptions } from '../../actors/agent/index.ts'
+import type { MasterState } from '../../actors/master/books/state.ts'
 import masterModule, { type MasterOptions } from '../../actors/master/index.ts'
 import { defaultCluster } from '../../protocol/subjects.ts'
 import { stream, type VirtualClock, virtualClock } from '../../src/adapters/index.ts'
@@ -13,6 +14,7 @@ import { SCHEDULER_ID } from '../../src/framework/scheduler.ts'
 import type { NodeModule } from '../../src/runtime/module.ts'
 import type { Log, LogLevel, Ports, SpawnOptions } from '../../src/runtime/ports.ts'
 import { Air, operatorsHost } from './air.ts'
+import { WholeOffers } from './compact-rules.ts'
 import { type ExecutorManners, type ExecutorOptions, SimulatedExecutor } from './executor.ts'
 import { mannersVariable } from './executors.ts'
 import { History, Violation } from './history.ts'
@@ -26,7 +28,7 @@ import { type AgentPlan, type FrameworkPlan, firstMembersOf, type Plan } from '.
 import { type PostArgs, postman } from './post.ts'
 import { Registers } from './registers.ts'
 import { type Trace, trace } from './trace.ts'
-import { agentIdOf, isServing, orphans, strangers } from './views.ts'
+import { agentIdOf, isServing, orphans, stateOf, strangers } from './views.ts'
 import { Framework, scriptVariable, taskVariable } from './workload.ts'
 
 /** The stacks of errors that no fault justifies. */
@@ -85,11 +87,15 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     latencyMs: (from, to) => air.latencyMs(from, to),
   })
   const streams = new InstanceHistory()
+  const offers = new WholeOffers(mark)
   const traceMessages = () =>
     broker.drop(({ from, to, subject, data }) => {
       happened.note(from, 'says', `${subject} to ${to}`, data)
-      if (subject.startsWith(frameworkSubjects) && subject.endsWith('.event'))
+      if (subject.startsWith(frameworkSubjects) && subject.endsWith('.event')) {
         reporting(() => streams.said(subject, data))
+        const host = hosts.get(from)
+        offers.published(host && stateOf<MasterState>(host, 'master'), data)
+      }
       return false
     })
   traceMessages()
@@ -189,6 +195,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
       seed: plan.seed,
       settings,
       history,
+      offers,
       clock,
       report,
       abandon: (id) => operators.abandon(id),

@@ -135,7 +135,8 @@ function drawWorld(seed: string, kind: Kind): Plan {
     const framework = drawFramework(name, isOneRole ? ['*'] : roles, [...left], pace, draw)
     // Two frameworks that hoard offers would leave too little for the others in a storm.
     if (pace === 'storm') left.delete(framework.habit)
-    return framework
+    // Whole offers, caches that must replace their parts, and one with room for all.
+    return { ...framework, offerCacheSize: pick(stream(seed, 'offers', name), [0, 1, 2, 1000]) }
   })
   const [least, most] = kind.chaosMs
   const chaosMs = Math.round(least + draw.next() * (most - least))

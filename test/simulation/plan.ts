@@ -44,6 +44,8 @@ export interface FrameworkPlan {
   readonly startMs?: number
   /** It launches a task's id again as soon as it has acknowledged the end. */
   readonly reusesIds?: boolean
+  /** For compact offers. Default 0: it gets whole ones. */
+  readonly offerCacheSize?: number
   /** Of each task, if its habit is to launch equal ones. */
   readonly size?: { readonly cpus: number; readonly mem: number }
 }

@@ -17,6 +17,7 @@ import {
 import type { ChildSpec } from '../../src/runtime/index.ts'
 import type { Clock, Random, TimerHandle } from '../../src/runtime/ports.ts'
 import { Abuser } from './abuse.ts'
+import type { WholeOffers } from './compact-rules.ts'
 import { Executors, executorShare } from './executors.ts'
 import type { History } from './history.ts'
 import { Keeper } from './keeper.ts'
@@ -46,6 +47,7 @@ export interface FrameworkOptions {
   readonly seed: string
   readonly settings: Settings
   readonly history: History
+  readonly offers: WholeOffers
   readonly clock: Clock
   /** Called with violations. */
   readonly report: (violation: unknown) => void
@@ -236,6 +238,7 @@ export class Framework {
       },
       tasks: open.map(({ id, agentId }) => ({ taskId: id, agentId })),
       ...settings.scheduler,
+      offerCacheSize: this.plan.offerCacheSize ?? 0,
       callbacks: this.#callbacks(restart),
     }
     return [
@@ -253,6 +256,7 @@ export class Framework {
     return {
       offers: (offers, driver) => {
         this.#watch(() => this.#history.offered(id, driver, offers))
+        this.#watch(() => this.#options.offers.seen(offers))
         if (driver !== this.driver) driver.decline(offers)
         else if (this.#isCollecting) this.#held.push(...offers)
         else if (this.#quiet) this.#use(offers, driver)

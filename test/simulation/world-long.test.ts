@@ -48,6 +48,19 @@ test('frameworks with requests are offered only matching resources, under all fa
   assert.ok((situations.get('TASK_FINISHED') ?? 0) > 0)
 })
 
+test('frameworks see the same offers with compact ones as without, while messages are lost (A9)', async () => {
+  const plan = calm('compact', 'steady')
+  const frameworks = [0, 1, 1000].map((offerCacheSize, index) => ({
+    ...plan.frameworks[0]!,
+    ...{ name: `framework-${index + 1}`, offerCacheSize },
+  }))
+  const weather = { ...plan.weather, drop: 0.02, duplicate: 0.02 }
+  const { failure, situations } = await run({ ...plan, frameworks, weather })
+  assert.is(failure, undefined)
+  for (const seen of ['whole offers', 'compact offers', 'compact offers with changes'])
+    assert.ok(situations.has(seen), seen)
+})
+
 test('executors of frameworks run tasks and groups, and come and go', async () => {
   const plan = calm('executors', 'executing')
   const kill = { type: 'kill', forMs: 500 } as const
