@@ -2,6 +2,7 @@
  * Runs benchmarks, each in a fresh process on compiled code, and summarises the results.
  *
  * npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]
+ *   [--agents N] [--transport LIST] [--mesos PROGRAM] [--changed PERCENT]
  *
  * Without names all are run, except `sharing`. `--quick` only checks that they work; its figures mean
  * little. `--json` writes all figures to one file, with the commit and the machine. The other options
@@ -53,11 +54,15 @@ const ownOptions: Readonly<Record<string, readonly string[]>> = {
   chart: ['gateway', 'sharing'],
   small: ['sharing'],
   repeats: ['gateway', 'sharing'],
+  agents: ['gateway', 'sdk', 'sizes'],
+  transport: ['gateway'],
+  mesos: ['gateway'],
+  changed: ['sdk'],
 }
 /** Quick runs, whose figures mean nothing, share the machine. */
 const jobs = { quick: 3, full: 1 }
 /** Maximum duration of a benchmark, ms of fair time, after which it counts as hanging. */
-const limitMs = { quick: 60_000, full: 15 * 60_000, repeat: 30 * 60_000 }
+const limitMs = { quick: 60_000, full: 20 * 60_000, repeat: 30 * 60_000 }
 
 const root = resolve(import.meta.dirname, '..')
 const compiled = join(root, 'build', 'benchmarks')
@@ -80,6 +85,10 @@ const { values: flags, positionals } = usable(() =>
       chart: { type: 'string' },
       small: { type: 'boolean' },
       repeats: { type: 'string' },
+      agents: { type: 'string' },
+      transport: { type: 'string' },
+      mesos: { type: 'string' },
+      changed: { type: 'string' },
     },
   }),
 )
@@ -127,7 +136,7 @@ function usable<T>(parse: () => T): T {
     return parse()
   } catch (error) {
     const usage =
-      'npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]'
+      'npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]\n  [--agents N] [--transport LIST] [--mesos PROGRAM] [--changed PERCENT]'
     process.stderr.write(`${(error as Error).message}\n${usage}\n`)
     process.exit(2)
   }

@@ -1,43 +1,51 @@
 /** Draws offers per second beside those of Mesos, for the README. */
 import { drawBars } from '../../src/bench/bar-chart.ts'
+import type { Transport } from '../../src/bench/frameworks.ts'
 
-/**
- * The C++ master of Mesos 1.12.0-dev in another run on the same kind of machine: v1 HTTP API,
- * simulated agents, an allocation interval of 10 ms, and one scheduler that declines at once.
- */
-export const mesos = { agents: 1000, offersPerSecond: 8800 } as const
-
-/** Meseta's offers per second under the same load, all from one run. */
-export interface Rates {
-  readonly json: number
-  readonly protobuf: number
-  readonly nats: number
+export interface Rate {
+  readonly system: 'Meseta' | 'Mesos'
+  readonly agents: number
+  readonly way: Transport
+  readonly offersPerSecond: number
 }
 
-/** The text of an SVG file. It has a ratio only for the API that both systems have. */
-export function drawOffers({ json, protobuf, nats }: Rates): string {
-  const bar = (name: string, value: number, isReference = false) => ({
-    value,
-    label: `${name} ${rounded(value)}`,
-    isReference,
-  })
-  const [low, high] = [json, protobuf]
-    .sort((a, b) => a - b)
-    .map((rate) => rounded(rate / mesos.offersPerSecond))
+const overHttp = { json: 'JSON', protobuf: 'protobuf' } as const
+const overNats = { nats: 'whole offers', 'nats-compact': 'compact offers' } as const
+
+/** The text of an SVG file. It has ratios only for the API that both systems have. @param rates of one run */
+export function drawOffers(rates: readonly Rate[], mesosVersion: string): string {
+  const groupsOf = (agents: number) => {
+    const barsOf = (names: Partial<Record<Transport, string>>) =>
+      rates
+        .filter((rate) => rate.agents === agents && rate.way in names)
+        .map(({ system, way, offersPerSecond: value }) => ({
+          ...{ way, value, isReference: system === 'Mesos' },
+          label: `${system}, ${names[way]} ${rounded(value)}`,
+        }))
+    const http = barsOf(overHttp)
+    const ratios = http
+      .filter(({ isReference }) => isReference)
+      .map(
+        ({ way, value }) => http.find((own) => own.way === way && !own.isReference)!.value / value,
+      )
+    const times = new Set([Math.min(...ratios), Math.max(...ratios)].map(rounded))
+    return [
+      {
+        name: `${rounded(agents)} agents, HTTP: ${[...times].join(' to ')} times Mesos`,
+        bars: http,
+      },
+      {
+        name: `${rounded(agents)} agents, NATS, which Mesos does not have`,
+        bars: barsOf(overNats),
+      },
+    ]
+  }
   return drawBars({
     title: 'Offers per second',
-    subtitle: `${rounded(mesos.agents)} agents, one framework that declines at once`,
-    groups: [
-      {
-        name: `Over Mesos' HTTP API: ${low === high ? low : `${low} to ${high}`} times Mesos`,
-        bars: [
-          bar('Meseta, protobuf', protobuf),
-          bar('Meseta, JSON', json),
-          bar('Mesos 1.12, in another run', mesos.offersPerSecond, true),
-        ],
-      },
-      { name: 'Over NATS, which Mesos does not have', bars: [bar('Meseta', nats)] },
-    ],
+    subtitle: `One framework that declines at once; Mesos ${mesosVersion} in the same run`,
+    groups: [...new Set(rates.map(({ agents }) => agents))]
+      .flatMap(groupsOf)
+      .filter(({ bars }) => bars.length > 0),
   })
 }
 

@@ -23,8 +23,8 @@ import {
 import { TaskStream } from './task-stream.ts'
 import { type Registration, startCluster, type Testbed } from './testbed.ts'
 
-/** MessagePack over NATS, Mesos' HTTP API through a gateway, or JSON over NATS. */
-export const transports = ['nats', 'json', 'protobuf', 'nats-json'] as const
+/** MessagePack over NATS, Mesos' HTTP API through a gateway, or NATS with JSON or with compact offers. */
+export const transports = ['nats', 'json', 'protobuf', 'nats-json', 'nats-compact'] as const
 export type Transport = (typeof transports)[number]
 
 export interface OffersCase {
@@ -56,13 +56,17 @@ export interface RunOptions {
   readonly durationMs: number
   /** Finds a port for the gateway. */
   readonly freePort: () => Promise<number>
+  /** For another master than Meseta's. */
+  readonly startCluster?: typeof startCluster
 }
 
-/** Counts and declines offers, and measures how long a sample of agents takes to be offered again. */
+/** Reads the resources of offers, declines them, and measures how long a sample of agents takes to be offered again. */
 class Decliner {
   offers = 0
   events = 0
   bytes = 0
+  /** The sum of all scalars, as a framework needs it to place a task. */
+  amount = 0
   readonly againMs: number[] = []
   readonly #declinedAt = new Map<string, number>()
 
@@ -71,7 +75,8 @@ class Decliner {
     this.offers += offers.length
     this.events++
     this.bytes += bytes
-    for (const { agent_id } of offers) {
+    for (const { agent_id, resources = [] } of offers) {
+      for (const { scalar } of resources) this.amount += scalar?.value ?? 0
       const at = this.#declinedAt.get(agent_id.value)
       if (at === undefined) continue
       this.againMs.push(now - at)
@@ -159,15 +164,15 @@ const warmMsMax = 4000
 async function underLoad(
   testbed: Testbed,
   { agents, frameworks, transport, interval_ms }: OffersCase,
-  { durationMs, freePort }: RunOptions,
+  { durationMs, freePort, startCluster: start = startCluster }: RunOptions,
   { eventsOf, load: counted, least }: Frameworks,
 ): Promise<Figures & { readonly registration: Registration }> {
   const http =
-    transport === 'nats' || transport === 'nats-json'
-      ? undefined
-      : { port: await freePort(), format: await httpFormat(transport) }
+    transport === 'json' || transport === 'protobuf'
+      ? { port: await freePort(), format: await httpFormat(transport) }
+      : undefined
   const cluster = { agents, intervalMs: interval_ms, taskMs: 0, httpPort: http?.port }
-  const registration = await startCluster(testbed, cluster)
+  const registration = await start(testbed, cluster)
   testbed.progress('subscribing frameworks')
   // Offers wait until all have subscribed, or the first would keep the master from the others.
   let held: Array<() => void> | undefined = []
@@ -177,8 +182,14 @@ async function underLoad(
       const { offers, update } = eventsOf(index)
       const channel = http
         ? httpChannel(http.port, http.format)
-        : natsChannel(testbed.nats, defaultCluster, id, transport === 'nats' ? 'msgpack' : 'json')
+        : natsChannel(
+            testbed.nats,
+            defaultCluster,
+            id,
+            transport === 'nats-json' ? 'json' : 'msgpack',
+          )
       return subscribeOn(channel, id, {
+        isCompact: transport === 'nats-compact',
         offers: (...event) => (held ? held.push(() => offers?.(...event)) : offers?.(...event)),
         ...(update && { update }),
         failed: testbed.fail,

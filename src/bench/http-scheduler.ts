@@ -81,13 +81,21 @@ export function httpChannel(port: number, format: HttpFormat): Channel {
 
 /** Calls `take` for each record of a stream. */
 export function readRecords(stream: IncomingMessage, take: (record: Buffer) => void): void {
-  let rest: Buffer = Buffer.alloc(0)
+  // Joined only when they are enough, because one record of Mesos may have a hundred chunks.
+  let chunks: Buffer[] = []
+  let missing = 0
   stream.on('data', (chunk: Buffer) => {
-    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk])
-    for (;;) {
+    chunks.push(chunk)
+    missing -= chunk.length
+    if (missing > 0) return
+    for (let rest = chunks.length === 1 ? chunk : Buffer.concat(chunks); ; ) {
       const line = rest.indexOf(10)
       const end = line + 1 + Number(rest.toString('latin1', 0, Math.max(0, line)))
-      if (line === -1 || rest.length < end) return
+      missing = end - rest.length
+      if (line === -1 || missing > 0) {
+        chunks = rest.length === 0 ? [] : [rest]
+        return
+      }
       take(rest.subarray(line + 1, end))
       rest = rest.subarray(end)
     }

@@ -3,6 +3,13 @@
  * Over NATS it needs only `nats` and `msgpackr`, and many schedulers share one connection.
  */
 import { Packr, Unpackr } from 'msgpackr'
+import {
+  type AgentPart,
+  type AllocationPart,
+  type CompactOffers,
+  OfferCache,
+  shortenIds,
+} from '../../protocol/compact-offers.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
@@ -10,6 +17,8 @@ import type { NatsConnection } from './bare-nats.ts'
 import { BenchError } from './failure.ts'
 
 export interface LightEvents {
+  /** It asks for compact offers. Its offers then share their parts, and must not be changed. */
+  readonly isCompact?: boolean
   /** Includes the event's size in bytes, for comparison with other ways to send the same amount. */
   readonly offers?: (offers: readonly Offer[], scheduler: LightScheduler, bytes: number) => void
   /** The status is acknowledged afterwards. */
@@ -36,7 +45,10 @@ export interface LightScheduler {
 
 /** The events that a scheduler reads. */
 export type LightEvent =
-  | { readonly type: 'OFFERS'; readonly offers: { readonly offers: readonly Offer[] } }
+  | {
+      readonly type: 'OFFERS'
+      readonly offers: { readonly offers?: readonly Offer[]; readonly compact?: CompactOffers }
+    }
   | { readonly type: 'UPDATE'; readonly update: { readonly status: TaskStatus } }
   | { readonly type: 'ERROR'; readonly error: { readonly message: string } }
 
@@ -123,14 +135,24 @@ export async function subscribeOn(
   const framework_id = { value: id }
   let isEnding = false
   const send = (type: string, fields: object) => channel.send({ type, framework_id, ...fields })
-  const withOffers = (offers: readonly Offer[], refuse_seconds: number) => ({
-    offer_ids: offers.map((offer) => offer.id),
+  const cache = new OfferCache<AgentPart, AllocationPart, Offer>({
+    agent: (part) => part,
+    allocation: (part) => part,
+    offer: (value, agent, allocation) =>
+      Object.assign({ id: { value }, framework_id }, agent, allocation),
+  })
+  let idPrefix: string | undefined
+  const withOffers = (offers: readonly Offer[], refuse_seconds: number, prefix?: string) => ({
+    ...shortenIds(
+      offers.map((offer) => offer.id),
+      prefix,
+    ),
     filters: { refuse_seconds },
   })
   const scheduler: LightScheduler = {
     id,
     decline: (offers, refuseSeconds) =>
-      send('DECLINE', { decline: withOffers(offers, refuseSeconds) }),
+      send('DECLINE', { decline: withOffers(offers, refuseSeconds, idPrefix) }),
     accept: (offers, operations, refuseSeconds) =>
       send('ACCEPT', { accept: { ...withOffers(offers, refuseSeconds), operations } }),
     suppress: () => send('SUPPRESS', { suppress: {} }),
@@ -144,8 +166,13 @@ export async function subscribeOn(
   }
   const hear = (event: LightEvent, bytes: number) => {
     try {
-      if (event.type === 'OFFERS') events.offers?.(event.offers.offers, scheduler, bytes)
-      else if (event.type === 'UPDATE') {
+      if (event.type === 'OFFERS') {
+        const { compact } = event.offers
+        const offers = compact ? cache.read(compact) : event.offers.offers
+        if (offers === undefined) throw new BenchError(`${id}: an event with offers was lost`)
+        idPrefix = compact?.id_prefix
+        events.offers?.(offers, scheduler, bytes)
+      } else if (event.type === 'UPDATE') {
         const { status } = event.update
         events.update?.(status, scheduler)
         const { agent_id, task_id, uuid } = status
@@ -164,7 +191,8 @@ export async function subscribeOn(
       { type: 'GPU_RESOURCES' },
     ],
   }
-  const call = { type: 'SUBSCRIBE', framework_id, subscribe: { framework_info } }
+  const subscribe = { framework_info, ...(events.isCompact && { compact_offers: {} }) }
+  const call = { type: 'SUBSCRIBE', framework_id, subscribe }
   await channel.subscribe(call, hear, failed)
   return scheduler
 }

@@ -132,7 +132,7 @@ export async function countAgents(nats: NatsConnection, cluster = defaultCluster
 }
 
 /** Number of agents that one process simulates. */
-const agentsPerProcess = 5000
+export const agentsPerProcess = 5000
 
 export interface SimulatedCluster {
   readonly agents: number

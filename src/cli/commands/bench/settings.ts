@@ -51,7 +51,7 @@ const ofMaster = {
   agents: list('number of simulated agents, up to 50k', '1k'),
   frameworks: list('number of frameworks, up to 1k', '1'),
   transport: list(
-    'how frameworks reach the master: nats, nats-json, or HTTP with json or protobuf',
+    'how frameworks reach the master: nats, nats-compact, nats-json, or HTTP with json or protobuf',
     'nats',
   ),
   interval: list("the master's allocation interval", '10ms'),
