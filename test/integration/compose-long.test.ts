@@ -129,6 +129,139 @@ onHost('a folder is the live one, and an orphan goes without its data', slow, as
   assert.is(await run('cat in/done'), 'page\n')
 })
 
+/** It answers a datagram with the address of its sender, and logs that of each request. */
+const diary = (version: number, exitCode = 0) => `
+name: diary
+services:
+  web:
+    image: guestbook-web:1
+    user: root
+    stop_grace_period: 1s
+    deploy: { update_config: { monitor: 0s } }
+    environment: { VERSION: "v${version}" }
+    entrypoint:
+      - python3
+      - -uc
+      - |
+        import http.server, os, socket, threading
+        print('this is', os.environ['VERSION'])
+        threading.Thread(target=http.server.HTTPServer(('', 80), http.server.SimpleHTTPRequestHandler).serve_forever).start()
+        udp = socket.socket(type=socket.SOCK_DGRAM)
+        udp.bind(('', 53))
+        while True:
+          _, client = udp.recvfrom(100)
+          udp.sendto(client[0].encode(), client)
+    ports: ["8081:80", "8053:53/udp"]
+    volumes: ["pages:/pages", "./notes:/notes"]
+  check:
+    image: guestbook-web:1
+    user: root
+    restart: "no"
+    environment: { VERSION: "v${version}" }
+    entrypoint: [python3, -c, "print('checked'); open('/marks/${exitCode}', 'w'); exit(${exitCode})"]
+    volumes: ["marks:/marks"]
+volumes:
+  pages: { x-meseta: { size: 16M } }
+  marks: { x-meseta: { size: 16M } }
+`
+const inDiary = (line: string, input = '') =>
+  hosts.all[0].run(`mkdir -p /srv/diary; cd /srv/diary; ${line}`, input)
+const inWeb = (code: string, flags = '') =>
+  inDiary(`meseta service exec diary/web ${flags} -- python3 -c "${code}"`)
+
+onHost('a script waits for a service that runs once, as for a job', slow, async () => {
+  await inDiary('meseta apply -f -', diary(1))
+  assert.is(
+    JSON.parse(await inDiary('meseta job wait diary/check -o json 2>/dev/null'))[0].state,
+    'finished',
+  )
+  assert.is(await inDiary('meseta job logs diary/check'), 'checked\n')
+  await inDiary('meseta apply -f -', diary(1, 7))
+  assert.is((await hosts.all[0].try('meseta job wait diary/check')).code, 7)
+})
+
+onHost('a program behind a published port sees the address of its client', slow, async () => {
+  await inDiary('ip address add 192.0.2.9/32 dev lo')
+  const ask = `perl -MIO::Socket::INET -e 'alarm 3; $s = IO::Socket::INET->new(Proto => "udp", LocalAddr => "192.0.2.9", PeerAddr => "127.0.0.1:8053"); $s->send("?"); $s->recv($a, 99); print $a'`
+  await soon('the address over UDP', async () => (await inDiary(ask)) === '192.0.2.9')
+  await inDiary('curl -fsS --interface 192.0.2.9 127.0.0.1:8081/pages/')
+  await soon('the request', async () =>
+    /^192.0.2.9 .*pages/m.test(await inDiary('meseta service logs diary/web --stderr')),
+  )
+})
+
+onHost('a command runs as another user of the container', slow, async () => {
+  await inWeb("open('/etc/passwd', 'a').write('late:x:4321:4322::/late:/bin/sh')")
+  const who = "import os; print(os.getuid(), os.getgid(), os.environ['HOME'])"
+  assert.is(await inWeb(who, '--user late'), '4321 4322 /late\n')
+  assert.match(await inWeb(who, '-u absent').catch(String), 'no user absent')
+})
+
+onHost('the logs of a project have times, and include replaced instances', slow, async () => {
+  const since = new Date().toISOString()
+  await inDiary('meseta apply -f -', diary(2))
+  const versions = async (flags: string) =>
+    String(
+      (await hosts.all[0].try(`meseta service logs ${flags}`)).stdout.match(/(?<=this is )v\d/g),
+    )
+  await soon('the update', async () => (await versions('diary')) === 'v2')
+  assert.is(await versions('diary/ --replaced'), 'v1,v2')
+  assert.is(await versions(`diary/web --all --since ${since}`), 'v2')
+  await inDiary('meseta job wait diary/check')
+  const timed = await inDiary('meseta service logs diary/ -t')
+  assert.match(timed, /^diary~check-0-\w+ +stdout \| \S+Z checked$/m)
+  assert.ok(/(\S+) this is v2/.exec(timed)[1] >= since)
+})
+
+onHost('a project is saved and restored, and the save names what it lacks', slow, async () => {
+  await inWeb("open('/pages/one', 'w').write('dear diary')")
+  const saved = await inDiary('meseta service save diary --file diary.tar 2>&1')
+  assert.match(saved, /diary\/web at \/notes is not saved, because it is \/srv\/diary\/notes/)
+  assert.is(
+    await inDiary('tar tf diary.tar | sort | xargs'),
+    'check-0.tar meseta-project.json web-0.tar\n',
+  )
+  await soon('the instance', () => inWeb("open('/pages/one', 'w').write('spoilt'); print()"))
+  const refusal = (line: string) => inDiary(`meseta service restore ${line}`).catch(String)
+  assert.match(
+    await refusal('diary/ --file diary.tar'),
+    'this replaces the data of the project diary',
+  )
+  assert.match(await refusal('diary/web --file diary.tar --yes'), 'the file of a whole project')
+  await inDiary('head -c -2048 diary.tar >cut.tar')
+  assert.match(await refusal('diary/ --file cut.tar --yes'), 'is cut off')
+  await inDiary('meseta service restore diary/ --file diary.tar --yes')
+  await soon(
+    'the page',
+    async () => (await inDiary('curl -fsS 127.0.0.1:8081/pages/one')) === 'dear diary',
+  )
+  await inDiary('meseta remove -f - --volumes --yes', diary(2))
+})
+
+onHost(
+  'a service of root renames into its storage, or lets another user write there',
+  slow,
+  async () => {
+    const asNobody = 'setpriv --reuid=65534 --regid=65534 --clear-groups'
+    const commands = {
+      renames: `touch new; perl -e 'rename "new", "data/rows" or die' && echo done`,
+      drops: `chown nobody data; ${asNobody} touch data/rows && echo done`,
+      unannounced: `perl -e '$< = $> = 65534; opendir D, "$ENV{MESOS_SANDBOX}/data" or die' && echo done`,
+    }
+    const service = Object.fromEntries(
+      Object.entries(commands).map(([name, command]) => [
+        name,
+        { command, storage: 16, restart: 'on-failure' },
+      ]),
+    )
+    await hosts.all[0].write('/srv/diary/storage.json', JSON.stringify({ service }))
+    await inDiary('meseta apply -f storage.json')
+    for (const name of Object.keys(commands))
+      assert.is(await inDiary(`meseta job wait ${name} && meseta job logs ${name}`), 'done\n')
+    await inDiary('meseta remove -f storage.json --volumes --yes')
+  },
+)
+
 const cache = (name: string) => `
 services:
   ${name}: { image: "redis:7", stop_grace_period: 1s, volumes: ["./rows:/rows"] }
