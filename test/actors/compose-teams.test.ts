@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
 import { readFiles } from '../../src/cli/commands/apply.ts'
+import { withRootImages } from '../../src/cli/commands/team/settings.ts'
 import { allCapabilities } from '../../src/containers/images/index.ts'
 import { applyApplication, planApplication } from '../../src/submit/compose/deploying.ts'
 import { resolveWorkload } from '../../src/submit/names.ts'
@@ -92,6 +93,18 @@ test('services keep their users when the team gains root, until the file names a
   assert.equal([await userOf('backup'), await userOf('web')], ['team-shop', 'none in the image'])
   await apply(service('db', `${rows}, user: root`))
   assert.is(await userOf('db'), 'root in the image')
+  await w.stop()
+})
+
+test('a team learns of the one setting that images such as nginx need, until it has that', async () => {
+  const { w, setTeam, plan } = await member()
+  const advice = /nginx and s6.* one of web does.*"meseta team set shop --root-images"/
+  const notesOf = async () => (await plan(service('web') + service('app', 'user: team-shop'))).notes
+  assert.match(await notesOf(), advice)
+  await setTeam({ users: ['root'] })
+  assert.match(await notesOf(), advice)
+  await setTeam(withRootImages({}, undefined))
+  assert.not.match(await notesOf(), advice)
   await w.stop()
 })
 

@@ -56,6 +56,7 @@ export function withUsers(
   const unnamed = entries.filter(({ task }) => task.user === undefined)
   if (!rules.mayUseRoot) checkWithoutRoot(entries, unnamed, rules, notes)
   else if (rules.team !== undefined) keepTeamUser(unnamed, rules.team, rules, notes)
+  if (rules.team !== undefined) warnOfLimitedRoot(entries, rules.team, rules.mayUseRoot, notes)
   for (const { task, before } of entries) {
     // The image may have other ids for the name than it had so far.
     const wasPlain = before?.user === task.user && before?.image_user === undefined
@@ -63,6 +64,26 @@ export function withUsers(
     if (isPlain || !rules.mayUseRoot) delete task.image_user
   }
   return result
+}
+
+/** Images that start as root need these to give their files to another user, and to become that user. */
+const capabilitiesToSwitch = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'SETGID', 'SETUID']
+
+/** The cluster cannot refuse such an image, which only fails when its program lacks a permission. */
+function warnOfLimitedRoot(
+  entries: readonly Entry[],
+  team: Team,
+  mayUseRoot: boolean,
+  notes: Notes,
+): void {
+  if (mayUseRoot && capabilitiesToSwitch.every((name) => team.capabilities.includes(name))) return
+  const added = entries.filter(
+    ({ task, before }) => !before && /^(?:root|0)(?::|$)/.test(task.user ?? 'root'),
+  )
+  if (added.length > 0)
+    notes.note(
+      `An image that must start as root, such as the usual ones of nginx and s6, fails here for lack of permissions. If one of ${namesOf(added)} does, ask an administrator for "meseta team set ${team.name} --root-images".`,
+    )
 }
 
 function tasksByName(document: Document): Map<string, Identity> {
