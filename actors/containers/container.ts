@@ -59,6 +59,8 @@ export interface Container {
   plan: Plan
   /** Its own networks and addresses. */
   networks: readonly NetworkInfo[] | undefined
+  /** Of its images, unless it was recovered. */
+  digests?: LaunchInfo['digests']
   /** It exceeded this limit, and must end. */
   limitation: Limitation | undefined
   /** Set while its isolators prepare it. After an abort it does not start. */
@@ -164,6 +166,7 @@ function start(
   program: Program,
   {
     image,
+    digests,
     relativeMounts = [],
     storage = [],
     hostPaths = [],
@@ -179,6 +182,7 @@ function start(
 ): void {
   const { ports } = cx
   container.networks = networks
+  container.digests = digests
   cx.job(
     async () => {
       const { run, support } = container

@@ -9,6 +9,7 @@
 
 import type { Result } from '../../protocol/result.ts'
 import type { NetworkInfo } from '../../protocol/v1/container.ts'
+import type { ImageDigest } from '../../protocol/v1/resources.ts'
 import type { ResourceStatistics } from '../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { UnpackedImage } from '../../src/containers/images/index.ts'
@@ -38,6 +39,8 @@ export interface IsolatorContext {
 export interface LaunchInfo extends Partial<SpawnOptions> {
   /** The image to run in. */
   readonly image?: UnpackedImage
+  /** Of that image, and of those that are volumes. */
+  readonly digests?: readonly ImageDigest[]
   /** Volumes that also belong in the working directory of that image. */
   readonly relativeMounts?: readonly RelativeMount[]
   /** The sources of the mounts that are persistent volumes. */

@@ -97,7 +97,7 @@ export const containerOptions = {
     path: true,
   }),
   network_cni_plugins_dir: Type.String({
-    default: '/usr/lib/cni:/opt/cni/bin',
+    default: '/usr/lib/cni:/opt/cni/bin:/usr/libexec/cni',
     description: 'directories of CNI plugins, separated by colons',
     placeholder: 'DIR',
     path: true,

@@ -234,6 +234,7 @@ function report(
         container_id: { value: args.container_id },
         ...(container.pid === undefined ? {} : { executor_pid: container.pid }),
         ...(container.networks && { network_infos: [...container.networks] }),
+        ...(container.digests && { images: [...container.digests] }),
       },
     },
   })

@@ -11,6 +11,7 @@ import { followRemovedTask } from './data/removed-tasks.ts'
 import { followVolumes } from './data/volumes/moved.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { addOffer, dropAgent, dropOffer, onSubscribed } from './placement/place.ts'
+import { followImages } from './services/images.ts'
 import type { SchedulerState } from './state.ts'
 
 const TEAMS_AGAIN_MS = 5000
@@ -107,6 +108,7 @@ export function onStatusUpdate(
   status: TaskStatus,
 ): Promise<void> | undefined {
   const taskId = status.task_id.value
+  followImages(state.services, status)
   // The main task tells what becomes of its init tasks and sidecars.
   if (isPartTaskId(taskId)) return undefined
   const known = state.tasks.get(taskId)

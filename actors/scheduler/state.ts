@@ -8,10 +8,12 @@ import type { JobsState } from './jobs/state.ts'
 import { loginsHook } from './logins/launching.ts'
 import { type LoginMode, Logins } from './logins/list.ts'
 import { Names } from './names/table.ts'
+import { imagesHook } from './placement/launch/images.ts'
 import { createPlacement } from './placement/place.ts'
 import type { PlacementState } from './placement/state.ts'
 import type { Adoption } from './restore/adoption.ts'
 import { secretsHook } from './secrets/launching.ts'
+import { registryLoginHook } from './secrets/registry-login.ts'
 import { loadSecrets, type SecretsState } from './secrets/store.ts'
 import { createServices, type ServicesState } from './services/state.ts'
 import { isRoutedPort, reassignRoutes } from './services/traffic/routing.ts'
@@ -47,7 +49,12 @@ export function createParts(
     scheduleEvaluation(core)
     reassignRoutes(services)
   })
-  const hooks = [secretsHook(secrets), loginsHook({ ...core, logins })]
+  const hooks = [
+    secretsHook(secrets),
+    imagesHook,
+    registryLoginHook(secrets),
+    loginsHook({ ...core, logins }),
+  ]
   const isRouted = (port: number): boolean => isRoutedPort(services, port)
   const placement = createPlacement(core, { data, hooks, isRouted })
   const services = createServices(core, { data, secrets, placement })

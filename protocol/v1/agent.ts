@@ -51,6 +51,7 @@ export const agentFeatures = {
   time_warning: 'a signal before the time limit',
   container_names: 'all_ports, hostname, extra_hosts and dns',
   seccomp: 'the default seccomp filter, and profiles that come with a task',
+  image_digests: 'digests of images, and logins for registries that come with a task',
   device_rules: 'MKNOD and read-only devices in an image',
 } as const
 
@@ -68,6 +69,7 @@ export const declaredFeatures: readonly string[] = [
   'time_warning',
   'storage',
   'seccomp',
+  'image_digests',
 ] satisfies Array<keyof typeof agentFeatures>
 
 /** What an agent says of the features that an option switches on. */

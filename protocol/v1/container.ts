@@ -3,7 +3,7 @@ import Type, { type Static } from 'typebox'
 import { named, Uint32, Uint64 } from '../schema.ts'
 import { ContainerNames } from './container-names.ts'
 import { ContainerId } from './ids.ts'
-import { Image, Labels, Parameter, Volume } from './resources.ts'
+import { Image, ImageDigest, Labels, Parameter, Volume } from './resources.ts'
 
 export const NetworkProtocol = Type.Enum(['IPv4', 'IPv6'], { default: 'IPv4' })
 export type NetworkProtocol = Static<typeof NetworkProtocol>
@@ -256,6 +256,8 @@ const containerStatus = Type.Object({
     Type.Object({ net_cls: Type.Optional(Type.Object({ classid: Type.Optional(Uint32) })) }),
   ),
   executor_pid: Type.Optional(Uint32),
+  /** Meseta only: its image, and those of its volumes. Absent after a restart of the agent. */
+  images: Type.Optional(Type.Array(ImageDigest)),
 })
 export interface ContainerStatus extends Static<typeof containerStatus> {}
 export const ContainerStatus = named<ContainerStatus>('ContainerStatus', containerStatus)

@@ -91,6 +91,13 @@ const secret = Type.Object({
 export interface Secret extends Static<typeof secret> {}
 export const Secret = named<Secret>('Secret', secret)
 
+export const Digest = Type.String({ pattern: '^(sha256|sha512|content):[0-9a-f]{64,128}$' })
+
+const imageDigest = Type.Object({ name: Type.String(), digest: Digest })
+/** Meseta only: one image of a name. */
+export interface ImageDigest extends Static<typeof imageDigest> {}
+export const ImageDigest = named<ImageDigest>('Image.Digest', imageDigest)
+
 const image = Type.Object({
   type: Type.Enum(['APPC', 'DOCKER']),
   appc: Type.Optional(
@@ -109,6 +116,24 @@ const image = Type.Object({
   ),
   /** Absent means true. */
   cached: Type.Optional(Type.Boolean()),
+  /**
+   * Meseta only: the task gets this image, whatever its name stands for now. With `cached: false`,
+   * it does so only while the registry is down.
+   */
+  digest: Type.Optional(Digest),
+  /**
+   * Meseta only. `never`: the task fails unless the agent has the image. `newer`: with `cached: false`,
+   * the stored image also serves if the registry refuses.
+   */
+  pull_policy: Type.Optional(Type.Enum(['never', 'newer'])),
+  /** Meseta only: the image, and then the former ones, outlast other unused images on the agent. */
+  retention: Type.Optional(
+    Type.Object({
+      /** The next launch with this text replaces what this one has retained. */
+      holder: Type.String(),
+      former: Type.Array(ImageDigest, { maxItems: 1000 }),
+    }),
+  ),
 })
 export interface Image extends Static<typeof image> {}
 export const Image = named<Image>('Image', image)

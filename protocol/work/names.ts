@@ -88,3 +88,6 @@ export function inRole<Call extends { readonly type: string }>(
   if (apply_work === undefined) return withName(call, (name) => qualifyName(name, role))
   return { ...call, apply_work: { ...apply_work, work: { role, ...apply_work.work } } }
 }
+
+/** The secret with Docker's `config.json` for the images of its role, and of the roles below it. */
+export const registryLoginSecret = 'registry-login'

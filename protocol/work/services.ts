@@ -4,6 +4,7 @@ import { member } from '../family.ts'
 import { list } from '../paging.ts'
 import { PROXY_ADDRESSES_MAX, Route, ShadowedRoute, UNSERVED_MAX, UnservedPort } from '../routes.ts'
 import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
 import { answered, identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
@@ -98,6 +99,9 @@ const serviceFailure = Type.Object({
 export interface ServiceFailure extends Static<typeof serviceFailure> {}
 export const ServiceFailure = named<ServiceFailure>('Work.Failure', serviceFailure)
 
+/** The digests of a version, by the names of its images. Each is known once an instance has had it. */
+const images = Type.Optional(mapOf(Digest))
+
 /** Schedulers of 0.2.0 give none of these. Times are in seconds since the Unix epoch. */
 const serviceDetails = Type.Object({
   created: Type.Optional(Double),
@@ -109,6 +113,7 @@ const serviceDetails = Type.Object({
   retry_at: Type.Optional(Double),
   /** Numbers of agents on which a waiting instance did not fit: by resource, `ports` or `place`. */
   unfit: Type.Optional(mapOf(Uint32)),
+  images,
 })
 export type ServiceDetails = Static<typeof serviceDetails>
 
@@ -137,6 +142,7 @@ const version = Type.Object({
   created: Double,
   /** The service's whole document. Schedulers of 0.2.0 give only the fields of its tasks. */
   document: Table,
+  images,
   author: Type.Optional(Type.String()),
   /** The secret whose new value has caused it. */
   secret: Type.Optional(Type.String()),
@@ -159,6 +165,31 @@ export const GetVersions = answered(
   'The last versions of a service, oldest first.',
   { get_versions: Type.Object({ name }) },
   { get_versions: Type.Object({ versions: Type.Array(WorkVersion) }) },
+)
+
+const newestImage = Type.Object({
+  name: Type.String(),
+  /** That of the wanted version. */
+  digest: Type.Optional(Type.String()),
+  /** Absent with a problem, and for an archive that only a new instance can read. */
+  newest: Type.Optional(Type.String()),
+  problem: Type.Optional(Type.String()),
+})
+/** What the name of an image stands for now. */
+export interface NewestImage extends Static<typeof newestImage> {}
+export const NewestImage = named<NewestImage>('Work.NewestImage', newestImage)
+
+export const GetNewestImages = answered(
+  'GET_NEWEST_IMAGES',
+  'Has an agent look up the images of a service, which can take two minutes. RESTART_SERVICE takes them.',
+  {
+    get_newest_images: Type.Object({
+      name,
+      /** Default: all whose `pull_policy` is not `never`. */
+      images: Type.Optional(Type.Array(Type.String())),
+    }),
+  },
+  { get_newest_images: Type.Object({ images: Type.Array(NewestImage) }) },
 )
 
 export const RetryService = member(
@@ -226,7 +257,15 @@ export const CancelDeployment = member(
 export const RestartService = member(
   'RESTART_SERVICE',
   'Replaces all instances step by step, as in an update. They get the current image and secrets.',
-  { restart_service: Type.Object({ name, author }), ...identified },
+  {
+    restart_service: Type.Object({
+      name,
+      author,
+      /** Takes these images, and keeps the others. Default: the newest of each name. */
+      images,
+    }),
+    ...identified,
+  },
   Type.Object({}),
 )
 
@@ -322,6 +361,7 @@ export const workServiceCalls = [
   GetServices,
   GetService,
   GetVersions,
+  GetNewestImages,
   GetInstances,
   GetInstancePorts,
   RetryService,

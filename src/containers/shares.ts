@@ -47,9 +47,14 @@ export class Shares {
 
   /**
    * The entries to remove, so that the others fit. The team with the most gives up its least
-   * recently used one. Nobody goes below its share, even if the rest then does not fit.
+   * recently used one.
+   * @param keepsShares nobody goes below its share, even if the rest then does not fit
    */
-  async giveUp<Own extends Entry>(entries: readonly Own[], bytesMax: number): Promise<Own[]> {
+  async giveUp<Own extends Entry>(
+    entries: readonly Own[],
+    bytesMax: number,
+    keepsShares = true,
+  ): Promise<Own[]> {
     const { holders, users } = await this.#read(entries)
     const surplus: Own[] = []
     let total = sumOf(entries)
@@ -59,9 +64,10 @@ export class Shares {
     }
     for (const entry of entries.toSorted((a, b) => a.usedMs - b.usedMs))
       if (total > bytesMax && !entry.isKept && !users.has(entry)) remove(entry)
+    const share = keepsShares ? bytesMax / holders.size : -1
     while (total > bytesMax) {
       const [most] = [...holders.values()]
-        .filter(({ bytes, removable }) => bytes > bytesMax / holders.size && removable.length > 0)
+        .filter(({ bytes, removable }) => bytes > share && removable.length > 0)
         .sort((a, b) => b.bytes - a.bytes)
       const use = most?.removable.shift()
       if (most === undefined || use === undefined) break

@@ -9,6 +9,7 @@ import { timestampWithZone } from '../terminal/times.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
+import { withNewImages } from './images.ts'
 import { type PackedWork, packFiles, sendFiles } from './local-files.ts'
 import {
   explainChanges,
@@ -39,7 +40,8 @@ export async function applyWork(
   // Afterwards, the first new instance may already have taken the room that it needed.
   const explained = rolling.length === 0 ? [] : await explainChanges(client, documents, rolling)
   await sendFiles(client, packed)
-  const changes = await send(client, documents, { plan: false })
+  const sent = await send(client, documents, { plan: false })
+  const changes = await withNewImages(client, documents, sent, localAuthor())
   const warned = changes.map((change) => {
     const { warnings, findings } =
       explained.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
@@ -62,12 +64,12 @@ export async function planWork(
 }
 
 /** @throws CommandError whose details have all refusals */
-export function dryRun(
+export async function dryRun(
   client: ClusterClient,
   { documents, files }: PackedWork,
 ): Promise<AnsweredChange[]> {
   const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
-  return send(client, documents, { plan: true, unsent })
+  return withNewImages(client, documents, await send(client, documents, { plan: true, unsent }))
 }
 
 async function send(

@@ -16,8 +16,6 @@ export interface TaskDescription extends Partial<Omit<TaskDocument, 'limits'>> {
 export interface ContainerAdditions
   extends Pick<ContainerInfo, 'volumes' | 'network_infos' | 'rlimit_info' | 'stdin' | 'tty_info'> {
   readonly isInGroup?: boolean
-  /** The image must not come from the agent's store. */
-  readonly isFresh?: boolean
 }
 
 /** The directory that all tasks of a group see, in each of their sandboxes. */
@@ -40,7 +38,7 @@ export function limitsOf({ limits = {} }: TaskDescription): TaskInfo['limits'] {
 /** Undefined for a plain process. */
 export function containerOf(
   task: TaskDescription,
-  { isInGroup, isFresh, volumes: added = [], ...more }: ContainerAdditions = {},
+  { isInGroup, volumes: added = [], ...more }: ContainerAdditions = {},
 ): ContainerInfo | undefined {
   const { command, args, image, image_user, stop_signal, workdir, output_max } = task
   const rlimit_info = rlimitInfoOf(task)
@@ -51,11 +49,7 @@ export function containerOf(
   }
   const volumes = [...(isInGroup ? sharedVolumes(task) : []), ...volumesOf(task), ...added]
   const fields: Omit<ContainerInfo, 'type'> = {
-    ...(image !== undefined && {
-      mesos: {
-        image: { type: 'DOCKER', docker: { name: image }, ...(isFresh && { cached: false }) },
-      },
-    }),
+    ...(image !== undefined && { mesos: { image: { type: 'DOCKER', docker: { name: image } } } }),
     ...(command === undefined && args !== undefined && { replace_cmd: true }),
     ...(image_user === true && { image_user }),
     ...(stop_signal !== undefined && { stop_signal }),

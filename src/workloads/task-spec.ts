@@ -29,6 +29,7 @@ import { hangTimeout, module } from './module.ts'
 import { networkFields, networkOf, tcpPortNames, validateNetwork } from './network.ts'
 import { place } from './place.ts'
 import { args, stopSignal, workdir } from './process-spec.ts'
+import { pullPolicy } from './pull-policy.ts'
 import { PATH_IN_IMAGE, partStorage, type Storage } from './storage.ts'
 import { files, validateFiles } from './task-files.ts'
 import { withShortForm } from './traffic.ts'
@@ -359,4 +360,6 @@ export const handling = {
   place,
   /** Time between SIGTERM and SIGKILL; default: that of the agent. */
   kill_grace: optional(duration()),
+  /** When to look for a newer image of a name; default `missing`. */
+  pull_policy: optional(pullPolicy),
 }

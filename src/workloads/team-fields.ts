@@ -142,6 +142,7 @@ const instance = {
   place: { spread: free, on: free, not_on: free, max_per: free, same_host: free },
   // The masters bound it where another team waits.
   kill_grace: free,
+  pull_policy: free,
 } as const
 
 const route = {

@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { InspectImage } from '../../protocol/image-inspection.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { schedulerCalls } from '../../protocol/scheduler.ts'
 import { volumeCopyCalls } from '../../protocol/volume-copies.ts'
@@ -107,7 +108,11 @@ test('every role, subject, call and route that the product declares has a row', 
   assertRows('subjects', single, Object.keys(table.subjectRows()))
   assertRows('calls of masters', namesOf(masterCalls), Object.keys(table.masterCallRows))
   assertRows('calls of agents', namesOf(agentCalls), Object.keys(table.agentCallRows))
-  assertRows('copies of volumes', namesOf(volumeCopyCalls), Object.keys(table.volumeCopyCallRows))
+  assertRows(
+    "the scheduler's calls to agents",
+    namesOf([...volumeCopyCalls, InspectImage]),
+    Object.keys(table.volumeCopyCallRows),
+  )
   assertRows('calls of the scheduler', namesOf(workCalls), Object.keys(table.workCallRows))
   assertRows('calls of frameworks', namesOf(schedulerCalls), Object.keys(table.frameworkCallRows))
   assertRowsOfGateway()

@@ -62,12 +62,26 @@ if (!hasImages) {
 
   test("root's own logins are not used, with or without a given file", slow, async () => {
     for (const given of [undefined, { auths: authsFor('registry.example.com') }])
-      assert.match(await pull(given), 'only the logins of its option --docker-config')
+      assert.match(
+        await pull(given),
+        /There is no login .* secret set registry-login.* --docker-config/,
+      )
   })
 
   test('a given login is used, also from a helper that the file names', slow, async () => {
-    for (const given of [{ auths: authsFor(host) }, { credHelpers: { [host]: 'test' } }])
-      assert.match(await pull(given), '"command":["private"]')
+    const forms = [
+      { auths: authsFor(host) },
+      { auths: authsFor(`https://${host}/v2/`) },
+      { auths: { [host]: { username: 'admin', password: 'secret' } } },
+      { credHelpers: { [host]: 'test' }, credsStore: 'absent' },
+      { auths: { [host]: {} }, credsStore: 'test' },
+      { auths: authsFor(host), credsStore: 'absent' },
+    ]
+    for (const given of forms) assert.match(await pull(given), '"command":["private"]')
+  })
+
+  test('a helper that is missing is named', slow, async () => {
+    assert.match(await pull({ credsStore: 'absent' }), 'has no program docker-credential-absent')
   })
 }
 

@@ -176,6 +176,11 @@ export const volumeCopyCallRows: Calls = {
   COPY_VOLUMES: ['changes', 'admin', ofCopy({ piece: 0 })],
   SWITCH_VOLUMES: ['changes', 'admin', ofCopy({ volumes: {} })],
   CLOSE_VOLUMES: ['changes', 'admin', ofCopy()],
+  INSPECT_IMAGE: [
+    'changes',
+    'admin',
+    () => ({ image: { type: 'DOCKER' }, task: { id: 'absent' } }),
+  ],
 }
 
 const level = () => ({ level: 0, duration: { nanoseconds: 1e6 } })
@@ -217,6 +222,7 @@ export const workCallRows: Calls = {
   GET_JOBS: ['reads', 'hide'],
   GET_SERVICE: ['reads', 'hide', named({ name: confidential })],
   GET_VERSIONS: ['reads', 'hide or deny', named()],
+  GET_NEWEST_IMAGES: ['reads', 'hide or deny', named()],
   GET_INSTANCES: ['reads', 'hide', named({ name: confidential })],
   GET_STORAGE: ['reads', 'hide or deny', named()],
   GET_JOB: ['reads', 'hide', named({ name: confidential })],

@@ -79,16 +79,22 @@ export const mediaTypes = {
 export class StaticRegistry {
   readonly folder: string
   readonly #types: typeof mediaTypes.oci
+  readonly #level: number
   readonly #packed = new Map<string, { readonly diffId: string; readonly bytes: Uint8Array }>()
   static readonly manifestType = mediaTypes.oci.manifest
 
-  constructor(root = temporaryDirectory('registry'), types = mediaTypes.oci) {
+  /** @param level of gzip. Usually, compression would only cost time */
+  constructor(root = temporaryDirectory('registry'), types = mediaTypes.oci, level = 0) {
+    this.#level = level
     this.folder = join(root, 'v2')
     this.#types = types
   }
 
-  /** @param image as in `library/redis:7` */
-  add(image: string, config: object, folders: readonly string[]): void {
+  /**
+   * Returns its digest.
+   * @param image as in `library/redis:7`
+   */
+  add(image: string, config: object, folders: readonly string[]): string {
     const [name = '', tag = ''] = image.split(':')
     const blob = (mediaType: string, bytes: string | Uint8Array) => {
       const digest = digestOf(bytes)
@@ -107,15 +113,25 @@ export class StaticRegistry {
       ),
       layers: layers.map(({ bytes }) => blob(this.#types.layer, bytes)),
     }
-    write(join(this.folder, name, 'manifests', tag), JSON.stringify(manifest))
+    return this.addManifest(name, tag, manifest)
+  }
+
+  /** Returns its digest. */
+  addManifest(name: string, tag: string, manifest: object): string {
+    const text = JSON.stringify(manifest)
+    for (const each of [tag, digestOf(text)])
+      write(join(this.folder, name, 'manifests', each), text)
     write(join(this.folder, 'index.html'), '')
+    return digestOf(text)
   }
 
   #pack(folder: string) {
     if (!this.#packed.has(folder)) {
       const tar = execFileSync('tar', ['-c', '-C', folder, '.'], { maxBuffer: 2 ** 30 })
-      // Compression would only cost time.
-      this.#packed.set(folder, { diffId: digestOf(tar), bytes: gzipSync(tar, { level: 0 }) })
+      this.#packed.set(folder, {
+        diffId: digestOf(tar),
+        bytes: gzipSync(tar, { level: this.#level }),
+      })
     }
     return this.#packed.get(folder)!
   }

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
-import { cacheFile, unpackCommand } from '../../src/containers/images/index.ts'
+import { cacheFile, scopesOf, unpackCommand } from '../../src/containers/images/index.ts'
 import { temporaryDirectory } from './temp.ts'
 
 type Data = string | Uint8Array
@@ -47,10 +47,11 @@ export function image(layers: readonly Data[], contents = layers) {
 }
 
 /** The unpacked image, or the reason for a refusal. */
-export async function unpacked(path: string, store: string, more: object = {}) {
-  const known = await cacheFile(store, path, systemDisk)
+export async function unpacked(path: string, store: string, more: object = {}, login?: string) {
+  const [scope] = scopesOf({ path, store, ...more })
+  const known = await cacheFile(store, path, systemDisk, scope)
   const job = { path, known, store, fresh: false, logins: '', bytesMax: 1e9, container: 'new' }
-  const { command, args, ...options } = unpackCommand({ ...job, ...more }, {})
+  const { command, args, ...options } = unpackCommand({ ...job, ...more }, {}, login)
   const [isFailed, output] = await new Promise<[boolean, string]>((resolve) =>
     execFile(command, args, options, (error, stdout) => resolve([error !== null, stdout])),
   )

@@ -1,4 +1,4 @@
-/** An image registry on loopback with one image. */
+/** Image registries on loopback. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -61,4 +61,29 @@ export async function registryWith(archive: string, login?: string): Promise<Reg
       server.close()
     },
   }
+}
+
+/** Serves the folder of a `StaticRegistry`, whose images may change meanwhile. */
+export async function serveRegistry(folder: string, login?: string) {
+  const blobs: string[] = []
+  const server = createServer(({ url = '', headers }, response) => {
+    const path = join(folder, url.replace(/^\/v2\/$/, '/v2/index.html').slice('/v2'.length))
+    if (login !== undefined && headers.authorization !== `Basic ${btoa(login)}`) {
+      response.writeHead(401, { 'www-authenticate': 'Basic realm="private"' })
+      response.end('{"errors":[{"code":"UNAUTHORIZED","message":"authentication required"}]}')
+    } else if (!existsSync(path)) response.writeHead(404).end()
+    else {
+      const data = readFileSync(path)
+      if (url.includes('/blobs/')) blobs.push(url.split('/').at(-1)!)
+      const type = url.includes('/manifests/') ? JSON.parse(`${data}`).mediaType : 'text/plain'
+      response.writeHead(200, { 'content-type': type }).end(data)
+    }
+  })
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const close = () => {
+    server.close()
+    server.closeAllConnections()
+  }
+  /** `blobs` has the digest of each one that it has sent. */
+  return { host: `127.0.0.1:${(server.address() as AddressInfo).port}`, blobs, close }
 }

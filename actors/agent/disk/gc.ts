@@ -1,10 +1,11 @@
 /**
  * Removes the sandboxes of ended executors after `gc_delay`, or earlier if the disk fills up: first
- * their downloads, then the oldest sandboxes until there is room. Also removes the directories of
+ * unused images, then their downloads, then the oldest sandboxes until there is room. Also removes the directories of
  * executors and frameworks when nothing in them is used or kept any more. Never touches directories
  * of live or pending executors.
  */
 import { basename, dirname } from 'node:path'
+import { evictableBytes, makeRoom, steps } from '../../../src/containers/images/index.ts'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
 import { closedMode, unlistedMode } from '../../containers/index.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
@@ -96,7 +97,7 @@ function prune(state: AgentState, cx: Context, most = 0): void {
   const rest = () => awaitRound(state, cx)
   const next = () => prune(state, cx, Math.max(1, 2 * most))
   cx.job(
-    () => disk.space(options.work_dir),
+    () => spaceWithoutImages(state, disk, cx.ports.clock.now()),
     (space) => {
       // A file system that reports no size is not full.
       const { total, free } = space.ok ? space.value : { total: 0, free: 0 }
@@ -121,6 +122,22 @@ function prune(state: AgentState, cx: Context, most = 0): void {
       )
     },
   )
+}
+
+/** Removes unused images before the headroom is reached. Those that stay count as free space. */
+async function spaceWithoutImages({ options, support }: AgentState, disk: Disk, nowMs: number) {
+  const { store } = support.images
+  const space = await disk.space(options.work_dir)
+  if ((await disk.stat(store)) === undefined) return space
+  const headroom = space.total * options.gc_disk_headroom
+  try {
+    await makeRoom(store, [1.5 * headroom, headroom], disk, nowMs)
+    const { total, free } = await disk.space(options.work_dir)
+    return { total, free: free + (await evictableBytes(store, steps.former, disk, nowMs)) }
+  } catch {
+    // The sandboxes can still make room.
+    return space
+  }
 }
 
 async function removeAllDownloads(disk: Disk, due: readonly Due[]): Promise<void> {

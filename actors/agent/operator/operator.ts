@@ -5,6 +5,7 @@
  */
 
 import { type Person, personOf } from '../../../protocol/audit.ts'
+import { InspectImage, validateInspection } from '../../../protocol/image-inspection.ts'
 import {
   decode,
   errorReply,
@@ -16,6 +17,7 @@ import {
   type Result,
   subjects,
 } from '../../../protocol/index.ts'
+import type { Payload } from '../../../protocol/message.ts'
 import { err } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import {
@@ -24,7 +26,7 @@ import {
   volumeCopyCalls,
 } from '../../../protocol/volume-copies.ts'
 import { directoryProof } from '../../../src/base/directory-proof.ts'
-import { Slots } from '../../../src/base/fair.ts'
+import { Slots, wholeShare } from '../../../src/base/fair.ts'
 import { answerList, continueList, encodeAnswer, noLists } from '../../../src/paging/index.ts'
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
 import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'
@@ -38,7 +40,7 @@ import { type AgentState, agentId } from '../state.ts'
 import { containersOf } from './containers.ts'
 import { listFiles, locateIn, readFile } from './files.ts'
 import { followFile, noFollowers, wakeFollowers } from './follow.ts'
-import { prune } from './images.ts'
+import { inspect, prune } from './images.ts'
 import { type ContainerCall, callContainer } from './launched/calls.ts'
 import { agentMetrics } from './metrics.ts'
 import { sandboxesOf } from './sandboxes.ts'
@@ -72,6 +74,7 @@ export function listen(state: AgentState, cx: Context): void {
   const copies: Copies = new Map()
   const audit = auditOfAgent(state, cx)
   const files = new Slots(filesMax)
+  const inspections = new Slots(filesMax)
   const subject = subjects(cx.cluster).agentCall(agentId(state))
   const isEarly = state.phase === 'RECOVERING'
   cx.subscribe(subject, (delivery) => {
@@ -91,6 +94,16 @@ export function listen(state: AgentState, cx: Context): void {
     if (isCopyCall(call)) {
       if (caller === undefined) return callCopy(state, copies, call, cx, respond)
       return respond(fail('DENIED', { principal: caller, action: 'copy volumes' }))
+    }
+    if (call.type === 'INSPECT_IMAGE') {
+      if (caller !== undefined)
+        return respond(fail('DENIED', { principal: caller, action: 'inspect images' }))
+      const free = inspections.take(wholeShare)
+      if (free === undefined) return respond(ok({ problem: 'its agent is busy with other images' }))
+      return cx.job(
+        () => inspect(state, call, cx.ports).finally(free),
+        (outcome) => respond(outcome.ok ? outcome : ok({ problem: outcome.error.message })),
+      )
     }
     const unknown = admitLogin(state, caller, delivery.callerTags, cx)
     if (unknown === undefined && 'page_token' in call)
@@ -143,8 +156,10 @@ function isCopyCall(call: unknown): call is VolumeCopyCall {
   return volumeCopyCalls.some(({ name }) => name === (call as { type?: unknown } | null)?.type)
 }
 
+type Inspection = Payload<typeof InspectImage> & { readonly type: 'INSPECT_IMAGE' }
+
 interface Parsed {
-  readonly call: operator.AgentCall | VolumeCopyCall
+  readonly call: operator.AgentCall | VolumeCopyCall | Inspection
   /** The caller, or the client that a node calls for. */
   readonly person: Person
 }
@@ -153,7 +168,9 @@ function parse({ data, caller }: Delivery): Result<Parsed, Failure> {
   const decoded = decode(data)
   if (!decoded.ok) return fail('INVALID_MESSAGE', { problem: decoded.error })
   const { value } = decoded.value
-  const call = isCopyCall(value) ? validateVolumeCopyCall(value) : operator.validateAgentCall(value)
+  const isInspection = (value as { type?: unknown } | null)?.type === InspectImage.name
+  const validateOther = isInspection ? validateInspection : operator.validateAgentCall
+  const call = isCopyCall(value) ? validateVolumeCopyCall(value) : validateOther(value)
   const person = personOf(caller ?? forPrincipalOf(value), value)
   return call.ok ? ok({ call: seal(call.value), person }) : call
 }

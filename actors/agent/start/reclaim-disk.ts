@@ -1,11 +1,12 @@
 /**
- * Frees space on a full disk by removing the contents of ended tasks' sandboxes, oldest first,
+ * Frees space on a full disk by removing unused images, and then the contents of ended tasks' sandboxes, oldest first,
  * until there is enough. It relies only on the records of their processes, because the agent's
  * store may not open on a full disk. The records stay, since a status may not have been written
  * yet.
  */
 import { dirname } from 'node:path'
 import { mebibyte } from '../../../src/base/bytes.ts'
+import { makeRoom } from '../../../src/containers/images/index.ts'
 import { type Disk, type Ports, parseIdentity, recordSuffixes } from '../../../src/runtime/index.ts'
 import { agentPath } from '../disk/paths.ts'
 
@@ -27,6 +28,9 @@ export async function reclaimDisk(workDir: string, ports: Ports): Promise<boolea
     const { total, free, freeInodes = inodesWanted } = await disk.space(workDir)
     return free >= wantedOf(total) && freeInodes >= inodesWanted
   }
+  if (await isEnough()) return true
+  const wanted = wantedOf((await disk.space(workDir)).total)
+  await makeRoom(`${workDir}/images`, [wanted, wanted], disk, ports.clock.now())
   if (await isEnough()) return true
   for (const path of await oldestFirst(disk, workDir)) {
     if (!(await hasEnded(path, ports))) continue

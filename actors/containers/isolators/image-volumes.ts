@@ -4,6 +4,7 @@
  */
 import { basename } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
+import type { UnpackedImage } from '../../../src/containers/images/index.ts'
 import type { Mount, Ports } from '../../../src/runtime/index.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
@@ -28,12 +29,12 @@ const script = `cd "$1" && ${mountLayers} whole`
 
 export const imageVolumes: Isolator<readonly ImageVolume[]> = {
   name: 'image-volumes',
-  plan({ container }, support, run) {
+  plan(containerConfig, support, run) {
     const all: ImageVolume[] = []
-    for (const volume of container?.volumes ?? []) {
+    for (const volume of containerConfig.container?.volumes ?? []) {
       if (volume.image === undefined) continue
       const target = targetOf(volume, run.sandbox)
-      const image = planImage(volume.image, userOf(run, all.length), support, run)
+      const image = planImage(volume.image, userOf(run, all.length), containerConfig, support)
       const problem = featureRefusal('mounts', support.missing)
       const name = `the volume '${volume.container_path}'`
       if (!target.ok) return err(`${name} ${target.error}`)
@@ -43,7 +44,7 @@ export const imageVolumes: Isolator<readonly ImageVolume[]> = {
     }
     return ok(all.length === 0 ? undefined : all)
   },
-  async prepare(all, context) {
+  async prepare(all, context, before) {
     const { run, containerConfig, user, ports } = context
     const { disk } = ports
     const folders = {
@@ -54,12 +55,23 @@ export const imageVolumes: Isolator<readonly ImageVolume[]> = {
     }
     const hasImage = containerConfig.container?.mesos?.image !== undefined
     const mounts: Mount[] = []
+    const digests = [...(before.digests ?? [])]
+    const images = (containerConfig.container?.volumes ?? []).flatMap(({ image }) => image ?? [])
     for (const [index, volume] of all.entries()) {
-      const source = await mount(volume, index, context)
+      const wanted = images[index]!
+      const image = await provisionImage(
+        wanted,
+        volume,
+        `${program}-${index}`,
+        userOf(run, index),
+        context,
+      )
+      digests.push({ name: wanted.docker?.name ?? '', digest: image.digest })
+      const source = await mount(image, index, context)
       await makeTarget(volume.target, true, folders, hasImage)
       mounts.push({ source, target: volume.target, readOnly: volume.readOnly })
     }
-    return { mounts }
+    return { mounts, digests }
   },
   async destroy(all, run, ports) {
     for (const [index, volume] of all.entries()) {
@@ -84,12 +96,11 @@ export function isImageVolume(source: string, run: ContainerPaths): boolean {
 
 /** Returns the path of the complete image. */
 async function mount(
-  volume: ImageVolume,
+  image: UnpackedImage,
   index: number,
   context: IsolatorContext,
 ): Promise<string> {
   const { run, ports } = context
-  const image = await provisionImage(volume, `${program}-${index}`, userOf(run, index), context)
   const folder = folderOf(run, index)
   for (const name of ['layers', 'upper', 'work', 'whole'])
     await ports.disk.makeDirectory(`${folder}/${name}`)

@@ -9,46 +9,55 @@ import type { Image } from '../../../protocol/v1/resources.ts'
 import {
   cacheFile,
   filesOf,
-  findCachedImage,
+  findImage,
+  type ImageRequest,
   imageSource,
+  readByDigest,
+  renewRetention,
+  retain,
+  retentionFile,
+  scopesOf,
   type UnpackedImage,
   unpackCommand,
 } from '../../../src/containers/images/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
-import { teamOf } from '../config.ts'
+import { type ContainerConfig, teamOf } from '../config.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { HostSupport } from '../host/support.ts'
 import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-mounts.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { destroyProgram, runProgram } from '../programs.ts'
+import { secretText } from './secrets.ts'
 
 /** An image that a container uses. */
 export interface ImageConfig {
-  /** `docker://NAME` in a registry, or a path on the host. */
-  readonly path: string
-  /** Whether to pull the image again. */
-  readonly fresh?: boolean
   /** Directory to be removed with the container. */
   readonly files: readonly string[]
+  /** File that keeps the image in the store for a while after the container. */
+  readonly retention?: string
 }
 
 /**
  * The pull of each image that is under way, and its failure if that applies to every task. Others
  * of the same team wait for it. Those of another team do not, as it may be far back in its queue.
  */
-const pendingPulls = new Map<string, Promise<Error | 'done' | 'dropped'>>()
+const pendingPulls = new Map<string, Promise<Error | UnpackedImage | 'dropped'>>()
 
 export const image: Isolator<ImageConfig> = {
   name: 'image',
-  plan({ container }, support, run) {
-    const wanted = container?.mesos?.image
-    return wanted === undefined ? ok(undefined) : planImage(wanted, nameFor(run), support, run)
+  plan(containerConfig, support, run) {
+    const wanted = containerConfig.container?.mesos?.image
+    return wanted === undefined
+      ? ok(undefined)
+      : planImage(wanted, nameFor(run), containerConfig, support)
   },
   async prepare(config, context) {
-    const image = await provisionImage(config, program, nameFor(context.run), context)
+    const wanted = context.containerConfig.container?.mesos?.image as Image
+    const image = await provisionImage(wanted, config, program, nameFor(context.run), context)
     const mountPoints = await makeMountPoints(context.support.images.store, context.ports.disk)
-    return { image: { ...image, layers: [mountPoints, ...image.layers] } }
+    const digests = [{ name: wanted.docker?.name ?? '', digest: image.digest }]
+    return { image: { ...image, layers: [mountPoints, ...image.layers] }, digests }
   },
   async destroy(config, run, ports) {
     await releaseImage(config, program, run, ports)
@@ -79,26 +88,51 @@ function nameFor({ sandbox }: ContainerPaths): string {
 
 /** @param user the name under which the store records the use */
 export function planImage(
-  { type, docker, cached }: Image,
+  { type, docker, retention }: Image,
   user: string,
+  containerConfig: ContainerConfig,
   { missing, images }: HostSupport,
-  run: ContainerPaths,
 ): Result<ImageConfig> {
   const name = docker?.name ?? ''
   if (type !== 'DOCKER' || name === '') return err('the image has no docker.name')
-  if (docker?.config !== undefined || docker?.credential !== undefined)
-    return err('logins for registries are set on the agent, by its option docker_config')
+  if (docker?.credential !== undefined)
+    return err(
+      "a login for a registry belongs into docker.config, or the agent's option docker_config",
+    )
   const source = imageSource(name)
   if (!source.ok) return source
-  const { from, isRemote } = source.value
+  const { isRemote } = source.value
   const reason =
     featureRefusal('images', missing) ?? (isRemote && featureRefusal('registry', missing))
   if (reason) return err(reason)
   return ok({
-    path: isRemote ? from : posix.resolve(run.sandbox, from),
     files: filesOf(images.store, user),
-    ...(cached === false && { fresh: true }),
+    ...(retention && {
+      retention: retentionFile(images.store, teamOf(containerConfig), retention.holder),
+    }),
   })
+}
+
+export function requestOf(
+  { docker, digest }: Pick<Image, 'docker' | 'digest'>,
+  { run, user, support, containerConfig }: Omit<IsolatorContext, 'signal'>,
+): ImageRequest {
+  const source = imageSource(docker?.name ?? '')
+  if (!source.ok) throw new Error(source.error)
+  const { from, isRemote } = source.value
+  return {
+    path: isRemote ? from : posix.resolve(run.sandbox, from),
+    name: from,
+    digest,
+    store: support.images.store,
+    team: teamOf(containerConfig),
+    hasLogin: docker?.config !== undefined,
+    ...(user.ids && { user: user.ids }),
+  }
+}
+
+export async function loginOf({ docker }: Image, context: Omit<IsolatorContext, 'run'>) {
+  return docker?.config && secretText('docker.config', docker.config, context)
 }
 
 /**
@@ -107,55 +141,75 @@ export function planImage(
  * @param name of the program that fetches them
  */
 export async function provisionImage(
-  { path, fresh = false }: Pick<ImageConfig, 'path' | 'fresh'>,
+  wanted: Image,
+  { retention }: ImageConfig,
   name: string,
   container: string,
   context: IsolatorContext,
 ): Promise<UnpackedImage> {
-  const { user, support, ports, signal } = context
-  const { store } = support.images
-  const known = await cacheFile(store, path, ports.disk)
-  const team = teamOf(context.containerConfig)
-  const key = `${known} ${team}`
+  if (retention === undefined) return findOrPull(wanted, name, container, context)
+  const { disk } = context.ports
+  const layersOf = async (image: Pick<Image, 'docker' | 'digest'>) => {
+    const request = requestOf(image, context)
+    return (image.digest && (await readByDigest(request, image.digest, disk))?.layers) || []
+  }
+  const former: string[] = []
+  for (const { name, digest } of wanted.retention?.former ?? [])
+    former.push(...(await layersOf({ docker: { name }, digest })))
+  // Before the pull, which may have to make room. It can do so even if the disk is too full for this.
+  await retain(retention, { current: await layersOf(wanted), former }, disk).catch(() => {})
+  const image = await findOrPull(wanted, name, container, context)
+  await retain(retention, { current: image.layers, former }, disk)
+  return image
+}
+
+async function findOrPull(
+  wanted: Image,
+  name: string,
+  container: string,
+  context: IsolatorContext,
+): Promise<UnpackedImage> {
+  const { support, ports, signal } = context
+  const request = { ...requestOf(wanted, context), container }
+  const { store, path, team } = request
+  const known = await cacheFile(store, path, ports.disk, scopesOf(request)[0])
+  const [fresh, policy] = [wanted.cached === false, wanted.pull_policy]
+  const key = [known, team, request.digest, fresh, policy].join()
   const isRemote = !isAbsolute(path)
-  // The program checks whether the user may read an image on the host.
-  const mayUseStore = isRemote || user.ids === undefined
-  for (let mustAsk = fresh; ; ) {
-    const found =
-      mayUseStore &&
-      !mustAsk &&
-      (await findCachedImage({ known, store, container, team }, ports.disk))
+  for (let sought = fresh ? undefined : request; ; ) {
+    const found = sought && (await findImage(sought, ports.disk))
     if (found) return found
     const pending = pendingPulls.get(key)
     if (pending === undefined) break
     signal.throwIfAborted()
-    const end = await Promise.race([pending, once(signal, 'abort')])
+    const end = await Promise.race([pending, once(signal, 'abort').then(() => 'dropped' as const)])
     signal.throwIfAborted()
     if (end instanceof Error) throw end
     // Otherwise many tasks would wait for a silent registry, one after the other.
-    if (isRemote && end === 'done') mustAsk = false
+    if (isRemote && end !== 'dropped') sought = { ...request, digest: end.digest }
   }
-  const own = user.ids && { user: user.ids }
   const { sandbox } = context.run
   const { stallMs } = support.fetcher
-  const job = { path, known, fresh, ...support.images, stallMs, container, team, sandbox, ...own }
-  const pull = runProgram(name, unpackCommand(job, ports.host.env()), context).finally(() =>
-    pendingPulls.delete(key),
-  )
-  const shared = (error: Error) => (isRemote && !signal.aborted ? error : 'dropped')
+  const job = { ...support.images, ...request, known, fresh, policy, stallMs, sandbox }
+  const pull = loginOf(wanted, context)
+    .then((login) => runProgram(name, unpackCommand(job, ports.host.env(), login), context))
+    .then((output) => JSON.parse(output) as UnpackedImage)
+    .finally(() => pendingPulls.delete(key))
   pendingPulls.set(
     key,
-    pull.then(() => 'done' as const, shared),
+    pull.catch((error: Error) => (isRemote && !signal.aborted ? error : 'dropped')),
   )
-  return JSON.parse(await pull) as UnpackedImage
+  return pull
 }
 
 export async function releaseImage(
-  { files }: Pick<ImageConfig, 'files'>,
+  { files, retention }: ImageConfig,
   name: string,
   run: ContainerPaths,
   ports: Ports,
 ): Promise<void> {
   await destroyProgram(name, run, ports)
+  // On a full disk, the rest must be removed all the same.
+  if (retention !== undefined) await renewRetention(retention, ports.disk).catch(() => {})
   for (const file of files) await ports.disk.removeTree(file)
 }

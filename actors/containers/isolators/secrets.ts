@@ -64,7 +64,7 @@ export const secrets: Isolator<SecretsConfig> = {
       await disk.giveTo(`${privateDirectory}/files`, user.ids)
     const env: Record<string, string> = {}
     for (const [name, secret] of variablesOf(containerConfig))
-      env[name] = await variableOf(name, secret, context)
+      env[name] = await secretText(name, secret, context)
     await disk.writeFile(
       `${privateDirectory}/agent/variables`,
       new TextEncoder().encode(JSON.stringify(env)),
@@ -142,7 +142,7 @@ function problemOf({ reference, value }: Secret): string | undefined {
 async function contentOf(
   what: string,
   { reference, value }: Secret,
-  { containerConfig, support, ports }: IsolatorContext,
+  { containerConfig, support, ports }: Omit<IsolatorContext, 'run'>,
 ): Promise<Uint8Array> {
   if (value !== undefined) {
     const content = openValue(value)
@@ -153,7 +153,11 @@ async function contentOf(
   return readSecret(reference ?? { name: '' }, scope, ports.disk)
 }
 
-async function variableOf(name: string, secret: Secret, context: IsolatorContext): Promise<string> {
+export async function secretText(
+  name: string,
+  secret: Secret,
+  context: Omit<IsolatorContext, 'run'>,
+): Promise<string> {
   const content = await contentOf(name, secret, context)
   const text = secret.value === undefined ? textOf(content) : exactText(content)
   if (text !== undefined && !text.includes('\0')) return text

@@ -1,5 +1,6 @@
 /** What launching needs to know about a service, or a run of a job. */
 
+import type { Digests } from '../../../src/workloads/images.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskTimeLimit } from '../../../src/workloads/time-limit.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -41,14 +42,28 @@ export interface TaskGroup {
   agentsToAvoid?(pendingTask: PendingTask): readonly string[]
   /** Until this time, the task would rather wait for a busy agent than go to one of those. */
   avoidsUntilMs?(pendingTask: PendingTask): number
-  /** Whether its image must not come from the agent's store. */
-  isFresh?(version: number): boolean
+  imageChoice?(version: number, name: string): ImageChoice
   /** Versions of one generation share their instances, and the values of their secrets. */
   generationOf?(version: number): number
   /** For the launches of one evaluation: gives each new task the variables about the others. */
   newPeers?(): (task: TaskRecord) => Record<string, string>
   /** Environment variables that tell a task who it is. */
   variables(pendingTask: PendingTask): Readonly<Record<string, string>>
+}
+
+/** Which image of a name a task gets. */
+export interface ImageChoice {
+  /** The document's `pull_policy`. */
+  readonly policy: string
+  readonly digest?: string
+  /** It must be the newest one. */
+  readonly isFresh?: boolean
+  /** It should be, but the agent's will do if the registry refuses. */
+  readonly prefersNewest?: boolean
+  /** The digest to take in place of the newest one while the registry is down. */
+  readonly fallback?: string | undefined
+  /** Those of the version that a revert returns to. Absent for a job. */
+  readonly former?: Digests
 }
 
 /** The tasks that count for `place`. One that is to be replaced must not keep its successor out. */

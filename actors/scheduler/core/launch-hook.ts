@@ -1,5 +1,5 @@
 /** How a part gives tasks something at their launch. Placement calls a list of these, in its order. */
-import type { TaskInfo } from '../../../protocol/v1/index.ts'
+import type { Offer, TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -12,7 +12,7 @@ export interface LaunchHook {
   /** An estimate of what it adds to each task of an instance. */
   bytesOf?(placed: GroupTask): number
   /** Called for the main task, and for each init task and sidecar. It may add to the record. */
-  addTo(info: TaskInfo, group: TaskGroup, task: TaskRecord): TaskInfo
+  addTo(info: TaskInfo, group: TaskGroup, task: TaskRecord, offer: Offer): TaskInfo
   /** Holds the launch back until what it has added works, or refuses the tasks for which it does not. */
   whenUsable?(
     tasks: readonly TaskRecord[],

@@ -56,6 +56,10 @@ export interface TaskRecord {
   login?: TaskLogin
   /** An operator has stopped this task of an array, so it does not start again. */
   stopped?: boolean
+  /** It was launched before its version had all digests, and ends if it gets another image. */
+  lacks_digest?: boolean
+  /** Its agent has told which images it has. */
+  has_digests?: boolean
   /** It is about to end. */
   ending?: boolean
 }

@@ -1,6 +1,7 @@
 /** The stored record of a service, and what can be read from it. */
 
 import type { FailureCause } from '../../../protocol/work/index.ts'
+import type { Digests } from '../../../src/workloads/images.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
@@ -23,7 +24,9 @@ export interface Version {
   readonly settings?: Settings
   /** Versions of one generation share their instances. Default: its own number. */
   readonly generation?: number
-  /** Agents ask the registry for the image, which may have changed under the same name. */
+  /** Each is known once an instance has had the image, and then stays (digests.ts). */
+  readonly images?: Digests
+  /** Agents ask the registry for the images that have no digest yet. */
   readonly fresh?: boolean
   /** Absent until its update has ended, and if a newer one came first. */
   readonly outcome?: VersionOutcome

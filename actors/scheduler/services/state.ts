@@ -18,6 +18,8 @@ export interface ServicesState extends Core {
   /** By node. Nothing is stored, because a new leader soon hears the proxies again. */
   readonly proxyReports: Map<string, ProxyReport>
   readonly silentAgents: SilentAgents
+  /** Ids of the agents that are being asked for the images of their instances. */
+  readonly inspecting: Set<string>
 }
 
 export interface ProxyReport {
@@ -31,5 +33,11 @@ export function createServices(
   given: Pick<ServicesState, 'data' | 'secrets' | 'placement'>,
 ): ServicesState {
   const traffic = { routes: new Map(), routeHolders: undefined, proxyReports: new Map() }
-  return { ...core, ...given, ...traffic, silentAgents: new SilentAgents(core) }
+  return {
+    ...core,
+    ...given,
+    ...traffic,
+    inspecting: new Set(),
+    silentAgents: new SilentAgents(core),
+  }
 }

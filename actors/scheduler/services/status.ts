@@ -34,6 +34,7 @@ import {
   isScaledToZero,
   type Service,
   type Version,
+  versionOf,
 } from './service.ts'
 import type { ServicesState } from './state.ts'
 import { explainUnserved } from './traffic/unserved.ts'
@@ -131,6 +132,7 @@ export function serviceDetails(state: ServicesState, service: Service): ServiceD
     deployments: deployments.map(deploymentState),
     ...(failure !== undefined && { retry_at: failure.until_ms / 1000 }),
     unfit,
+    ...defined({ images: versionOf(service)?.images }),
   }
 }
 
@@ -272,9 +274,9 @@ export function completions(service: Service): ServiceCompletion[] {
 }
 
 export function versionState(service: Service, version: Version): WorkVersion {
-  const { number, created_ms, author, secret, outcome: end } = version
+  const { number, created_ms, author, secret, images, outcome: end } = version
   const document = { ...documentOfVersion(service, version) }
   const outcome =
     end && defined({ state: end.state, ended: end.ended_ms / 1000, reason: end.reason })
-  return defined({ number, created: created_ms / 1000, document, author, secret, outcome })
+  return defined({ number, created: created_ms / 1000, document, images, author, secret, outcome })
 }

@@ -49,6 +49,7 @@ import { stateVariables } from './state-replicas.ts'
 import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.ts'
 import { peerVariables } from './traffic/peers.ts'
 import { initDeployments, trackDeployments } from './updates/deployments.ts'
+import { imageChoice } from './updates/digests.ts'
 import { abandonUpdate } from './updates/updates.ts'
 import { generationOf, recoverOutcomes } from './updates/versions.ts'
 
@@ -332,7 +333,7 @@ export class ServiceWorkload implements Workload {
       agentsToAvoid: ({ index }) => agentsToAvoid(this.document, index),
       preempted: explainPreempted(this.document),
       template: (number) => version(number).template,
-      isFresh: (number) => version(number).fresh === true,
+      imageChoice: (number, image) => imageChoice(this.document, number, image),
       generationOf: (number) => generationOf(this.document, number),
       newPeers: () => peerVariables(this.document, this.#context.find),
       variables: ({ index, version }) => ({

@@ -12,15 +12,28 @@ const decompressors = {
   xz: /^fd377a585a00/,
 }
 
+/** Frees space on the disk. `likelyBytes` is a guess at more, for which only unused images go. */
+export type MakeRoom = (bytes: number, likelyBytes?: number) => Promise<void>
+
+/** How much the layers of images usually grow. */
+const usualRatio = 4
+
 /**
  * Writes the content of a compressed file to a new one. Returns false if it is not compressed.
  * @param what for messages
  */
-export async function decompress(file: FileHandle, to: string, what: string): Promise<boolean> {
+export async function decompress(
+  file: FileHandle,
+  to: string,
+  what: string,
+  makeRoom?: MakeRoom,
+): Promise<boolean> {
   const { buffer } = await file.read(Buffer.alloc(8), 0, 8, 0)
   const start = buffer.toString('hex')
   const [program] = Object.entries(decompressors).find(([, magic]) => magic.test(start)) ?? []
   if (program === undefined) return false
+  const { size } = await file.stat()
+  await makeRoom?.(size, size * usualRatio)
   try {
     await runInto(to, program, ['-dc'], { stdin: file.fd })
     return true

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { imageFiles } from './files.ts'
 import { readLayout } from './layout.ts'
-import { imageSource, isOnThisHost, withoutNeedlessTag } from './source.ts'
+import { imageSource, isOnThisHost, registryOf, withoutNeedlessTag } from './source.ts'
 
 const INSPECT_MS = 20_000
 /** Each is a process, and registries limit their clients. */
@@ -23,7 +23,7 @@ export function imageConfigReader(): (image: string) => Promise<object> {
     if (!source.ok) throw new Error(source.error)
     const { from, isRemote } = source.value
     if (!isRemote) return (await ofFiles(from)).config ?? {}
-    const registry = /^docker:\/\/([^/]*[.:][^/]*|localhost)\//.exec(from)?.[1] ?? 'docker.io'
+    const registry = registryOf(from)
     if (silent.has(registry)) throw new Error(NO_ANSWER)
     try {
       return (await ofRegistry(from)).config ?? {}

@@ -4,7 +4,7 @@
  */
 
 import { mkdir, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { readUtf8OrEmpty } from '../../input/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { type Entry, Shares, sumOf } from '../shares.ts'
@@ -20,6 +20,8 @@ const layer = new RegExp(`^(${verifiedPrefix})?[0-9a-f]{64}$`)
 const size = '.size'
 /** Beside a layer that no team has used, if an earlier release has stored it. */
 const lastUse = '.used'
+/** Beside a layer that has come from a registry (cache.ts). */
+export const pulledSuffix = '.pulled'
 const evictedSuffix = '.going'
 
 export async function recordUse(
@@ -40,6 +42,14 @@ export function userFile(store: string, container: string): string {
   return join(usersOf(store), container)
 }
 
+/** The layers of the container's image, and of each of its volumes that is one. */
+export async function layersOf(store: string, container: string, disk: Disk): Promise<string[][]> {
+  const users = await namesIn(usersOf(store), disk)
+  const own = users.filter((name) => name.split('.')[0] === container)
+  const texts = await Promise.all(own.map((name) => readUtf8OrEmpty(userFile(store, name), disk)))
+  return texts.map((text) => text.split('\n').map((id) => join(store, id)))
+}
+
 /** Directory in which a container's program unpacks. */
 export function staging(store: string, container: string): string {
   return join(store, 'staging', container)
@@ -53,6 +63,7 @@ export async function measure(folder: string): Promise<void> {
 /**
  * Removes layers until the others fit.
  * @param kept ids of layers to keep although nothing uses them
+ * @param keepsShares whether a team keeps its share even if the others then do not fit
  * @returns the size of the removed layers
  */
 export async function evictLayers(
@@ -60,23 +71,38 @@ export async function evictLayers(
   bytesMax: number,
   disk: Disk,
   kept: ReadonlySet<string> = new Set(),
+  keepsShares = true,
 ): Promise<number> {
   const layers = await layersIn(store, disk, kept)
+  const surplus = await sharesOf(store, disk).giveUp(layers, bytesMax, keepsShares)
   let freed = 0
-  for (const { name: id, bytes } of await sharesOf(store, disk).giveUp(layers, bytesMax)) {
-    if ((await used(store, disk)).has(id)) continue
+  for (const { name: id, bytes } of surplus) {
+    if ((await usedLayers(store, disk)).has(id)) continue
     const path = join(store, id)
     const gone = `${path}${evictedSuffix}`
     // Another program may have removed it.
     if (!(await moved(path, gone, disk))) continue
     // A program that just started to use the layer has it back, or has unpacked its own.
-    if ((await used(store, disk)).has(id) && (await moved(gone, path, disk))) continue
+    if ((await usedLayers(store, disk)).has(id) && (await moved(gone, path, disk))) continue
     await disk.removeTree(gone)
     if ((await disk.stat(path)) !== undefined) continue
-    for (const suffix of [size, lastUse]) await disk.removeTree(`${path}${suffix}`)
+    for (const suffix of [size, lastUse, pulledSuffix]) await disk.removeTree(`${path}${suffix}`)
     freed += bytes
   }
+  if (surplus.length > 0) await removeStaleRecords(store, disk)
   return freed
+}
+
+/** Those of images that have lost a layer. */
+async function removeStaleRecords(store: string, disk: Disk): Promise<void> {
+  // A program may be about to unpack the layers that it has recorded.
+  const present = new Set([...(await usedLayers(store, disk)), ...(await namesIn(store, disk))])
+  for (const name of await namesIn(join(store, 'known'), disk)) {
+    const file = join(store, 'known', name)
+    const text = await readUtf8OrEmpty(file, disk)
+    const layers: string[] = text.endsWith('\n') ? JSON.parse(text).layers : []
+    if (!layers.every((each) => present.has(basename(each)))) await disk.removeTree(file)
+  }
 }
 
 export function sharesOf(store: string, disk: Disk): Shares {
@@ -101,8 +127,8 @@ export async function shareRefusal(
   return `the team ${team} would use ${mb(held)} of images on this agent, where its share is ${mb(share)}, and the rest of the disk is kept for other teams. Stop tasks that have other images, or use a smaller image`
 }
 
-async function layersIn(store: string, disk: Disk, kept: ReadonlySet<string> = new Set()) {
-  const inUse = await used(store, disk)
+export async function layersIn(store: string, disk: Disk, kept: ReadonlySet<string> = new Set()) {
+  const inUse = await usedLayers(store, disk)
   const layers: Entry[] = []
   for (const name of (await namesIn(store, disk)).filter((each) => layer.test(each))) {
     const path = join(store, name)
@@ -120,7 +146,7 @@ async function moved(from: string, to: string, disk: Disk): Promise<boolean> {
   )
 }
 
-async function used(store: string, disk: Disk): Promise<Set<string>> {
+export async function usedLayers(store: string, disk: Disk): Promise<Set<string>> {
   const ids = new Set<string>()
   for (const name of await namesIn(usersOf(store), disk))
     for (const id of (await readUtf8OrEmpty(join(usersOf(store), name), disk)).split('\n'))
@@ -128,8 +154,12 @@ async function used(store: string, disk: Disk): Promise<Set<string>> {
   return ids
 }
 
-async function namesIn(folder: string, disk: Disk): Promise<string[]> {
+export async function namesIn(folder: string, disk: Disk): Promise<string[]> {
   return (await disk.stat(folder)) === undefined ? [] : disk.list(folder)
+}
+
+export function writeText(path: string, text: string, disk: Disk): Promise<void> {
+  return disk.writeFile(path, new TextEncoder().encode(text))
 }
 
 function usersOf(store: string): string {

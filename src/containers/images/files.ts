@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open, stat, writeFile } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { decompress } from './compression.ts'
+import { decompress, type MakeRoom } from './compression.ts'
 import { ImageError } from './digests.ts'
 import { bytesOf, run, runInto } from './run.ts'
 
@@ -17,6 +17,8 @@ export interface ImageFiles {
   readonly read: (name: string) => Promise<Buffer | undefined>
   /** Copies to a new file. Returns false if there is no such file. */
   readonly copy: (name: string, to: string) => Promise<boolean>
+  /** The bytes that a copy takes. */
+  readonly size: (name: string) => Promise<number>
   /** The `stampOfFile` of the file, or of its archive. Empty if there is no such file. */
   readonly stamp: (name: string) => Promise<string>
 }
@@ -32,13 +34,14 @@ export async function imageFiles(
   path: string,
   opener: Opener,
   scratch: string,
+  makeRoom?: MakeRoom,
 ): Promise<ImageFiles> {
   const found = await stat(path).catch(() => undefined)
   if (found === undefined) throw new ImageError(`image ${path} does not exist on this host`)
   if (found.isDirectory()) return folderFiles(path, opener)
   const file = await opener(path)
   const stamp = await stampOfFile(file)
-  if (!(await decompress(file, scratch, path))) return archiveFiles(path, file, stamp)
+  if (!(await decompress(file, scratch, path, makeRoom))) return archiveFiles(path, file, stamp)
   await file.close()
   return archiveFiles(path, await open(scratch), stamp)
 }
@@ -60,6 +63,7 @@ export function folderFiles(path: string, opener: Opener): ImageFiles {
       if (file) await writeFile(to, file.createReadStream(), { mode: 0o600 })
       return Boolean(file)
     },
+    size: async (name) => (await stat(posix.join(path, name)).catch(() => undefined))?.size ?? 0,
     async stamp(name) {
       const file = await find(name)
       return file ? stampOfFile(file).finally(() => file.close()) : ''
@@ -67,8 +71,14 @@ export function folderFiles(path: string, opener: Opener): ImageFiles {
   }
 }
 
-/** A line of tar's listing: the name, and the target of a symbolic or hard link. */
-const listed = /^[^"\n]*"([^"\n]*)"(?: (->|link to) "([^"\n]*)")?$/gm
+interface Member {
+  readonly name: string
+  readonly size: number
+  readonly target?: string
+}
+
+/** A line of tar's listing: the size, the name, and the target of a symbolic or hard link. */
+const listed = /^\S+ \S+ +(\d+)[^"\n]*"([^"\n]*)"(?: (->|link to) "([^"\n]*)")?$/gm
 const linksMax = 40
 /** Not /dev/stdin, which a host without udev lacks. With a name, tar can seek in the file. */
 const standardInput = '/proc/self/fd/0'
@@ -86,17 +96,23 @@ async function archiveFiles(path: string, file: FileHandle, stamp: string): Prom
     return ''
   })
   const plain = (name: string) => posix.join('/', name)
-  const members = new Map<string, { readonly name: string; readonly target?: string }>()
-  for (const [, name = '', kind, target = ''] of listing.matchAll(listed)) {
+  const members = new Map<string, Member>()
+  for (const [, size, name = '', kind, target = ''] of listing.matchAll(listed)) {
     const from = kind === '->' ? posix.dirname(plain(name)) : '/'
-    members.set(plain(name), { name, ...(kind && { target: posix.resolve(from, target) }) })
+    members.set(plain(name), {
+      name,
+      size: Number(size),
+      ...(kind && { target: posix.resolve(from, target) }),
+    })
   }
   /** Docker saves a repeated layer as a link to the first one. */
-  const extracting = (wanted: string, links = 0): string[] | undefined => {
-    const { name, target } = members.get(plain(wanted)) ?? {}
-    if (name === undefined || links > linksMax) return undefined
-    if (target !== undefined) return extracting(target, links + 1)
-    return ['-xOf', standardInput, '--occurrence', '--', name]
+  const find = (wanted: string, links = 0): Member | undefined => {
+    const member = links > linksMax ? undefined : members.get(plain(wanted))
+    return member?.target === undefined ? member : find(member.target, links + 1)
+  }
+  const extracting = (wanted: string) => {
+    const member = find(wanted)
+    return member && ['-xOf', standardInput, '--occurrence', '--', member.name]
   }
   return {
     path,
@@ -110,6 +126,7 @@ async function archiveFiles(path: string, file: FileHandle, stamp: string): Prom
       if (args) await runInto(to, 'tar', args, input)
       return Boolean(args)
     },
+    size: async (name) => find(name)?.size ?? 0,
     stamp: async (name) => (extracting(name) ? stamp : ''),
   }
 }

@@ -1,15 +1,33 @@
 /** Images as directories of layers, with their default command. */
 
 export { findImageUser } from './accounts.ts'
-export { cacheFile, findCachedImage } from './cache.ts'
+export {
+  cacheFile,
+  findCachedImage,
+  findImage,
+  readAllImages,
+  readByDigest,
+  readCachedImage,
+  recordDigest,
+  scopesOf,
+} from './cache.ts'
 export {
   allCapabilities,
   boundingCapabilities,
   hasAllCapabilities,
   imageCapabilities,
 } from './capabilities.ts'
-export { filesOf } from './eviction.ts'
-export { type UnpackedImage, unpackCommand } from './job.ts'
+export { contentDigest, isContentDigest } from './digests.ts'
+export { filesOf, layersOf } from './eviction.ts'
+export { type ImageRequest, type UnpackedImage, unpackCommand } from './job.ts'
 export { pruneImages } from './prune.ts'
+export {
+  evictableBytes,
+  makeRoom,
+  renewRetention,
+  retain,
+  retentionFile,
+  steps,
+} from './retention.ts'
 export { seccompFilter } from './seccomp.ts'
-export { imageAdvice, imageSource, isArchiveName } from './source.ts'
+export { imageAdvice, imageSource, isArchiveName, repositoryOf } from './source.ts'

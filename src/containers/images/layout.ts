@@ -2,7 +2,7 @@
  * Reads the two layouts of images: docker's, with a `manifest.json`, and that of the Open Container
  * Initiative, with an `index.json`. Since docker 25, `docker save` writes both at once.
  */
-import { check, ImageError, isDigest } from './digests.ts'
+import { check, digestOf, ImageError, isDigest } from './digests.ts'
 import type { ImageFiles } from './files.ts'
 import { fitsHost, ownPlatform, type Platform, platformName } from './platform.ts'
 
@@ -20,6 +20,11 @@ interface ImageConfig extends Platform {
 
 /** An image whose manifest and configuration match their digests. */
 export interface Layout {
+  /**
+   * The same on every host. In a registry, that of the manifest or the index. On a host, that of the
+   * configuration, which Docker calls the id; for several platforms, one of their list.
+   */
+  readonly digest: string | undefined
   readonly config: ImageConfig
   readonly layers: readonly Layer[]
 }
@@ -32,6 +37,9 @@ export interface Layer {
   readonly digest: string | undefined
   /** Digest of its archive without compression. */
   readonly diffId: string
+  /** A pull has left it out, because the store has it. */
+  readonly isStored?: boolean
+  readonly size: () => Promise<number>
   /** Copies its archive to a new file. */
   readonly copyTo: (path: string) => Promise<void>
   /** Identifies the file that it comes from. */
@@ -59,19 +67,17 @@ interface Entry {
 /** The first image for this host, or else the first: the host may emulate its processor. */
 async function readDockerLayout(files: ImageFiles): Promise<Layout | undefined> {
   const entries = await readList(files, 'manifest.json')
-  let first: Layout | undefined
+  const all: Layout[] = []
   for (const { Config: name, Layers } of Array.isArray(entries) ? (entries as Entry[]) : []) {
-    const config = await readPart<ImageConfig>(
-      files,
-      { name, digest: digestIn(name) },
-      'the configuration',
-    )
+    const bytes = await readBytes(files, { name, digest: digestIn(name) }, 'the configuration')
+    const config = parsed(bytes, 'the configuration') as ImageConfig
     const layers = (Layers ?? []).map((each) => ({ name: each, digest: digestIn(each) }))
-    const layout = layoutOf(files, config, layers)
-    if (fitsHost(config)) return layout
-    first ??= layout
+    all.push(layoutOf(files, await digestOf([bytes], 'sha256'), config, layers))
   }
-  return first
+  const layout = all.find(({ config }) => fitsHost(config)) ?? all[0]
+  if (layout === undefined || new Set(all.map(({ config }) => platformName(config))).size === 1)
+    return layout
+  return { ...layout, digest: await digestOfList(all.map(({ digest = '' }) => digest)) }
 }
 
 /** Docker's manifest has no digests, but tools name the files after them. */
@@ -81,13 +87,14 @@ function digestIn(name: string): string | undefined {
   return isDigest(digest) ? digest : undefined
 }
 
-interface Descriptor {
+export interface Descriptor {
   readonly digest: string
+  readonly size?: number
   readonly platform?: Platform
 }
 
 /** An index has `manifests`, and the manifest of an image has the rest. */
-interface Manifest {
+export interface Manifest {
   readonly manifests?: readonly Descriptor[] | null
   readonly config?: Descriptor
   readonly layers?: readonly Descriptor[] | null
@@ -98,12 +105,26 @@ async function readOciLayout(files: ImageFiles): Promise<Layout | undefined> {
     if (!isDigest(digest)) throw new ImageError(`${files.path} has a damaged index`)
     return { name: `blobs/${digest.replace(':', '/')}`, digest }
   }
+  let choice: string | undefined
   let manifest = ((await readList(files, 'index.json')) ?? {}) as Manifest
   if (!manifest.manifests?.length) return undefined
-  while (manifest.manifests)
-    manifest = await readPart(files, blob(chosen(files, manifest.manifests)), 'the manifest')
+  while (manifest.manifests) {
+    const all = manifest.manifests
+    if (all.filter(({ platform }) => platform?.os === ownPlatform.os).length > 1)
+      choice ??= await digestOfList(all.map(({ digest }) => digest))
+    manifest = await readPart(files, blob(chosen(files, all)), 'the manifest')
+  }
   const config = await readPart<ImageConfig>(files, blob(manifest.config), 'the configuration')
-  return layoutOf(files, config, (manifest.layers ?? []).map(blob))
+  return layoutOf(
+    files,
+    choice ?? manifest.config?.digest,
+    config,
+    (manifest.layers ?? []).map(blob),
+  )
+}
+
+function digestOfList(digests: readonly string[]): Promise<string> {
+  return digestOf([Buffer.from(digests.join())], 'sha256')
 }
 
 /** As above. An index also lists attestations, whose platform is `unknown/unknown`. */
@@ -127,11 +148,15 @@ async function readList(files: ImageFiles, name: string): Promise<unknown> {
   return bytes && parsed(bytes, name)
 }
 
-async function readPart<T>(files: ImageFiles, { name, digest }: Part, what: string): Promise<T> {
+async function readPart<T>(files: ImageFiles, part: Part, what: string): Promise<T> {
+  return parsed(await readBytes(files, part, what), what) as T
+}
+
+async function readBytes(files: ImageFiles, { name, digest }: Part, what: string): Promise<Buffer> {
   const bytes = await files.read(name)
   if (bytes === undefined) throw missing(files, name)
   if (digest !== undefined) await check([bytes], digest, what)
-  return parsed(bytes, what) as T
+  return bytes
 }
 
 function parsed(bytes: Buffer, what: string): unknown {
@@ -148,16 +173,23 @@ function missing({ path }: ImageFiles, name: string): ImageError {
   )
 }
 
-function layoutOf(files: ImageFiles, config: ImageConfig, stored: readonly Part[]): Layout {
+export function layoutOf(
+  files: ImageFiles,
+  digest: string | undefined,
+  config: ImageConfig,
+  stored: readonly Part[],
+): Layout {
   const diffIds = config.rootfs?.diff_ids ?? []
   if (diffIds.length !== stored.length || !diffIds.every(isDigest))
     throw new ImageError('the image is damaged: its configuration does not list its layers')
   return {
+    digest,
     config,
     layers: stored.map(({ name, digest }, index) => ({
       name: `layer ${index + 1}`,
       digest,
       diffId: diffIds[index]!,
+      size: () => files.size(name),
       async stamp() {
         const stamp = await files.stamp(name)
         if (stamp === '') throw missing(files, name)

@@ -6,20 +6,25 @@ import { openSync } from 'node:fs'
 import { mkdir, open, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
-import { findCachedImage } from './cache.ts'
-import { digestOf, ImageError } from './digests.ts'
+import { findCachedImage, findImage, recordDigest } from './cache.ts'
+import { contentDigest, ImageError, isContentDigest } from './digests.ts'
 import { staging } from './eviction.ts'
 import { imageFiles, type Opener, stampOfFile } from './files.ts'
-import type { UnpackedImage, UnpackJob } from './job.ts'
+import { takeConfidential, type UnpackedImage, type UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
 import { readImageText } from './merged.ts'
-import { fetchManifest, pull, RegistryDown } from './registry.ts'
+import { type Found, Refused, Registry, RegistryDown } from './registry.ts'
 import { run } from './run.ts'
 import { remote } from './source.ts'
-import { unpackLayers } from './store.ts'
+import { foldersOf, makeRoomFor, reusableLayers, unpackLayers } from './store.ts'
 
 const job = JSON.parse(process.argv[2] ?? '') as UnpackJob
+const confidential = takeConfidential(process.env)
 const { path, user, sandbox } = job
+
+/** The only digest that will do. */
+const required = job.fresh || isContentDigest(job.digest) ? undefined : job.digest
+const restartAdvice = 'To take its newest image, run "meseta service restart"'
 
 /** Opens a file with the rights of the task's user. */
 const opener: Opener = async (file) => {
@@ -44,8 +49,12 @@ const opener: Opener = async (file) => {
 /** For an image that is pulled or decompressed. */
 const scratch = join(staging(job.store, job.container), 'image')
 
-/** A registry that takes longer counts as down, if the store has the image. */
+/** A registry that takes longer counts as down, if no task depends on it. */
 const answerMs = 15_000
+
+async function readFromHost(): Promise<Layout> {
+  return readLayout(await imageFiles(path, opener, scratch, makeRoomFor(job)))
+}
 
 async function fromHost(): Promise<UnpackedImage> {
   // Whoever may read an archive may read all of it, so the layers from the store will do.
@@ -53,47 +62,103 @@ async function fromHost(): Promise<UnpackedImage> {
     const file = await opener(path)
     const stamp = await stampOfFile(file).finally(() => file.close())
     const found = await findCachedImage(job, systemDisk)
-    if (found?.sources?.length && found.sources.every((each) => each === stamp)) return found
+    const isSame = found?.sources?.length && found.sources.every((each) => each === stamp)
+    if (isSame && found.digest === (required ?? found.digest)) return record(found)
   }
-  return imageOf(await readLayout(await imageFiles(path, opener, scratch)))
+  const layout = await readFromHost()
+  if (required !== undefined && layout.digest !== required)
+    throw new ImageError(
+      `${path} on this host is not the image ${required} that the task must run: copy that one here. ${restartAdvice}`,
+    )
+  return record(await imageOf(layout), job.known)
 }
 
 async function fromRegistry(): Promise<UnpackedImage> {
   // Only one program fetches the image at a time. The lock is released when the process ends for
   // any reason. It is a bare descriptor, because garbage collection would close a FileHandle.
   await run('flock', ['0'], { stdin: openSync(job.known, 'a') })
-  const found = await findCachedImage(job, systemDisk)
-  if (found === undefined) return imageOf(await pull(job, scratch))
+  // Layers from earlier releases count as pulled once their image has been found.
+  await findImage({ ...job, digest: undefined }, systemDisk)
+  const stored = await findImage(job, systemDisk)
   // The content of a digest never changes.
-  if (!job.fresh || path.includes('@')) return found
+  if (stored !== undefined && (!job.fresh || path.includes('@'))) return stored
+  if (job.policy === 'never')
+    throw new ImageError(`this agent does not have the image ${path}, and its pull_policy is never`)
+  const registry = new Registry(job, confidential, stored && answerMs)
   try {
-    const text = await fetchManifest(job, AbortSignal.timeout(answerMs))
-    const manifest = await digestOf([Buffer.from(text)], 'sha256')
-    if (manifest === found.manifest) return found
-    return { ...(await imageOf(await pull(job, scratch))), manifest }
+    const { found, isNewest } = await findManifest(registry)
+    const destination = { folder: scratch, has: reusableLayers(job), makeRoom: makeRoomFor(job) }
+    const image =
+      (await findImage({ ...job, digest: found.digest }, systemDisk)) ??
+      (await imageOf(await registry.pull(found, destination)))
+    return await record(image, isNewest ? job.known : undefined)
   } catch (error) {
-    if (!(error instanceof RegistryDown)) throw error
-    return { ...found, warning: `using the stored image: ${error.message}` }
+    const isOptional = error instanceof RegistryDown || job.policy === 'newer'
+    // The pull has taken the place of its layers among those of the container.
+    const fallback = stored && isOptional && (await findImage(job, systemDisk))
+    if (!fallback) throw error
+    return { ...fallback, warning: `using the stored image: ${(error as Error).message}` }
   }
 }
 
+/** The tag comes first, so that tasks without a digest get its newest image too. */
+async function findManifest(registry: Registry): Promise<{ found: Found; isNewest: boolean }> {
+  const newest = await registry.find().catch((error: unknown) => {
+    if (required === undefined || !(error instanceof Refused)) throw error
+  })
+  if (newest && newest.digest === (required ?? newest.digest))
+    return { found: newest, isNewest: true }
+  const found = await registry.find(required).catch((error: Error) => {
+    const isGone = newest && error instanceof Refused
+    throw isGone ? new Refused(`${error.message}. ${restartAdvice}`) : error
+  })
+  return { found, isNewest: false }
+}
+
+/** @param known the record of its name, if that stands for it now */
+async function record(image: UnpackedImage, known?: string): Promise<UnpackedImage> {
+  await recordDigest(job, image, systemDisk)
+  if (known !== undefined) await writeFile(known, `${JSON.stringify(image)}\n`)
+  return image
+}
+
 async function imageOf(layout: Layout): Promise<UnpackedImage> {
+  const { layers, sources } = await unpackLayers(job, layout)
+  const accounts = {
+    passwd: await readImageText(layers, '/etc/passwd'),
+    group: await readImageText(layers, '/etc/group'),
+  }
+  const image = { ...describe(layout), sources, accounts }
+  await record(image)
+  // After a power failure, the registry may be down too.
+  await run('sync', ['-f', job.store])
+  return image
+}
+
+function describe(layout: Layout): UnpackedImage {
   const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal } = layout.config.config ?? {}
-  const unpacked = await unpackLayers(job, layout)
-  const { layers } = unpacked
-  return {
-    ...unpacked,
+  const content = {
+    layers: foldersOf(
+      job.store,
+      layout.layers.map(({ diffId }) => diffId),
+    ),
     entrypoint: Entrypoint ?? [],
     command: Cmd ?? [],
     env: Env ?? [],
     directory: WorkingDir ?? '',
     user: User ?? '',
     stopSignal: StopSignal ?? '',
-    accounts: {
-      passwd: await readImageText(layers, '/etc/passwd'),
-      group: await readImageText(layers, '/etc/group'),
-    },
   }
+  return { ...content, name: job.name ?? path, digest: layout.digest ?? contentDigest(content) }
+}
+
+/** The image that the name stands for now. Its layers are not fetched. */
+async function inspect(): Promise<UnpackedImage> {
+  if (!path.startsWith(remote)) return describe(await readFromHost())
+  const registry = new Registry(job, confidential, answerMs)
+  const has = async (diffIds: readonly string[]) => diffIds.map(() => true)
+  const destination = { folder: scratch, has, makeRoom: makeRoomFor(job) }
+  return describe(await registry.pull(await registry.find(), destination))
 }
 
 try {
@@ -101,10 +166,12 @@ try {
     await mkdir(folder, { recursive: true })
   // For the directories that the archive of a layer leaves out.
   process.umask(0o022)
-  const unpacked = await (path.startsWith(remote) ? fromRegistry() : fromHost())
-  if (unpacked.warning === undefined) await writeFile(job.known, `${JSON.stringify(unpacked)}\n`)
-  await rm(scratch, { recursive: true, force: true })
-  process.stdout.write(`${JSON.stringify(unpacked)}\n`)
+  const read = job.onlyInspects ? inspect : path.startsWith(remote) ? fromRegistry : fromHost
+  const image = await read().finally(async () => {
+    for (const each of [scratch, join(dirname(scratch), 'home')])
+      await rm(each, { recursive: true, force: true })
+  })
+  process.stdout.write(`${JSON.stringify(image)}\n`)
 } catch (error) {
   process.stdout.write(`${(error as Error).message.replaceAll('\n', ' ')}\n`)
   process.exit(1)

@@ -2,9 +2,9 @@
 import { basename } from 'node:path'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Disk } from '../../runtime/index.ts'
-import { cacheFile, readCachedImage } from './cache.ts'
+import { cacheFile, readAllImages, readCachedImage } from './cache.ts'
 import { evictLayers } from './eviction.ts'
-import { imageSource } from './source.ts'
+import { canonicalName, imageSource } from './source.ts'
 
 /**
  * @param excluded names of images to keep
@@ -16,11 +16,17 @@ export async function pruneImages(
   disk: Disk,
 ): Promise<Result<number>> {
   const kept = new Set<string>()
+  const all = await readAllImages(store, disk)
   for (const name of excluded) {
     const source = imageSource(name)
     if (!source.ok) return source
-    const image = await readCachedImage(await cacheFile(store, source.value.from, disk), disk)
-    for (const layer of image?.layers ?? []) kept.add(basename(layer))
+    const { from } = source.value
+    const images = all.filter((each) => canonicalName(each.name ?? '') === canonicalName(from))
+    for (const image of [
+      ...images,
+      await readCachedImage(await cacheFile(store, from, disk), disk),
+    ])
+      for (const layer of image?.layers ?? []) kept.add(basename(layer))
   }
   // Not even empty layers may stay.
   return ok(await evictLayers(store, -1, disk, kept))

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { open } from 'node:fs/promises'
 
-export const systemPath = '/usr/sbin:/usr/bin:/sbin:/bin'
+export const systemPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 interface Options {
   readonly env?: Readonly<Record<string, string>>

@@ -30,6 +30,10 @@ export function isOnThisHost(from: string): boolean {
   return /^docker:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\//.test(from)
 }
 
+export function registryOf(from: string): string {
+  return /^docker:\/\/([^/]*[.:][^/]*|localhost)\//.exec(canonicalName(from))?.[1] ?? 'docker.io'
+}
+
 /** The name without its tag and digest. */
 export function repositoryOf(from: string): string {
   return from.replace(/(:[^:/@]+)?(@[^/]+)?$/, '')

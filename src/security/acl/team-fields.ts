@@ -30,8 +30,12 @@ const secret: Classification<Secret> = {
 const image: Classification<Image> = {
   type: free,
   appc: needs('never'),
-  docker: { name: free, credential: needs('never'), config: needs('never') },
+  docker: { name: free, credential: needs('never'), config: secret },
   cached: free,
+  // An agent looks for a digest only among the images that the team may have.
+  digest: free,
+  pull_policy: free,
+  retention: { holder: free, former: { name: free, digest: free } },
 }
 
 const volume: Classification<Volume> = {

@@ -55,7 +55,9 @@ function replace<T>(document: T, change: (value: Value) => Value): T {
   for (const key in fields) {
     const field = fields[key]
     const next =
-      key === 'secret' && isByValue(field) ? changed(field, change) : replace(field, change)
+      (key === 'secret' || key === 'config') && isByValue(field)
+        ? changed(field, change)
+        : replace(field, change)
     if (next === field) continue
     copy ??= { ...fields }
     copy[key] = next

@@ -45,7 +45,8 @@ fi
 exec "$@" -h '*'
 `
 
-export function addPostgres(registry: StaticRegistry, base: string): void {
+/** Returns its digest. */
+export function addPostgres(registry: StaticRegistry, base: string): string {
   const data = '/var/lib/postgresql/data'
   const layer = layerOf(postgresql.programs, postgresql.files, { '/entrypoint': startPostgres })
   const config = {
@@ -56,7 +57,7 @@ export function addPostgres(registry: StaticRegistry, base: string): void {
     Volumes: { [data]: {} },
     StopSignal: 'SIGINT',
   }
-  registry.add('library/postgres:15', config, [base, edited(layer, `mkdir -p .${data}`)])
+  return registry.add('library/postgres:15', config, [base, edited(layer, `mkdir -p .${data}`)])
 }
 
 export function addRedis(registry: StaticRegistry, base: string): void {

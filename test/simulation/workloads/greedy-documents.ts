@@ -104,6 +104,7 @@ const ofBoth = (bytes: number): Document[] => [
   { health: { ...health, command: `sleep infinity ${long(bytes)}` } },
   { labels: manyOf(bytes, '') },
   { description: long(bytes) },
+  { ...image, pull_policy: 'every_999999999w' },
   { place: { on: rules(PATTERN), not_on: rules(PATTERN), max_per: rules(MOST), spread: 'host' } },
   { place: { same_host: 'h'.repeat(100) }, storage: named },
   {

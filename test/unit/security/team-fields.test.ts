@@ -134,7 +134,6 @@ const imageWith = (docker) => ({ type: 'DOCKER', docker: { name: '/a.tar', ...do
 const images = {
   appc: { type: 'APPC', appc: { name: 'a' } },
   'docker.credential': imageWith({ credential: { principal: 'a' } }),
-  'docker.config': imageWith({ config: {} }),
 }
 const options = {
   privileged: true,

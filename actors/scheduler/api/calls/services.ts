@@ -4,11 +4,13 @@ import type { Failure } from '../../../../protocol/errors.ts'
 import type { workServiceCalls } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { entries } from '../../../../src/paging/index.ts'
+import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
 import { invalid, notFound } from '../../core/reasons.ts'
 import { askAgents } from '../../core/requests.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
+import { findNewest } from '../../services/images.ts'
 import { removeInstances, setCount } from '../../services/scaling/indexes.ts'
 import { rebalance } from '../../services/scaling/rebalance.ts'
 import { hasStorage, type Service } from '../../services/service.ts'
@@ -76,6 +78,21 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
         .map((version) => versionState(service, version))
       answer.done({ get_versions: { versions } })
     })
+  },
+
+  GET_NEWEST_IMAGES(state, { get_newest_images: { name, images } }, answer) {
+    askAgents(state.cx, (agents) =>
+      withService(state, name, answer, (workload) => {
+        if (!agents.ok) return answer.refused(agents.error)
+        const document = documentOf(workload.document)
+        const names = imagesOf(document).filter(
+          (each) => images?.includes(each) ?? pullPolicyOf(document, each) !== 'never',
+        )
+        findNewest(state, workload, names, agents.value, (images) =>
+          answer.done({ get_newest_images: { images } }),
+        )
+      }),
+    )
   },
 
   RETRY_SERVICE(state, { retry_service: { name } }, answer) {
@@ -176,9 +193,9 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
     })
   },
 
-  RESTART_SERVICE(state, { restart_service: { name, author } }, answer, caller) {
+  RESTART_SERVICE(state, { restart_service: { name, author, images } }, answer, caller) {
     changeService(state, name, answer, (service) => {
-      restart(service, state.cx.now(), caller?.principal ?? author)
+      restart(service, state.cx.now(), caller?.principal ?? author, images)
     })
   },
 

@@ -128,7 +128,10 @@ export class Launcher {
         ...info,
         labels: { labels: [...labels, ...(info.labels?.labels ?? [])] },
       }
-      return state.hooks.reduce((sofar, hook) => hook.addTo(sofar, group, task), labelled)
+      return state.hooks.reduce(
+        (sofar, hook) => hook.addTo(sofar, group, task, placed.offer),
+        labelled,
+      )
     })
     return { workload, task, placed, operation }
   }

@@ -100,7 +100,7 @@ export function taskInfoOf(
 }
 
 function containerInfoOf(task: TaskDocument, placedTask: PlacedTask): TaskInfo['container'] {
-  const { group, pendingTask, placed, template } = placedTask
+  const { placed, template } = placedTask
   const isInGroup = partsOf(template).length > 0
   // A group's own network belongs to its executor.
   const isShared = isInGroup && networkOf(template) !== undefined
@@ -108,7 +108,6 @@ function containerInfoOf(task: TaskDocument, placedTask: PlacedTask): TaskInfo['
   const names = containerNamesOf(placedTask)
   const described = containerOf(withDefaultSeccomp(task, placedTask), {
     isInGroup,
-    isFresh: group.isFresh?.(pendingTask.version) === true,
     volumes: Object.entries(task.files ?? {}).map(([path, file]) => {
       const { source = '', ...options } = longForm(file)
       return volumeOfFiles(path, { ...options, sha256: sentFileOf(source) })

@@ -81,9 +81,8 @@ export function beginUpdates(
   for (const workload of outdated) {
     const service = workload.document
     // Unlike a restart, this must not bring another image with the same name.
-    const fresh = versionOf(service)?.fresh === true
-    restart(service, state.cx.now(), author)
-    amendVersion(service, service.target, { fresh, secret: shortName(name) })
+    restart(service, state.cx.now(), author, {})
+    amendVersion(service, service.target, { secret: shortName(name) })
     saveWorkload(state, workload)
   }
   whenSaved(state, outdated, () => {

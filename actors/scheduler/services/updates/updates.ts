@@ -4,7 +4,7 @@
  */
 
 import { differences } from '../../../../src/workloads/differences.ts'
-import { tasksOf } from '../../../../src/workloads/parts.ts'
+import { type Digests, dueImages, imagesOf, isInSandbox } from '../../../../src/workloads/images.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { completedIn } from '../completions.ts'
 import { awaitedIndexes, isGlobal } from '../global.ts'
@@ -18,6 +18,7 @@ import {
   type Version,
   versionOf,
 } from '../service.ts'
+import { digestsFor } from './digests.ts'
 import {
   addVersion,
   amendVersion,
@@ -28,6 +29,8 @@ import {
   settingsOf,
   templateOf,
 } from './versions.ts'
+
+const SANDBOX_FIELDS = ['fetch', 'inputs', 'files', 'init', 'sidecar']
 
 export interface Applied {
   readonly service: Service
@@ -65,8 +68,16 @@ export function applyDocument(
   )
   // An agent may still have the image from before a restart.
   const fresh = current.fresh === true && current.template.image === template.image
+  const { images = {} } = same ?? current
+  const due = same === undefined ? dueImages(document, images, present.versions, nowMs) : []
+  // An archive in the sandbox is another one if it comes from another place.
+  const keepsSandbox = same !== undefined || !fields.some((field) => SANDBOX_FIELDS.includes(field))
+  const kept = Object.entries(images).filter(
+    ([image]) => !due.includes(image) && (keepsSandbox || !isInSandbox(image)),
+  )
   const { number } = addVersion(service, {
     ...content,
+    ...digestsFor(template, Object.fromEntries(kept)),
     ...(same !== undefined && { generation: generationOf(present, same.number) }),
     ...((fresh || same?.fresh === true) && { fresh: true }),
   })
@@ -77,13 +88,20 @@ export function applyDocument(
   return { service, change: same === current ? 'change' : 'replace', fields }
 }
 
-/** Replaces all instances by new ones with the same document. */
-export function restart(service: Service, nowMs: number, author?: string): void {
+/**
+ * Replaces all instances by new ones with the same document.
+ * @param digests the images that change. Default: each becomes the newest of its name
+ */
+export function restart(service: Service, nowMs: number, author?: string, digests?: Digests): void {
   const { document, count } = service
-  const { template } = versionOf(service) as Version
+  const { template, images, fresh } = versionOf(service) as Version
   const content = { ...stamp(nowMs, author), template, settings: settingsOf(document, count) }
-  const hasImage = tasksOf(template).some(({ image }) => image !== undefined)
-  const { number } = addVersion(service, { ...content, ...(hasImage && { fresh: true }) })
+  const isFresh = digests === undefined ? imagesOf(template).length > 0 : fresh
+  const { number } = addVersion(service, {
+    ...content,
+    ...(digests && digestsFor(template, { ...images, ...digests })),
+    ...(isFresh && { fresh: true }),
+  })
   putInEffect(service, document, count)
   moveTo(service, number, nowMs, true)
 }

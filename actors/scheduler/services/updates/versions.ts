@@ -49,9 +49,17 @@ function settingsOfVersion({ document, count }: Service, { settings }: Version):
   return settings ?? settingsOf(document, count)
 }
 
-/** True for a restart and the version before it. */
+/** An image whose digest is not known counts as the same. */
+function haveSameImages({ images = {} }: Version, other: Version | undefined): boolean {
+  return Object.entries(other?.images ?? {}).every(
+    ([name, digest]) => (images[name] ?? digest) === digest,
+  )
+}
+
+/** True for a restart and the version before it, unless it has brought another image. */
 function haveSameDocument(service: Service, a: Version, b: Version): boolean {
   return (
+    haveSameImages(a, b) &&
     differencesOf(a.template, b.template).length === 0 &&
     isDeepStrictEqual(settingsOfVersion(service, a), settingsOfVersion(service, b))
   )
@@ -145,8 +153,11 @@ export function pruneVersions(service: Service): void {
   // Its number must not be given out again.
   needed.add(versions.at(-1)?.number)
   // Neither failures nor changes of settings may displace the last other program that worked.
-  const program = versionOf(service, stable)?.template
-  const others = versions.filter(({ template }) => !isDeepStrictEqual(template, program))
+  const program = versionOf(service, stable)
+  const others = versions.filter(
+    (each) =>
+      !isDeepStrictEqual(each.template, program?.template) || !haveSameImages(each, program),
+  )
   const fallback = lastThatWorked(others)
   const isRepeated = (version: Version) =>
     versions.some(

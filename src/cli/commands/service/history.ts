@@ -3,6 +3,7 @@ import { GetVersions, type WorkVersion } from '../../../../protocol/work/index.t
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
 import { withFileChanges } from '../../../submit/file-changes.ts'
+import { shortDigest } from '../../../submit/images.ts'
 import { resolveWorkload } from '../../../submit/names.ts'
 import { type FieldChange, fieldChanges, renderFieldChanges } from '../../../submit/planning.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
@@ -42,10 +43,18 @@ export const history = clusterCommand({
     }
     terminal.out(renderListing(listing, entries, output, terminal))
     if (output === 'json' || output === 'name') return
-    for (const { number, previous, differences, secret } of entries) {
+    for (const { number, previous, differences, secret, images = {} } of entries) {
       if (previous === undefined) continue
+      const before = versions.find((each) => each.number === previous)?.images ?? {}
+      const pulled = Object.entries(images)
+        .filter(([image, digest]) => (before[image] ?? digest) !== digest)
+        .map(
+          ([image, digest]) =>
+            `  ${image}: ${shortDigest(before[image])} -> ${shortDigest(digest)}\n`,
+        )
       const cause = secret === undefined ? '' : `  a new value of the secret ${secret}\n`
-      const lines = renderFieldChanges(differences) + cause || '  the same document\n'
+      const lines =
+        renderFieldChanges(differences) + pulled.join('') + cause || '  the same document\n'
       terminal.out(`\nversion ${previous} -> ${number}\n${lines}`)
     }
   },

@@ -34,6 +34,7 @@ import { history } from './history.ts'
 import { serviceImport } from './import.ts'
 import { info } from './info.ts'
 import { serviceLogs } from './logs.ts'
+import { pull } from './pull.ts'
 import { storage, wipe } from './storage.ts'
 import { routes, traffic } from './traffic.ts'
 import { promote, rebalance, restart, revert, update } from './updates.ts'
@@ -163,6 +164,7 @@ export const serviceCommand = noun(
     revert,
     history,
     restart,
+    pull,
     rebalance,
     traffic,
     routes,

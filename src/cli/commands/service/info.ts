@@ -30,6 +30,7 @@ import {
 } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age, timestamp } from '../../../terminal/times.ts'
+import { imagesOf } from '../../../workloads/images.ts'
 import { partsOf } from '../../../workloads/parts.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { describeStorage } from '../../../workloads/storage.ts'
@@ -89,6 +90,9 @@ async function renderInfo(
       'version',
       `${version}${reverts_to === undefined ? '' : `; a revert returns to ${reverts_to}`}`,
     ],
+    ...imagesOf(described.document as ServiceDocument).map(
+      (image) => ['image', `${image} ${described.images?.[image] ?? '(no digest yet)'}`] as const,
+    ),
     ['last update', ended ?? '-'],
     ...preemptionFacts(service),
     ...partFacts(described.document as ServiceDocument),

@@ -90,7 +90,7 @@ const lookMs = 500
  * Prints each change until all instances are replaced, or the update waits for the user.
  * @param services by name, the end of an earlier update whose outcome does not count
  */
-async function follow(
+export async function follow(
   client: ClusterClient,
   services: ReadonlyMap<string, number | undefined>,
   terminal: Terminal,
@@ -138,7 +138,7 @@ function printOutcome({ name, outcome, state, version }: ServiceState, terminal:
 }
 
 /** Call this before the instances are replaced. Returns a function that prints the warning. */
-async function checkRoom(client: ClusterClient, name: string, document: object) {
+export async function checkRoom(client: ClusterClient, name: string, document: object) {
   const agents = await visibleAgents(client)
   const warning = await noRoomFor(client, name, document as ServiceDocument, agents)
   return (terminal: Terminal) => warning && terminal.note(`warning: service ${name} ${warning}`)
@@ -200,8 +200,10 @@ export const restart = clusterCommand({
   operands: '<name>',
   summary: 'Replace all instances step by step, and wait for the result.',
   about:
-    'The new instances use the current image and secrets. If they do not work, the update is reverted, and the command exits with 1.',
-  examples: [['meseta service restart web', 'after a push of the same image tag']],
+    'The new instances get the newest image of each tag, and the current secrets. If they do not work, the update is reverted, and the command exits with 1.',
+  examples: [
+    ['meseta service restart web', 'even if nothing has changed; see also "service pull"'],
+  ],
   shared: roleSetting,
   async run({ operands, client, terminal }) {
     const name = await exactWorkload(client, 'service', operands[0]!)

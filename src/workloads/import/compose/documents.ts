@@ -1,6 +1,8 @@
 /** Puts a service of Compose, its init tasks and its sidecars into one of our documents. */
 import { duration } from '../../fields.ts'
 import { isTable } from '../../literal.ts'
+import { onePullPolicy, type PullPolicies } from '../../pull-policy.ts'
+import { MAIN_PART } from '../../task-spec.ts'
 import { countOf, gpusOf, modeOf, placeOf, updateOf } from './deploy.ts'
 import type { Kind, Member } from './members.ts'
 import type { OwnStorage } from './mounts.ts'
@@ -161,6 +163,7 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
   })
   const healthOf = ({ health }: Member) =>
     health && links.isEarlier ? { ...health, start_interval: undefined } : health
+  const policies = pullPoliciesOf(group)
   const document = {
     ...taskOf(main),
     gpus: gpusOf(value, findings),
@@ -169,6 +172,8 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     health: healthOf(main),
     place: placeWith(placeOf(value, findings), links.place),
     kill_grace: Math.max(...[main, ...(links.isEarlier ? [] : sidecars)].map(graceOf)),
+    // Any change would run the job of an earlier release again.
+    pull_policy: links.isEarlier && group.kind === 'job' ? undefined : policies,
     ...(group.kind === 'job' ? jobFields : serviceFields)(group, links, findings),
     init: parts(init, taskOf, preStartOf({ ...main, task: taskOf(main) }, findings)),
     sidecar: parts(sidecars, (each) => ({
@@ -178,6 +183,24 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     })),
   }
   return withOwnFields(JSON.parse(JSON.stringify(document)), value.get('x-meseta')?.plain() ?? {})
+}
+
+function pullPoliciesOf(group: Group): PullPolicies | undefined {
+  const all = membersOf(group).map(
+    (each) => [each === group.main ? MAIN_PART : nameOf(each.key), pullPolicyOf(each)] as const,
+  )
+  if (new Set(all.map(([, policy]) => policy)).size === 1) return all[0]?.[1]
+  return Object.fromEntries(all.flatMap(([task, policy]) => (policy ? [[task, policy]] : [])))
+}
+
+/** Undefined for the default. An image that Compose would build must come from a registry all the same. */
+function pullPolicyOf({ value }: Member): string | undefined {
+  const given = value.get('pull_policy')
+  const text = given?.text().toLowerCase() ?? ''
+  const isBuilt = text === 'build' || (text === 'never' && value.has('build'))
+  if (isBuilt || ['', 'missing', 'if_not_present'].includes(text)) return undefined
+  const after = text === 'refresh' && `every_${value.get('pull_refresh_after')?.text() ?? '0s'}`
+  return given?.as(onePullPolicy, after || text)
 }
 
 function identityOf(group: Group, links: Links, { name, findings }: Project): Fields {

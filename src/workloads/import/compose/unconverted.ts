@@ -12,7 +12,6 @@ const advice: Readonly<Record<string, string>> = {
   logging: 'read the output with "meseta service logs"',
   pid: 'the task sees only its own processes',
   pids_limit: 'a team or the agent limits processes',
-  pull_policy: '"meseta service restart" looks for a newer image',
   stdin_open: 'the task has no input, so a shell as its command ends at once',
   tty: 'the task has no terminal',
   uid: 'every user of the container can read the file',
@@ -25,8 +24,6 @@ function isHarmless(key: string, value: Value): boolean {
       value.isTable &&
       /^(?:json-file|local|none)$/.test(`${value.get('driver')?.content ?? 'local'}`)
     )
-  if (key === 'pull_policy')
-    return /^(?:missing|if_not_present|never|build)$/.test(`${value.content}`)
   return ['annotations', 'attach', 'labels'].includes(key)
 }
 

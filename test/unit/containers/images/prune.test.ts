@@ -4,6 +4,12 @@ import { virtualClock } from '../../../../src/adapters/index.ts'
 import { memoryDisk } from '../../../../src/adapters/memory/memory-disk.ts'
 import { shareRefusal, sharesOf } from '../../../../src/containers/images/eviction.ts'
 import { cacheFile, filesOf, pruneImages } from '../../../../src/containers/images/index.ts'
+import {
+  limitStore,
+  makeRoom,
+  retain,
+  retentionFile,
+} from '../../../../src/containers/images/retention.ts'
 import { canonicalName } from '../../../../src/containers/images/source.ts'
 import { assert, suite } from '../../../support/suite.ts'
 
@@ -14,7 +20,8 @@ const layerOf = (letter: string) => letter.repeat(64)
 
 /** A store with these images; each letter is a layer of 10 bytes. */
 async function storeWith(images: Readonly<Record<string, string>>) {
-  const disk = memoryDisk({ clock: virtualClock() })
+  const clock = virtualClock()
+  const disk = memoryDisk({ clock })
   const write = (path: string, text: string) => disk.writeFile(path, new TextEncoder().encode(text))
   for (const folder of ['known', 'users']) await disk.makeDirectory(`${store}/${folder}`)
   for (const [path, letters] of Object.entries(images)) {
@@ -27,7 +34,7 @@ async function storeWith(images: Readonly<Record<string, string>>) {
   }
   const left = async () =>
     (await disk.list(store)).flatMap((name) => (name.length === 64 ? name[0]! : [])).join('')
-  return { disk, write, left }
+  return { disk, write, left, nowMs: clock.now() }
 }
 
 test('images that nothing uses are removed', async () => {
@@ -63,6 +70,49 @@ test('a team beyond its share is refused only if the disk lacks room for the oth
   }
   assert.match((await refusal('lab', 9)) ?? '', 'the rest of the disk is kept for other teams')
   assert.equal([await refusal('lab', 10), await refusal('shop', 0)], [undefined, undefined])
+})
+
+/** A service on `c`, which is between two attempts, would revert to `a`. The disk has 100 bytes. */
+async function storeOfService() {
+  const made = await storeWith({
+    'docker://1': 'a',
+    'docker://2': 'b',
+    'docker://3': 'c',
+    'docker://job': 'd',
+  })
+  const { disk, left } = made
+  for (const letter of 'cabd') await sharesOf(store, disk).recordUse(layerOf(letter), '')
+  await retain(
+    retentionFile(store, '', 'web'),
+    { current: [layerOf('c')], former: [layerOf('a')] },
+    disk,
+  )
+  Object.assign(disk, {
+    space: async () => ({ total: 100, free: 50 - 10 * (await left()).length }),
+  })
+  return made
+}
+
+test('unused images make room first, then that to revert to, then that of the service', async () => {
+  const { disk, left, nowMs } = await storeOfService()
+  const after = async (...wanted: number[]) => makeRoom(store, wanted, disk, nowMs).then(left)
+  assert.is(await after(10, 10, 10), 'abcd')
+  assert.is(await after(100), 'ac')
+  assert.is(await after(100, 100), 'c')
+  assert.is((await disk.list(`${store}/known`)).length, 1)
+  assert.is(await after(50, 50, 50), '')
+})
+
+test('the size of the store evicts in the same order', async () => {
+  const { disk, left, nowMs } = await storeOfService()
+  await limitStore(store, 20, disk, nowMs)
+  assert.is(await left(), 'ac')
+})
+
+test('a service that has left the agent retains nothing', async () => {
+  const { disk, left, nowMs } = await storeOfService()
+  await makeRoom(store, [100], disk, nowMs + 3_600_000)
+  assert.is(await left(), '')
 })
 
 test('one image has many names', () => {

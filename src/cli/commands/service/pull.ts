@@ -1,0 +1,123 @@
+/** `meseta service pull`: updates services to the newest images of their tags. */
+import Type from 'typebox'
+import type { NewestImage } from '../../../../protocol/work/index.ts'
+import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
+import { outputSettings } from '../../../settings/shared-settings.ts'
+import { localAuthor } from '../../../submit/applying.ts'
+import { describeService, inAllRoles, roleOf, roleSetting } from '../../../submit/client.ts'
+import { isOutdated, newestImages, shortDigest, updateImages } from '../../../submit/images.ts'
+import { exactWorkload, namesInRole, resolveWorkloads } from '../../../submit/names.ts'
+import { type Listing, renderListing } from '../../../terminal/listing.ts'
+import { clusterCommand } from '../../options/cluster-command.ts'
+import { checkRoom, follow } from './updates.ts'
+
+interface Row extends NewestImage {
+  readonly service: string
+}
+
+export const pull = clusterCommand({
+  name: 'pull',
+  operands: '[names...]',
+  summary: 'Update services to the newest images of their tags, and wait for the result.',
+  about:
+    'A service whose images have not changed stays as it is. If a new image does not work, the service returns to the one that did. The command then exits with 1, as it does if it cannot look up an image.',
+  examples: [
+    ['meseta service pull web', 'after a push of the same tag'],
+    ['meseta service pull -p shop', 'all services of a Compose project'],
+    ['meseta service pull -p shop --dry-run', 'only show what is new'],
+  ],
+  shared: { ...roleSetting, ...outputSettings },
+  own: {
+    project_name: Type.String({
+      description: 'all services of this Compose project, or of this role',
+      default: '',
+      short: 'p',
+      placeholder: 'NAME',
+    }),
+    dry_run: Type.Boolean({ description: 'change nothing', default: false }),
+  },
+  async run({ options: { project_name: project, dry_run, output }, operands, client, terminal }) {
+    if ((project === '') === (operands.length === 0))
+      throw usage('give either the names of services, or a project with -p')
+    const names = project
+      ? await servicesOf(client, project)
+      : await Promise.all(operands.map((each) => exactWorkload(client, 'service', each)))
+    const rows: Row[] = []
+    for (const service of new Set(names))
+      for (const image of await newestImages(client, service)) rows.push({ service, ...image })
+    terminal.out(renderListing(listing, rows, output, terminal))
+    const problems = rows.filter(({ problem }) => problem !== undefined)
+    for (const { service, problem } of problems)
+      terminal.note(`${service} stays as it is: ${problem}`)
+    // Its images may work only together.
+    const outdated = [...new Set(rows.filter(isOutdated).map(({ service }) => service))].filter(
+      (name) => !dry_run && !problems.some(({ service }) => service === name),
+    )
+    for (const name of outdated) {
+      const warn = await checkRoom(client, name, (await describeService(client, name)).document)
+      await updateImages(
+        client,
+        name,
+        rows.filter(({ service }) => service === name),
+        localAuthor(),
+      )
+      warn(terminal)
+    }
+    const role = project && outdated[0] && roleOfName(outdated[0])
+    const jobs = role ? await namesInRole(client, 'job', role) : []
+    if (jobs.length > 0)
+      terminal.note(
+        `warning: these jobs do not run again: ${jobs.join(', ')}. If a new image needs them first, set pull_policy: always, and use "meseta apply"`,
+      )
+    // Standard output is for the list.
+    const progress =
+      output === 'json' || output === 'name' ? { ...terminal, out: terminal.err } : terminal
+    let code = problems.length > 0 ? 1 : 0
+    for (const name of outdated)
+      code = (await follow(client, new Map([[name, undefined]]), progress)) || code
+    return code
+  },
+})
+
+/** The role of a project is its name, below that of `--role` or of the team. */
+async function servicesOf(client: ClusterClient, project: string): Promise<string[]> {
+  const all = (await resolveWorkloads(inAllRoles(client), 'service', [])).map((each) =>
+    qualifyName(each, '*'),
+  )
+  const within = (role: string) => all.filter((name) => roleOfName(name) === role)
+  const own = roleOf(client)
+  const exact = within(own === undefined ? project : `${own}/${project}`)
+  if (exact.length > 0) return exact
+  const roles = [...new Set(all.map((name) => roleOfName(name) ?? ''))]
+  const [role, ...others] =
+    own === undefined ? roles.filter((each) => each.endsWith(`/${project}`)) : []
+  if (role === undefined)
+    throw new CommandError(
+      'NOT_FOUND',
+      `the project ${project} has no services`,
+      'List them with: meseta service ls',
+    )
+  if (others.length > 0)
+    throw usage(`several projects have that name: use one of ${[role, ...others].join(', ')}`)
+  return within(role)
+}
+
+function changeOf(row: Row): string {
+  if (row.problem !== undefined) return 'cannot be looked up'
+  if (row.newest === undefined) return 'only "service restart" can read it again'
+  const present = shortDigest(row.digest)
+  return isOutdated(row) ? `${present} -> ${shortDigest(row.newest)}` : `${present} is up to date`
+}
+
+const listing: Listing<Row> = {
+  empty: 'There are no images to pull.',
+  name: ({ service }) => service,
+  document: (row) => row,
+  columns: [
+    { title: 'SERVICE', value: ({ service }) => service },
+    { title: 'IMAGE', value: ({ name }) => name },
+    { title: 'CHANGE', value: changeOf },
+  ],
+}

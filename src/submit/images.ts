@@ -1,0 +1,86 @@
+/** Looks for newer images of services, and updates the services to them. */
+import { INSPECTION_MS } from '../../protocol/image-inspection.ts'
+import {
+  GetNewestImages,
+  GetVersions,
+  type NewestImage,
+  RestartService,
+} from '../../protocol/work/index.ts'
+import { shortName } from '../../protocol/work/names.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import type { AnsweredChange } from '../workloads/changes.ts'
+import { dueImages } from '../workloads/images.ts'
+import type { WorkloadDocuments } from '../workloads/spec.ts'
+import { callScheduler, describeService } from './client.ts'
+import { exactName } from './planning.ts'
+
+/** @param images default: all whose `pull_policy` is not `never` */
+export async function newestImages(client: ClusterClient, name: string, images?: string[]) {
+  const patient: ClusterClient = {
+    ...client,
+    request: (subject, document) => client.request(subject, document, INSPECTION_MS + 20_000),
+  }
+  const get_newest_images = { name, ...(images && { images }) }
+  return (await callScheduler(patient, GetNewestImages, { get_newest_images })).get_newest_images
+    .images
+}
+
+export function isOutdated({ digest, newest }: NewestImage): boolean {
+  return newest !== undefined && newest !== digest
+}
+
+/** Begins an update to the newest ones. The other images of the service stay. */
+export async function updateImages(
+  client: ClusterClient,
+  name: string,
+  found: readonly NewestImage[],
+  author: string,
+): Promise<void> {
+  const images = Object.fromEntries(
+    found.filter(isOutdated).map((each) => [each.name, each.newest!]),
+  )
+  await callScheduler(client, RestartService, { restart_service: { name, author, images } })
+}
+
+/**
+ * Carries out the `pull_policy` of the services whose instances would stay. The scheduler does so for
+ * the others.
+ * @param author undefined in a dry run
+ */
+export async function withNewImages(
+  client: ClusterClient,
+  { service = {} }: Partial<WorkloadDocuments>,
+  changes: readonly AnsweredChange[],
+  author?: string,
+): Promise<AnsweredChange[]> {
+  const withNew = async (change: AnsweredChange): Promise<AnsweredChange> => {
+    const document =
+      service[change.name] ??
+      Object.entries(service).find(([key]) => shortName(key) === shortName(change.name))?.[1]
+    const stays = change.kind === 'service' && ['none', 'change'].includes(change.change)
+    if (!stays || document?.pull_policy === undefined) return change
+    const name = exactName(client, change.name)
+    const { versions } = (await callScheduler(client, GetVersions, { get_versions: { name } }))
+      .get_versions
+    const history = versions.map(({ created, images }) => ({ created_ms: created * 1000, images }))
+    const { images = {} } = await describeService(client, name)
+    const due = dueImages(document, images, history, Date.now())
+    const found = due.length === 0 ? [] : await newestImages(client, name, due)
+    const problems = found.flatMap(({ name, problem }) =>
+      problem ? `keeps its image ${name}: ${problem}` : [],
+    )
+    const warnings = [...(change.warnings ?? []), ...problems]
+    const warned = { ...change, ...(warnings.length > 0 && { warnings }) }
+    if (!found.some(isOutdated)) return warned
+    if (author !== undefined) await updateImages(client, name, found, author)
+    return { ...warned, change: 'replace', fields: [...change.fields, 'image'] }
+  }
+  const all: AnsweredChange[] = []
+  for (const change of changes) all.push(await withNew(change))
+  return all
+}
+
+/** As Docker shortens it. */
+export function shortDigest(digest: string | undefined): string {
+  return digest?.replace(/(?<=:.{12}).*/, '') ?? 'unknown'
+}
