@@ -307,6 +307,8 @@ channels:
         $ref: "#/components/messages/agentCall.PRUNE_IMAGES"
       COMPARE_DIRECTORY:
         $ref: "#/components/messages/agentCall.COMPARE_DIRECTORY"
+      GET_SANDBOXES:
+        $ref: "#/components/messages/agentCall.GET_SANDBOXES"
   workCall:
     address: "{cluster}.work.call"
     description: "Calls of operators to the scheduler of services and jobs."
@@ -321,6 +323,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_SERVICE"
       GET_VERSIONS:
         $ref: "#/components/messages/workCall.GET_VERSIONS"
+      GET_NEWEST_IMAGES:
+        $ref: "#/components/messages/workCall.GET_NEWEST_IMAGES"
       GET_INSTANCES:
         $ref: "#/components/messages/workCall.GET_INSTANCES"
       GET_INSTANCE_PORTS:
@@ -713,6 +717,8 @@ channels:
         $ref: "#/components/messages/agentCall.PRUNE_IMAGES.reply"
       agentCall.COMPARE_DIRECTORY.reply:
         $ref: "#/components/messages/agentCall.COMPARE_DIRECTORY.reply"
+      agentCall.GET_SANDBOXES.reply:
+        $ref: "#/components/messages/agentCall.GET_SANDBOXES.reply"
       workCall.APPLY_WORK.reply:
         $ref: "#/components/messages/workCall.APPLY_WORK.reply"
       workCall.GET_SERVICES.reply:
@@ -721,6 +727,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_SERVICE.reply"
       workCall.GET_VERSIONS.reply:
         $ref: "#/components/messages/workCall.GET_VERSIONS.reply"
+      workCall.GET_NEWEST_IMAGES.reply:
+        $ref: "#/components/messages/workCall.GET_NEWEST_IMAGES.reply"
       workCall.GET_INSTANCES.reply:
         $ref: "#/components/messages/workCall.GET_INSTANCES.reply"
       workCall.GET_INSTANCE_PORTS.reply:
@@ -2290,6 +2298,19 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/agentCall.COMPARE_DIRECTORY.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  agentCall.GET_SANDBOXES:
+    action: "receive"
+    summary: "The newest 1000 executors of these frameworks that have a sandbox, and whose ids begin with a prefix."
+    channel:
+      $ref: "#/channels/agentCall"
+    messages:
+      - $ref: "#/channels/agentCall/messages/GET_SANDBOXES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/agentCall.GET_SANDBOXES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.APPLY_WORK:
     action: "receive"
     summary: "Creates or updates these services and jobs. Others are not changed."
@@ -2341,6 +2362,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_VERSIONS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_NEWEST_IMAGES:
+    action: "receive"
+    summary: "Has an agent look up the images of a service, which can take two minutes. RESTART_SERVICE takes them."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_NEWEST_IMAGES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_NEWEST_IMAGES.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_INSTANCES:
     action: "receive"
@@ -2708,7 +2742,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.STOP_RUN:
     action: "receive"
-    summary: "Ends a run of a job."
+    summary: "Ends a run of a job, or some tasks of an array. Only RETRY_RUN repeats them."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -2799,7 +2833,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.LEASE_LOGIN:
     action: "receive"
-    summary: "A login that reaches the actors of a service's role, for those who may start its tasks. It ends 30 seconds after the last call."
+    summary: "A login that reaches the actors of a service's role, for those who may start its tasks; or with `framework`, the login that a task of the caller could have. It ends 30 seconds after the last call."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -3151,6 +3185,14 @@ components:
                   $ref: "#/components/schemas/Request"
               reuse_id:
                 type: "boolean"
+              compact_offers:
+                type: "object"
+                properties:
+                  cache_size:
+                    type: "integer"
+                    minimum: 1
+                    maximum: 1073741824
+                    default: 65536
     frameworkCall.SUBSCRIBE.reply:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."
@@ -3238,6 +3280,26 @@ components:
                   $ref: "#/components/schemas/OfferID"
               filters:
                 $ref: "#/components/schemas/Filters"
+              offer_ranges:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "id_prefix"
+                    - "first"
+                    - "count"
+                  properties:
+                    id_prefix:
+                      type: "string"
+                    first:
+                      type: "integer"
+                      minimum: 0
+                      maximum: 9007199254740991
+                    count:
+                      type: "integer"
+                      minimum: 0
+                      maximum: 1000
+                maxItems: 5000
     frameworkCall.DECLINE.reply:
       name: "DECLINE reply"
       summary: "Answers DECLINE."
@@ -3757,6 +3819,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Offer"
+              compact:
+                $ref: "#/components/schemas/CompactOffers"
     frameworkEvent.INVERSE_OFFERS:
       name: "INVERSE_OFFERS"
       summary: "Requests to give back agents."
@@ -4012,6 +4076,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Offer"
+              compact:
+                $ref: "#/components/schemas/CompactOffers"
     offerEvent.RESCIND:
       name: "RESCIND"
       summary: "An offer is no longer valid."
@@ -5721,6 +5787,8 @@ components:
                 properties:
                   own_user:
                     type: "boolean"
+                  member_users:
+                    type: "boolean"
                   users:
                     type: "array"
                     items:
@@ -5742,6 +5810,9 @@ components:
                     minimum: 0
                     maximum: 4194304
                   files_mib:
+                    type: "integer"
+                    minimum: 0
+                  job_ttl:
                     type: "integer"
                     minimum: 0
                   hosts:
@@ -7664,6 +7735,64 @@ components:
             type: "boolean"
           work_dir:
             type: "string"
+    agentCall.GET_SANDBOXES:
+      name: "GET_SANDBOXES"
+      summary: "The newest 1000 executors of these frameworks that have a sandbox, and whose ids begin with a prefix."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_sandboxes"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SANDBOXES"
+          get_sandboxes:
+            type: "object"
+            required:
+              - "framework_ids"
+              - "prefix"
+            properties:
+              framework_ids:
+                type: "array"
+                items:
+                  type: "string"
+                maxItems: 1000
+              prefix:
+                type: "string"
+                maxLength: 1024
+    agentCall.GET_SANDBOXES.reply:
+      name: "GET_SANDBOXES reply"
+      summary: "Answers GET_SANDBOXES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_sandboxes"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SANDBOXES"
+          get_sandboxes:
+            type: "object"
+            required:
+              - "sandboxes"
+            properties:
+              sandboxes:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "executor_id"
+                    - "path"
+                    - "created"
+                  properties:
+                    executor_id:
+                      type: "string"
+                    path:
+                      type: "string"
+                    created:
+                      type: "number"
     workCall.APPLY_WORK:
       name: "APPLY_WORK"
       summary: "Creates or updates these services and jobs. Others are not changed."
@@ -7844,6 +7973,11 @@ components:
                   type: "integer"
                   minimum: 0
                   maximum: 4294967295
+              images:
+                type: "object"
+                additionalProperties:
+                  type: "string"
+                  pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
     workCall.GET_VERSIONS:
       name: "GET_VERSIONS"
       summary: "The last versions of a service, oldest first."
@@ -7886,6 +8020,52 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Version"
+    workCall.GET_NEWEST_IMAGES:
+      name: "GET_NEWEST_IMAGES"
+      summary: "Has an agent look up the images of a service, which can take two minutes. RESTART_SERVICE takes them."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_newest_images"
+        properties:
+          type:
+            type: "string"
+            const: "GET_NEWEST_IMAGES"
+          get_newest_images:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              images:
+                type: "array"
+                items:
+                  type: "string"
+    workCall.GET_NEWEST_IMAGES.reply:
+      name: "GET_NEWEST_IMAGES reply"
+      summary: "Answers GET_NEWEST_IMAGES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_newest_images"
+        properties:
+          type:
+            type: "string"
+            const: "GET_NEWEST_IMAGES"
+          get_newest_images:
+            type: "object"
+            required:
+              - "images"
+            properties:
+              images:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.NewestImage"
     workCall.GET_INSTANCES:
       name: "GET_INSTANCES"
       summary: "The tasks of a service."
@@ -8177,6 +8357,11 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 128
+              images:
+                type: "object"
+                additionalProperties:
+                  type: "string"
+                  pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
           request_id:
             type: "string"
             minLength: 1
@@ -8778,6 +8963,31 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Job"
+              failing_hosts:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "agent_id"
+                    - "hostname"
+                    - "role"
+                    - "failures"
+                    - "reason"
+                  properties:
+                    agent_id:
+                      type: "string"
+                    hostname:
+                      type: "string"
+                    role:
+                      type: "string"
+                    failures:
+                      type: "integer"
+                      minimum: 0
+                      maximum: 4294967295
+                    reason:
+                      type: "string"
+              caller:
+                type: "string"
           next_page_token:
             type: "string"
     workCall.GET_JOB:
@@ -8835,6 +9045,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Run"
+              caller:
+                type: "string"
     workCall.GET_RUN:
       name: "GET_RUN"
       summary: "The progress of one run. The run stays listed for at least another minute."
@@ -8861,6 +9073,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              id:
+                type: "string"
     workCall.GET_RUN.reply:
       name: "GET_RUN reply"
       summary: "Answers GET_RUN."
@@ -8906,6 +9120,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              id:
+                type: "string"
               index:
                 type: "integer"
                 minimum: 0
@@ -8975,6 +9191,8 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+              one_off:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
@@ -9024,6 +9242,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              id:
+                type: "string"
           request_id:
             type: "string"
             minLength: 1
@@ -9074,6 +9294,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              id:
+                type: "string"
               settings:
                 $ref: "#/components/schemas/Work.RunSettings"
               retry:
@@ -9122,6 +9344,8 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 320
+              one_off:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
@@ -9161,6 +9385,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              next_id:
+                type: "string"
     workCall.PAUSE_JOB:
       name: "PAUSE_JOB"
       summary: "Suspends or resumes a job's schedule."
@@ -9197,7 +9423,7 @@ components:
         properties: {}
     workCall.STOP_RUN:
       name: "STOP_RUN"
-      summary: "Ends a run of a job."
+      summary: "Ends a run of a job, or some tasks of an array. Only RETRY_RUN repeats them."
       payload:
         type: "object"
         required:
@@ -9221,6 +9447,16 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              id:
+                type: "string"
+              indexes:
+                type: "array"
+                items:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 4294967295
+                minItems: 1
+                maxItems: 100000
           request_id:
             type: "string"
             minLength: 1
@@ -9524,7 +9760,7 @@ components:
             const: "REMOVE_SECRET"
     workCall.LEASE_LOGIN:
       name: "LEASE_LOGIN"
-      summary: "A login that reaches the actors of a service's role, for those who may start its tasks. It ends 30 seconds after the last call."
+      summary: "A login that reaches the actors of a service's role, for those who may start its tasks; or with `framework`, the login that a task of the caller could have. It ends 30 seconds after the last call."
       payload:
         type: "object"
         required:
@@ -9543,6 +9779,21 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 320
+              framework:
+                type: "object"
+                properties:
+                  user:
+                    type: "string"
+                    minLength: 1
+                    maxLength: 256
+                  login:
+                    type: "array"
+                    items:
+                      enum:
+                        - "actors"
+                        - "framework"
+                        - "reservations"
+                    maxItems: 3
               renew:
                 type: "boolean"
               purpose:
@@ -9569,6 +9820,11 @@ components:
                 type: "string"
               credentials:
                 type: "string"
+              variables:
+                type: "object"
+                patternProperties:
+                  ^.*$:
+                    type: "string"
     workCall.GET_QUEUE:
       name: "GET_QUEUE"
       summary: "The waiting work in its order, and why it waits."
@@ -11030,6 +11286,89 @@ components:
           type: "boolean"
         output_file:
           type: "string"
+    CompactOffers:
+      type: "object"
+      required:
+        - "sequence"
+        - "id_prefix"
+        - "first"
+        - "agents"
+        - "allocations"
+      properties:
+        sequence:
+          type: "integer"
+          minimum: 0
+          maximum: 9007199254740991
+        id_prefix:
+          type: "string"
+        first:
+          type: "integer"
+          minimum: 0
+          maximum: 9007199254740991
+        agents:
+          type: "array"
+          items:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+        allocations:
+          type: "array"
+          items:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+        changes:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "index"
+            properties:
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 9007199254740991
+              agent:
+                type: "object"
+                required:
+                  - "agent_id"
+                  - "hostname"
+                properties:
+                  agent_id:
+                    $ref: "#/components/schemas/AgentID"
+                  hostname:
+                    type: "string"
+                  url:
+                    $ref: "#/components/schemas/URL"
+                  domain:
+                    $ref: "#/components/schemas/DomainInfo"
+                  attributes:
+                    type: "array"
+                    items:
+                      $ref: "#/components/schemas/Attribute"
+                  missing_features:
+                    type: "array"
+                    items:
+                      type: "string"
+                  declared_features:
+                    type: "array"
+                    items:
+                      type: "string"
+                  executor_ids:
+                    type: "array"
+                    items:
+                      $ref: "#/components/schemas/ExecutorID"
+                  unavailability:
+                    $ref: "#/components/schemas/Unavailability"
+              allocation:
+                type: "object"
+                properties:
+                  resources:
+                    type: "array"
+                    items:
+                      $ref: "#/components/schemas/Resource"
+                  allocation_info:
+                    $ref: "#/components/schemas/Resource.AllocationInfo"
     Container.Ended:
       type: "object"
       properties:
@@ -11209,6 +11548,10 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        images:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Image.Digest"
     Credential:
       type: "object"
       required:
@@ -11687,6 +12030,37 @@ components:
               $ref: "#/components/schemas/Secret"
         cached:
           type: "boolean"
+        digest:
+          type: "string"
+          pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
+        pull_policy:
+          enum:
+            - "never"
+            - "newer"
+        retention:
+          type: "object"
+          required:
+            - "holder"
+            - "former"
+          properties:
+            holder:
+              type: "string"
+            former:
+              type: "array"
+              items:
+                $ref: "#/components/schemas/Image.Digest"
+              maxItems: 1000
+    Image.Digest:
+      type: "object"
+      required:
+        - "name"
+        - "digest"
+      properties:
+        name:
+          type: "string"
+        digest:
+          type: "string"
+          pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
     Images.Pruned:
       type: "object"
       required:
@@ -13118,6 +13492,8 @@ components:
               minimum: 1
         own_user:
           type: "boolean"
+        member_users:
+          type: "boolean"
         users:
           type: "array"
           items:
@@ -13139,6 +13515,9 @@ components:
           minimum: 0
           maximum: 4194304
         files_mib:
+          type: "integer"
+          minimum: 0
+        job_ttl:
           type: "integer"
           minimum: 0
         hosts:
@@ -13662,6 +14041,16 @@ components:
           type: "string"
         owner:
           type: "string"
+        author:
+          type: "string"
+        submitters:
+          type: "array"
+          items:
+            type: "string"
+        created:
+          type: "number"
+        scheduled:
+          type: "boolean"
         description:
           type: "string"
         trigger:
@@ -13780,6 +14169,19 @@ components:
           type: "number"
         current:
           type: "boolean"
+    Work.NewestImage:
+      type: "object"
+      required:
+        - "name"
+      properties:
+        name:
+          type: "string"
+        digest:
+          type: "string"
+        newest:
+          type: "string"
+        problem:
+          type: "string"
     Work.QueueEntry:
       type: "object"
       required:
@@ -14037,6 +14439,10 @@ components:
         - "failures"
         - "tasks"
       properties:
+        id:
+          type: "string"
+        submitter:
+          type: "string"
         number:
           type: "integer"
           minimum: 0
@@ -14105,6 +14511,10 @@ components:
               type: "integer"
               minimum: 0
               maximum: 4294967295
+            stopped:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
         usage:
           type: "object"
           required:
@@ -14147,6 +14557,25 @@ components:
                   - "cpus"
                   - "mem"
         tasks:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "index"
+              - "task_id"
+              - "hostname"
+            properties:
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              task_id:
+                type: "string"
+              agent_id:
+                type: "string"
+              hostname:
+                type: "string"
+        failed_tasks:
           type: "array"
           items:
             type: "object"
@@ -14601,6 +15030,11 @@ components:
           type: "object"
           properties: {}
           additionalProperties: true
+        images:
+          type: "object"
+          additionalProperties:
+            type: "string"
+            pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
         author:
           type: "string"
         secret:
