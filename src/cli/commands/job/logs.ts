@@ -29,7 +29,7 @@ export const jobLogs = command({
   operands: '<name> [run] [index]',
   summary: 'Print the output of a run.',
   about:
-    'The id of a run stands for the name and the run. Without an index, it shows the first task that has failed, or else task 0. The output is readable for as long as the agent keeps the sandbox.',
+    'The id of a run stands for the name and the run. Without an index, it shows task 0, but on a terminal the first task that has failed. The output is readable for as long as the agent keeps the sandbox.',
   examples: [
     ['meseta job logs backup', 'the last run'],
     ['meseta job logs backup 17 --stderr', 'standard error of run 17'],
@@ -75,7 +75,8 @@ export const jobLogs = command({
       )
         terminal.note(`showing run ${run.number}, because ${withoutTasks(name, latest).problem}`)
       const failed = run.failed_tasks?.[0]
-      const shown = index ?? String(failed?.index ?? 0)
+      // Scripts rely on task 0.
+      const shown = index ?? String((terminal.live ? failed?.index : undefined) ?? 0)
       const wanted = index ?? (options.all ? '' : shown)
       const filter = /^\d{1,9}$/.test(wanted) ? { index: Number(wanted) } : {}
       const list = async () => {
@@ -92,10 +93,10 @@ export const jobLogs = command({
         return printTasks(source, first, failedFirst(first.tasks), options)
       if (task === undefined) throw missingTask(name, run, shown)
       const count = run.progress?.count ?? 1
-      if (index === undefined && count > 1)
-        terminal.note(
-          `showing task ${shown} of ${count} tasks${failed ? `, which failed on ${failed.hostname}` : ''}; --all shows them all`,
-        )
+      if (index === undefined && count > 1) {
+        if (failed) terminal.note(`task ${failed.index} has failed on ${failed.hostname}`)
+        terminal.note(`showing task ${shown} of ${count} tasks; --all shows them all`)
+      }
       await noteEarlierAttempts(client, run, task.task_id, terminal)
       return printTask(source, task, options)
     }),
