@@ -17,7 +17,8 @@ async function team(settings: object = {}) {
     const answer = await w.call({ type, [type.toLowerCase()]: fields } as WorkCall, login)
     return answer.error ?? answer[type.toLowerCase()]
   }
-  const apply = (login: string | undefined, job: object) => call(login, 'APPLY_WORK', { work: { job } })
+  const apply = (login: string | undefined, job: object) =>
+    call(login, 'APPLY_WORK', { work: { job } })
   /** As `meseta job run` does with a command. */
   const submit = async (login: string | undefined, name: string, document: object) => {
     await apply(login, { [name]: document })
