@@ -7,7 +7,8 @@
 import { connectScheduler, type Driver, Room } from 'meseta'
 import { isTerminal, type Offer } from 'meseta/protocol'
 
-const need = { cpus: 0.1, mem: 32 }
+// Each task is a Node process, and the tasks of a team cannot exceed their memory.
+const need = { cpus: 0.1, mem: 128 }
 let launched = false
 
 const server = `
@@ -59,7 +60,7 @@ const { frameworkId, ended } = await connectScheduler({
   callbacks: {
     offers(offers, driver) {
       for (const offer of offers) {
-        if (launched || new Room(offer).lacks({ cpus: 0.21, mem: 96, disk: 32 }).length > 0)
+        if (launched || new Room(offer).lacks({ cpus: 0.21, mem: 288, disk: 32 }).length > 0)
           driver.decline([offer], { refuse_seconds: 5 })
         else {
           launched = true

@@ -160,14 +160,12 @@ asRoot(
   "those with the SDK take their id and principal from a framework's login",
   slow,
   async () => {
-    await Promise.all([
-      underLogin('sdk', 'hello-framework.mts').ends(fiveTasks),
-      underLogin('till', 'volume-framework.mts').ends(volumeCycle),
-      underLogin('sized', 'sized-framework.mts').ends(/offered cpus/),
-      underLogin('pod', 'pod-framework.mts').ends(bothOfGroup),
-      underLogin('words', 'words.mjs').ends(/(?:TASK_FINISHED.*){3}/s),
-      underLogin('moving', 'moving-framework.mts').says(/service-1 TASK_RUNNING/),
-    ])
+    await underLogin('sdk', 'hello-framework.mts').ends(fiveTasks)
+    await underLogin('till', 'volume-framework.mts').ends(volumeCycle)
+    await underLogin('sized', 'sized-framework.mts').ends(/offered cpus/)
+    await underLogin('pod', 'pod-framework.mts').ends(bothOfGroup)
+    await underLogin('words', 'words.mjs').ends(/(?:TASK_FINISHED.*){3}/s)
+    await underLogin('moving', 'moving-framework.mts').says(/service-1 TASK_RUNNING/)
     await server.run('framework teardown moving --yes')
     // After its teardown, the login starts a new framework with the same id.
     await underLogin('sdk', 'hello-framework.mts').ends(/^framework sdk$/m)
@@ -177,9 +175,10 @@ asRoot(
 asRoot("a member runs the README's framework, and a signal reaches it", slow, async () => {
   const readme = asAnn('hello', 'hello.mjs')
   await readme.says(/TASK_FINISHED/)
+  const { code, stderr } = await meseta(['framework', 'teardown', 'hello', '--yes'], ann)
+  assert.is(code, 0, stderr)
   readme.child.kill('SIGTERM')
   await readme.ends(/TASK_RUNNING/, 143)
-  assert.is((await meseta(['framework', 'teardown', 'hello', '--yes'], ann)).code, 0)
 })
 
 asRoot('a member runs frameworks with volumes and a state, without an admin', slow, async () => {
@@ -188,15 +187,13 @@ asRoot('a member runs frameworks with volumes and a state, without an admin', sl
   const { code, stderr } = await meseta([...service, node], ann)
   assert.is(code, 0, stderr)
   const isVoting = async () => {
-    const logs = await meseta(['service', 'logs', 's1'], ann)
+    const logs = await meseta(['service', 'logs', 's1', '--stderr'], ann)
     return /replica is VOTING/.test(logs.stdout + logs.stderr)
   }
   await until(isVoting, { what: 'the state', ...patiently })
-  await Promise.all([
-    asAnn('till --login reservations', 'volume-framework.mts').ends(volumeCycle),
-    asAnn('numbered --login actors', 'state-framework.mts').ends(/numbered-3 TASK_FINISHED/),
-    asAnn('pod', 'pod-framework.mts').ends(bothOfGroup),
-  ])
+  await asAnn('till --login reservations', 'volume-framework.mts').ends(volumeCycle)
+  await asAnn('numbered --login actors', 'state-framework.mts').ends(/numbered-3 TASK_FINISHED/)
+  await asAnn('pod', 'pod-framework.mts').ends(bothOfGroup)
 })
 
 asRoot('a member is told what she lacks', slow, async () => {
