@@ -123,7 +123,8 @@ function work() {
 }
 
 // Before the hooks, whose time is limited: with an empty cache, Go first compiles its standard library.
-await run('go', ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
+const go = join(program('go'), 'bin', 'go')
+await run(go, ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
 
 async function compile(): Promise<void> {
   const sources = join(examples, 'java', 'src', 'main', 'java')
