@@ -325,6 +325,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_VERSIONS"
       GET_NEWEST_IMAGES:
         $ref: "#/components/messages/workCall.GET_NEWEST_IMAGES"
+      READ_IMAGE:
+        $ref: "#/components/messages/workCall.READ_IMAGE"
       GET_INSTANCES:
         $ref: "#/components/messages/workCall.GET_INSTANCES"
       GET_INSTANCE_PORTS:
@@ -729,6 +731,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_VERSIONS.reply"
       workCall.GET_NEWEST_IMAGES.reply:
         $ref: "#/components/messages/workCall.GET_NEWEST_IMAGES.reply"
+      workCall.READ_IMAGE.reply:
+        $ref: "#/components/messages/workCall.READ_IMAGE.reply"
       workCall.GET_INSTANCES.reply:
         $ref: "#/components/messages/workCall.GET_INSTANCES.reply"
       workCall.GET_INSTANCE_PORTS.reply:
@@ -2375,6 +2379,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_NEWEST_IMAGES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.READ_IMAGE:
+    action: "receive"
+    summary: "Has an agent read the configuration of an image in a registry, with the logins that a service of this name would get."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/READ_IMAGE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.READ_IMAGE.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_INSTANCES:
     action: "receive"
@@ -8066,6 +8083,52 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.NewestImage"
+    workCall.READ_IMAGE:
+      name: "READ_IMAGE"
+      summary: "Has an agent read the configuration of an image in a registry, with the logins that a service of this name would get."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "read_image"
+        properties:
+          type:
+            type: "string"
+            const: "READ_IMAGE"
+          read_image:
+            type: "object"
+            required:
+              - "name"
+              - "image"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              image:
+                type: "string"
+                maxLength: 1024
+    workCall.READ_IMAGE.reply:
+      name: "READ_IMAGE reply"
+      summary: "Answers READ_IMAGE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "read_image"
+        properties:
+          type:
+            type: "string"
+            const: "READ_IMAGE"
+          read_image:
+            type: "object"
+            properties:
+              config:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+              problem:
+                type: "string"
     workCall.GET_INSTANCES:
       name: "GET_INSTANCES"
       summary: "The tasks of a service."

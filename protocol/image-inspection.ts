@@ -30,6 +30,8 @@ export const InspectImage = member(
     digest: Type.Optional(Type.String()),
     /** What stands in for it if an earlier release has pulled the image. */
     content: Type.Optional(Type.String()),
+    /** `Volumes`, `Healthcheck` and `ExposedPorts` of an image in a registry. */
+    config: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
     /** Why the image cannot be read. */
     problem: Type.Optional(Type.String()),
   }),

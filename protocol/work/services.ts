@@ -192,6 +192,20 @@ export const GetNewestImages = answered(
   { get_newest_images: Type.Object({ images: Type.Array(NewestImage) }) },
 )
 
+export const ReadImage = answered(
+  'READ_IMAGE',
+  'Has an agent read the configuration of an image in a registry, with the logins that a service of this name would get.',
+  { read_image: Type.Object({ name, image: Type.String({ maxLength: 1024 }) }) },
+  {
+    read_image: Type.Object({
+      /** `Volumes`, `Healthcheck` and `ExposedPorts`, as Docker wrote them. */
+      config: Type.Optional(Table),
+      /** Why there is none. */
+      problem: Type.Optional(Type.String()),
+    }),
+  },
+)
+
 export const RetryService = member(
   'RETRY_SERVICE',
   'Starts failed instances now, without waiting for the end of their back-off.',
@@ -362,6 +376,7 @@ export const workServiceCalls = [
   GetService,
   GetVersions,
   GetNewestImages,
+  ReadImage,
   GetInstances,
   GetInstancePorts,
   RetryService,

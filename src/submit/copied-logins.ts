@@ -38,7 +38,9 @@ async function commandsThatEndLogins(client: ClusterClient, team: string): Promi
       .filter(({ name, logins }) => logins && isInSubtree(roleOfName(name) ?? defaultRole, team))
       .map(({ name }) => name)
   return [
-    ...withLogins(ofServices.get_services.services).map((name) => `meseta service restart ${name}`),
+    ...withLogins(ofServices.get_services.services).map(
+      (name) => `meseta service restart ${name} --keep-images`,
+    ),
     ...withLogins(jobs).map((name) => `meseta job stop ${name} --all`),
   ]
 }

@@ -4,9 +4,10 @@ import {
   GetNewestImages,
   GetVersions,
   type NewestImage,
+  ReadImage,
   RestartService,
 } from '../../protocol/work/index.ts'
-import { shortName } from '../../protocol/work/names.ts'
+import { qualifyName, shortName } from '../../protocol/work/names.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import { dueImages } from '../workloads/images.ts'
@@ -16,13 +17,29 @@ import { exactName } from './planning.ts'
 
 /** @param images default: all whose `pull_policy` is not `never` */
 export async function newestImages(client: ClusterClient, name: string, images?: string[]) {
-  const patient: ClusterClient = {
+  const get_newest_images = { name, ...(images && { images }) }
+  return (await callScheduler(patient(client), GetNewestImages, { get_newest_images }))
+    .get_newest_images.images
+}
+
+/** Has the cluster read an image with the logins of a role. Rejects with the reason if it cannot. */
+export async function readInCluster(
+  client: ClusterClient,
+  role: string,
+  image: string,
+): Promise<object> {
+  const read_image = { name: qualifyName('image', role), image }
+  const { config, problem } = (await callScheduler(patient(client), ReadImage, { read_image }))
+    .read_image
+  if (config === undefined) throw new Error(problem)
+  return config
+}
+
+function patient(client: ClusterClient): ClusterClient {
+  return {
     ...client,
     request: (subject, document) => client.request(subject, document, INSPECTION_MS + 20_000),
   }
-  const get_newest_images = { name, ...(images && { images }) }
-  return (await callScheduler(patient, GetNewestImages, { get_newest_images })).get_newest_images
-    .images
 }
 
 export function isOutdated({ digest, newest }: NewestImage): boolean {

@@ -190,7 +190,7 @@ test('the admin learns which tasks have logins that a former member may have cop
     return w.running().length === 4
   })
   assert.equal((await copiedLoginsWarning(clientOf(w), 'lab', 'bob'))?.split('\n').slice(1), [
-    '  meseta service restart lab/ci/api',
+    '  meseta service restart lab/ci/api --keep-images',
     '  meseta job stop lab/running --all',
   ])
   await w.stop()

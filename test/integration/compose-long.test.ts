@@ -1,6 +1,7 @@
 /** Compose files under `meseta up`, on a test host. `npm run guestbook` does more, on three hosts. */
 import { Guestbook, isSignedWith, soon } from '../guestbook/application.ts'
 import { canBuildGuestbook } from '../guestbook/images.ts'
+import { layerOf, StaticRegistry } from '../support/debian-images.ts'
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -261,6 +262,21 @@ onHost(
     await inDiary('meseta remove -f storage.json --volumes --yes')
   },
 )
+
+onHost('an agent reads the VOLUME of an image that the command cannot read', slow, async () => {
+  const [host] = hosts.all
+  const registry = new StaticRegistry()
+  const config = { Cmd: ['sleep', '999'], Volumes: { '/rows': {} } }
+  registry.add('library/notes:1', config, [layerOf(['/bin/sleep'])])
+  await host.copy(registry.folder, '/srv')
+  await host.run('mkdir -p /srv/refusing; ln -s /bin/false /srv/refusing/skopeo')
+  const file = 'name: private\nservices: { db: { image: "notes:1", stop_grace_period: 1s } }'
+  const { stderr } = await host.try('PATH=/srv/refusing:$PATH meseta apply -f -', file)
+  assert.not.match(stderr, 'cannot be read')
+  const { document } = await guestbook.json('service info private/db')
+  assert.match(JSON.stringify(document.storage), '/rows')
+  await host.run('meseta remove -f - --volumes --yes', file)
+})
 
 const cache = (name: string) => `
 services:

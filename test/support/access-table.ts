@@ -236,6 +236,7 @@ export const workCallRows: Calls = {
   REMOVE_SECRET: ['changes', 'user', named()],
   APPLY_WORK: ['changes', 'user', () => ({ work: { job: { fresh: unplaceable } } })],
   LEASE_LOGIN: ['changes', 'user', named()],
+  READ_IMAGE: ['changes', 'user', named({ image: '/absent.tar' })],
   RETRY_SERVICE: ['changes', 'user', named()],
   SCALE_SERVICE: ['changes', 'user', named({ count: 2 })],
   PROMOTE_SERVICE: ['changes', 'user', named()],

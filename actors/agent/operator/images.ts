@@ -33,7 +33,9 @@ export async function inspect(
   const timer = ports.clock.setTimeout(late, INSPECTION_MS)
   try {
     const image = await findImage(state, call, ports, over.signal)
-    return image === undefined ? {} : { digest: image.digest, content: contentDigest(image) }
+    if (image === undefined) return {}
+    const { digest, config } = image
+    return { digest, content: contentDigest(image), ...(config && { config }) }
   } catch (error) {
     return { problem: (error as Error).message }
   } finally {

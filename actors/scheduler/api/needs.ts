@@ -151,6 +151,12 @@ export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): S
       const { user = userOfTeam(caller.acls, roles.main, caller.principal), login } = framework
       return [[`framework.${name}`, toLaunch(roles, caller, defined({ user, login }))]]
     }
+    case 'READ_IMAGE': {
+      // A task in that role could pull the image.
+      const roles = rolesOfName(state.roles, name)
+      const user = userOfTeam(caller.acls, roles.main, caller.principal)
+      return [[`service.${name}`, toLaunch(roles, caller, defined({ user }))]]
+    }
     case 'PAUSE_JOB':
       return of(job, call.pause_job.paused ? toStop : toStart)
     case 'STOP_RUN':

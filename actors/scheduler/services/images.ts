@@ -3,7 +3,7 @@ import { INSPECTION_MS, InspectImage } from '../../../protocol/image-inspection.
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { AgentState, TaskStatus } from '../../../protocol/v1/index.ts'
 import type { NewestImage } from '../../../protocol/work/index.ts'
-import { splitTaskId } from '../../../protocol/work/names.ts'
+import { roleOfName, splitTaskId } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { imageSource, isContentDigest } from '../../../src/containers/images/index.ts'
 import { missingFeature } from '../../../src/workloads/fit/features.ts'
@@ -21,6 +21,8 @@ import { ServiceWorkload } from './workload.ts'
 const ASK_MS = 1000
 /** An agent tells nobody when it has been upgraded. */
 const ASK_AGAIN_MS = 10_000
+/** For each team, because each lookup is a process on an agent. */
+const LOOKUPS_MAX = 16
 
 type Inspected = Reply<typeof InspectImage>
 
@@ -103,7 +105,7 @@ function askAbout(
     imageUses(workload.templateOf(task)),
     ({ name, part, task: { user, image_user } }, done) => {
       const own = defined({ id: task.task_id, part, user, image_user })
-      inspect(state, workload, task.agent_id, name, { task: own }, (answer) => {
+      inspect(state, workload.document.name, task.agent_id, name, { task: own }, (answer) => {
         if (answer === undefined) isAnswered = false
         else if (state.tasks.has(task.task_id)) learn(state, workload.document, task, name, answer)
         done()
@@ -122,13 +124,13 @@ function askAbout(
 /** Calls `then` with undefined if the agent does not answer, or does not know the call. */
 function inspect(
   state: ServicesState,
-  { document }: ServiceWorkload,
+  service: string,
   agent: string,
   name: string,
   more: Pick<Payload<typeof InspectImage>, 'task'>,
   then: (answer: Inspected | undefined) => void,
 ): void {
-  const image = withRegistryLogin(state.secrets, document.name, {
+  const image = withRegistryLogin(state.secrets, service, {
     type: 'DOCKER',
     docker: { name },
   })
@@ -159,21 +161,10 @@ export function findNewest(
     const isRemote = source.ok && source.value.isRemote
     // Only an instance shows that its user may read a file. One that it downloads is in no other place.
     if (!isRemote && (digest() === undefined || isInSandbox(name))) return tell({})
-    const able = agents
-      .filter(
-        ({ active, agent_info }) =>
-          active &&
-          !missingFeature(agent_info, ['image_digests', isRemote ? 'registry' : 'images']),
-      )
-      .map(({ agent_info }) => agent_info.id?.value ?? '')
-    const agent = able.find((id) => used.includes(id)) ?? able[0]
-    if (agent === undefined)
-      return tell({
-        problem: 'no agent can look for it: they lack images, or run an older release of Meseta',
-      })
-    inspect(state, workload, agent, name, {}, (answer) => {
-      const { digest: newest, content, problem = 'its agent does not answer' } = answer ?? {}
-      if (newest === undefined) return tell({ problem })
+    const candidates = ableAgents(agents, isRemote)
+    const agent = candidates.find((id) => used.includes(id)) ?? candidates[0]
+    lookUp(state, workload.document.name, agent, name, ({ digest: newest, content, problem }) => {
+      if (newest === undefined) return tell(defined({ problem }))
       if (content === digest()) {
         setDigest(workload.document, target, name, newest)
         saveWorkload(state, workload)
@@ -182,4 +173,53 @@ export function findNewest(
     })
   }
   afterEach(names, find, () => then(names.flatMap((name) => found.get(name) ?? [])))
+}
+
+/** For a command that lacks the logins of the cluster. The service need not exist. */
+export function readImage(
+  state: ServicesState,
+  service: string,
+  name: string,
+  agents: readonly AgentState[],
+  then: (found: Pick<Inspected, 'config' | 'problem'>) => void,
+): void {
+  const source = imageSource(name)
+  // An agent would read a file with its own rights.
+  if (!source.ok || !source.value.isRemote) then({ problem: 'it is not in a registry' })
+  else
+    lookUp(state, service, ableAgents(agents, true)[0], name, ({ config, problem }) =>
+      then(defined({ config, problem })),
+    )
+}
+
+function ableAgents(agents: readonly AgentState[], isRemote: boolean): string[] {
+  const features = ['image_digests', isRemote ? 'registry' : 'images'] as const
+  return agents
+    .filter(({ active, agent_info }) => active && !missingFeature(agent_info, features))
+    .map(({ agent_info }) => agent_info.id?.value ?? '')
+}
+
+function lookUp(
+  state: ServicesState,
+  service: string,
+  agent: string | undefined,
+  name: string,
+  then: (found: Inspected) => void,
+): void {
+  const [team = ''] = roleOfName(service)?.split('/') ?? []
+  const count = () => state.lookups.get(team) ?? 0
+  if (agent === undefined)
+    then({
+      problem: 'no agent can look for it: they lack images, or run an older release of Meseta',
+    })
+  else if (count() >= LOOKUPS_MAX)
+    then({ problem: 'too many images are being looked up: try again' })
+  else {
+    state.lookups.set(team, count() + 1)
+    inspect(state, service, agent, name, {}, (answer) => {
+      if (count() === 1) state.lookups.delete(team)
+      else state.lookups.set(team, count() - 1)
+      then(answer ?? { problem: 'its agent does not answer' })
+    })
+  }
 }

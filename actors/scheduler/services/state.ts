@@ -20,6 +20,8 @@ export interface ServicesState extends Core {
   readonly silentAgents: SilentAgents
   /** Ids of the agents that are being asked for the images of their instances. */
   readonly inspecting: Set<string>
+  /** How many images agents are looking up, by the top of the role. */
+  readonly lookups: Map<string, number>
 }
 
 export interface ProxyReport {
@@ -38,6 +40,7 @@ export function createServices(
     ...given,
     ...traffic,
     inspecting: new Set(),
+    lookups: new Map(),
     silentAgents: new SilentAgents(core),
   }
 }

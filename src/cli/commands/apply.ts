@@ -6,6 +6,7 @@ import { applyWork, planWork, renderChanges, renderPlan } from '../../submit/app
 import { roleSetting } from '../../submit/client.ts'
 import { applyApplication, planApplication } from '../../submit/compose/deploying.ts'
 import { targetOf } from '../../submit/compose/survey.ts'
+import { readInCluster } from '../../submit/images.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -45,11 +46,13 @@ export async function readFiles(
     const documents = workIn(files)
     return async () => ({ documents })
   }
-  const site = siteOf(options)
-  await checkProject(project, site, terminal)
+  await checkProject(project, siteOf(options), terminal)
   const { remove_orphans: removesOrphans = false, share_data: sharesData = false } = options
-  const request = { project, site, removesOrphans, sharesData }
-  return async (client) => applicationOf(request, await targetOf(client, project), terminal)
+  return async (client) => {
+    const target = await targetOf(client, project)
+    const site = siteOf(options, (image) => readInCluster(client, target.role, image))
+    return applicationOf({ project, site, removesOrphans, sharesData }, target, terminal)
+  }
 }
 
 /** A warning that came before a setup step is not repeated with the list of changes. */

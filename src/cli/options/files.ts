@@ -112,6 +112,6 @@ export function projectIn(
 }
 
 /** Where the conversion finds images. */
-export function siteOf({ images }: ComposeOptions): Site {
-  return { images: images || undefined, readImage: imageConfigReader() }
+export function siteOf({ images }: ComposeOptions, inCluster?: Site['readImage']): Site {
+  return { images: images || undefined, readImage: imageConfigReader(inCluster) }
 }

@@ -13,8 +13,13 @@ const INSPECT_MS = 20_000
 const READS_AT_ONCE = 8
 const NO_ANSWER = 'the registry does not answer'
 
-/** The function reads the `config` of each image once, as Docker wrote it, or rejects with a short reason. */
-export function imageConfigReader(): (image: string) => Promise<object> {
+type ConfigReader = (image: string) => Promise<object>
+
+/**
+ * The function reads the `config` of each image once, as Docker wrote it, or rejects with a short reason.
+ * @param elsewhere is tried if this machine cannot get an image from its registry
+ */
+export function imageConfigReader(elsewhere?: ConfigReader): ConfigReader {
   const configs = new Map<string, Promise<object>>()
   const turns: Array<Promise<unknown>> = Array(READS_AT_ONCE).fill(Promise.resolve())
   const silent = new Set<string>()
@@ -24,12 +29,13 @@ export function imageConfigReader(): (image: string) => Promise<object> {
     const { from, isRemote } = source.value
     if (!isRemote) return (await ofFiles(from)).config ?? {}
     const registry = registryOf(from)
-    if (silent.has(registry)) throw new Error(NO_ANSWER)
     try {
+      if (silent.has(registry)) throw new Error(NO_ANSWER)
       return (await ofRegistry(from)).config ?? {}
     } catch (error) {
       if ((error as Error).message === NO_ANSWER) silent.add(registry)
-      throw error
+      if (elsewhere === undefined) throw error
+      return elsewhere(image).catch(() => Promise.reject(error))
     }
   }
   return (image) => {

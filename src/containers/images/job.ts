@@ -78,6 +78,8 @@ export interface UnpackedImage {
   readonly user?: string
   readonly stopSignal?: string
   readonly accounts?: Accounts
+  /** Only from an inspection: what Compose needs of the configuration, as Docker wrote it. */
+  readonly config?: Record<string, unknown>
   /** For the standard error of this task. */
   readonly warning?: string
 }

@@ -158,7 +158,9 @@ async function inspect(): Promise<UnpackedImage> {
   const registry = new Registry(job, confidential, answerMs)
   const has = async (diffIds: readonly string[]) => diffIds.map(() => true)
   const destination = { folder: scratch, has, makeRoom: makeRoomFor(job) }
-  return describe(await registry.pull(await registry.find(), destination))
+  const layout = await registry.pull(await registry.find(), destination)
+  const { Volumes, Healthcheck, ExposedPorts } = Object(layout.config.config)
+  return { ...describe(layout), config: { Volumes, Healthcheck, ExposedPorts } }
 }
 
 try {

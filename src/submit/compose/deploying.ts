@@ -122,7 +122,7 @@ async function warnOfEnded(
   for (const { name, completed } of answer.get_services.services)
     if (completed && kept.some((each) => each.name === name))
       terminal.note(
-        `warning: service ${name} has exited with 0, and stays ended. To start it: meseta service restart ${name}`,
+        `warning: service ${name} has exited with 0, and stays ended. To start it: meseta service restart ${name} --keep-images`,
       )
 }
 

@@ -10,7 +10,7 @@ import { askAgents } from '../../core/requests.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
-import { findNewest } from '../../services/images.ts'
+import { findNewest, readImage } from '../../services/images.ts'
 import { removeInstances, setCount } from '../../services/scaling/indexes.ts'
 import { rebalance } from '../../services/scaling/rebalance.ts'
 import { hasStorage, type Service } from '../../services/service.ts'
@@ -93,6 +93,13 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
         )
       }),
     )
+  },
+
+  READ_IMAGE(state, { read_image: { name, image } }, answer) {
+    askAgents(state.cx, (agents) => {
+      if (!agents.ok) return answer.refused(agents.error)
+      readImage(state, name, image, agents.value, (read_image) => answer.done({ read_image }))
+    })
   },
 
   RETRY_SERVICE(state, { retry_service: { name } }, answer) {

@@ -18,6 +18,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
 import { callScheduler, describeService, roleSetting } from '../../../submit/client.ts'
+import { shortDigest } from '../../../submit/images.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
@@ -203,16 +204,31 @@ export const restart = clusterCommand({
     'The new instances get the newest image of each tag, and the current secrets. If they do not work, the update is reverted, and the command exits with 1.',
   examples: [
     ['meseta service restart web', 'even if nothing has changed; see also "service pull"'],
+    ['meseta service restart db --keep-images', 'without upgrading the database'],
   ],
   shared: roleSetting,
-  async run({ operands, client, terminal }) {
+  own: {
+    keep_images: Type.Boolean({
+      description: 'run the same images, even if their tags have moved',
+      default: false,
+    }),
+  },
+  async run({ operands, options, client, terminal }) {
     const name = await exactWorkload(client, 'service', operands[0]!)
-    const warn = await checkRoom(client, name, (await describeService(client, name)).document)
+    const { document, images: before = {} } = await describeService(client, name)
+    const warn = await checkRoom(client, name, document)
     await callScheduler(client, RestartService, {
-      restart_service: { name, author: localAuthor() },
+      restart_service: { name, author: localAuthor(), ...(options.keep_images && { images: {} }) },
     })
     warn(terminal)
-    return follow(client, new Map([[name, undefined]]), terminal)
+    const code = await follow(client, new Map([[name, undefined]]), terminal)
+    const { images = {} } = await describeService(client, name)
+    for (const [image, digest] of Object.entries(before))
+      if ((images[image] ?? digest) !== digest)
+        terminal.note(
+          `${name}: ${image} went from ${shortDigest(digest)} to ${shortDigest(images[image])}`,
+        )
+    return code
   },
 })
 

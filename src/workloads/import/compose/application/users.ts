@@ -82,7 +82,7 @@ function warnOfLimitedRoot(
   )
   if (added.length > 0)
     notes.note(
-      `An image that must start as root, such as the usual ones of nginx and s6, fails here for lack of permissions. If one of ${namesOf(added)} does, ask an administrator for "meseta team set ${team.name} --root-images".`,
+      `An image that must start as root, such as the usual ones of nginx and s6, fails here for lack of permissions. If one of ${namesOf(added)} does, ask an administrator for "meseta team set ${team.name} --root-images", and give it "user: root".`,
     )
 }
 
