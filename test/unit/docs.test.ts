@@ -48,12 +48,14 @@ function anchors(page: string): string[] {
   )
 }
 
-test('a master accepts every JSON call in the guides', () => {
+test('every JSON call and event in the guides is valid', () => {
   const calls = pages.flatMap((page) => blocks(page, 'json'))
   assert.ok(calls.length >= 3, 'the guides show calls')
   for (const text of calls) {
     const call = JSON.parse(text)
-    const checked = scheduler.validateCall(call)
+    const checked = (call.type === 'OFFERS' ? scheduler.validateEvent : scheduler.validateCall)(
+      call,
+    )
     assert.ok(checked.ok, `${text}\n${JSON.stringify(checked)}`)
   }
 })

@@ -68,7 +68,7 @@ sub open_output {
   my $pipe = POSIX::open($pipePath, O_RDWR | O_NONBLOCK | $closeOnExec) // return [$file];
   $files{$pipe} = $file;
   $rotated{$pipe} = [$path, $bytesMax, 0] if $bytesMax;
-  open_stamps($pipe, $path =~ s{([^/]*)\z}{.$1.times}r) if $isStamped && $clockGettime;
+  open_stamps($pipe, $path =~ s{([^/]*)\z}{.$1.times}r) if $isStamped && has_wall_clock();
   vec($pipes, $pipe, 1) = 1;
   return [$file, $pipePath, $pipe];
 }

@@ -22,6 +22,8 @@ sub clock_ms {
   return $seconds * 1000 + $nanoseconds / 1e6;
 }
 
+sub has_wall_clock { $clockGettime }
+
 sub now_ms { clock_ms($monotonic) }
 
 # The pid and status of a child that has ended, and perhaps its CPU time in ms and its peak in KiB.

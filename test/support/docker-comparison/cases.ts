@@ -111,7 +111,7 @@ export const uncompared = [
   ...['deploy.mode', 'deploy.replicas', 'deploy.placement', 'deploy.update_config'],
   ...['deploy.restart_policy', 'deploy.resources.reservations'],
   // They change nothing in the container.
-  ...['volumes.bind', 'volumes.consistency'],
+  ...['pull_policy', 'volumes.bind', 'volumes.consistency'],
   // Docker needs a real card, and Debian's Compose lacks the others.
   ...['gpus', 'configs', 'volumes.tmpfs.mode'],
 ]
