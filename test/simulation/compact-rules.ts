@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { offerDocument } from '../../actors/master/books/encoding.ts'
 import type { MasterState } from '../../actors/master/books/state.ts'
-import { encode, unpack } from '../../protocol/codec.ts'
+import { decode, encode, unpack } from '../../protocol/codec.ts'
 import type { Event } from '../../protocol/scheduler.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { Violation } from './history.ts'
@@ -40,8 +40,11 @@ export class WholeOffers {
     for (const offer of offers) {
       const made = this.#made.get(offer.id.value)
       if (made === undefined) throw new Violation('A9', `nobody made the offer ${offer.id.value}`)
-      if (isDeepStrictEqual(offer, unpack(made))) continue
-      const [seen, whole] = [offer, unpack(made)].map((each) => JSON.stringify(each))
+      // The SDK reads a time in nanoseconds as the nearest number.
+      const read = decode(made)
+      const expected = read.ok ? read.value.value : read.error
+      if (isDeepStrictEqual(offer, expected)) continue
+      const [seen, whole] = [offer, expected].map((each) => JSON.stringify(each))
       throw new Violation('A9', `a framework sees ${seen} instead of ${whole}`)
     }
   }
