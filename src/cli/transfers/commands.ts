@@ -11,14 +11,16 @@ import { onStopSignals } from '../../base/signals.ts'
 import { findAgent, idOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
-import { roleSetting } from '../../submit/client.ts'
+import { describeService, roleSetting } from '../../submit/client.ts'
 import { findProject } from '../../submit/projects.ts'
 import { sizeText } from '../../terminal/amounts.ts'
 import { LiveLines } from '../../terminal/live.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import type { ServiceDocument } from '../../workloads/spec.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { outputFile } from '../options/output-file.ts'
 import { partsOfProject } from './project.ts'
+import { ownerWarning, restoreParts } from './restoring.ts'
 import { type Found, instanceSubject, namedStorageSubject, type Subject } from './subjects.ts'
 
 const REDRAW_MS = 200
@@ -114,47 +116,46 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
         targets.push({ ...(await subject.find(client, [full, String(index)], context)), source })
       }
       const agent = await agentIdFor(client, options.to)
+      const reachable = new Set<string>()
       for (const { instance, locations, sharers } of targets) {
         const also = sharers.length > 0 ? `, also for ${sharers.join(', ')}` : ''
         const what = project ? `the project ${project.role}` : titleOf(instance)
-        for (const { agent_id, hostname } of locations)
-          if (await findAgent(client, agent_id).catch(() => undefined))
-            confirmed(
-              options,
-              `this replaces the data of ${what} on ${hostname}${project ? '' : also}`,
-            )
+        for (const { agent_id, hostname } of locations) {
+          if (!(await findAgent(client, agent_id).catch(() => undefined))) continue
+          confirmed(
+            options,
+            `this replaces the data of ${what} on ${hostname}${project ? '' : also}`,
+          )
+          reachable.add(agent_id)
+        }
       }
       return withProgress(terminal, async (progress) => {
         // Nothing changes unless every part is whole, and has a place.
         const steps = []
-        for (const { instance, folders, source } of targets) {
-          const saved = (await storage.checkArchive(source, progress)).volumes.map(
-            ({ folder }) => folder,
-          )
-          steps.push({ instance, source, saved, matched: matchVolumes(saved, folders) })
-        }
-        const lines: string[] = []
-        for (const { instance, source, saved, matched } of steps) {
-          const transfer = await storage
-            .restore({ ...instance, to: agent, progress }, source, matched)
-            .catch((error) => {
-              if (lines.length === 0) throw error
-              const problem = `${(error as Error).message}\nOnly this was done: ${lines.join('\n')}`
-              throw new CommandError(
-                error instanceof CommandError ? error.code : 'INTERRUPTED',
-                problem,
-                'Repeat the command.',
-              )
-            })
+        for (const { instance, folders, source, locations, sharers } of targets) {
+          const { volumes, user } = await storage.checkArchive(source, progress)
+          const saved = volumes.map(({ folder }) => folder)
+          const matched = matchVolumes(saved, folders)
           const whose = instance.isNamed ? 'storage' : 'service'
           const notes = saved
             .filter((folder) => !matched.has(folder))
             .map((folder) => `the ${whose} has no volume ${folder}, so that one was left out`)
-          lines.push(
-            ...summary(`restored ${titleOf(instance)} on ${transfer.to}`, transfer),
-            ...notes,
-          )
+          for (const name of instance.isNamed ? sharers : [instance.name]) {
+            // A job may mount it too, or a service that the login cannot see.
+            const found = await describeService(client, name).catch(() => undefined)
+            const warning = found && ownerWarning(name, found.document as ServiceDocument, user)
+            if (warning) notes.push(warning)
+          }
+          steps.push({
+            ...{ instance: { ...instance, to: agent, progress }, source, matched, notes },
+            present: locations.filter(({ agent_id }) => reachable.has(agent_id)),
+            bytes: volumes.reduce((sum, { bytes }) => sum + bytes, 0),
+          })
         }
+        const lines = await restoreParts(steps, async ({ instance, source, matched, notes }) => {
+          const transfer = await storage.restore(instance, source, matched)
+          return [...summary(`restored ${titleOf(instance)} on ${transfer.to}`, transfer), ...notes]
+        })
         return project ? [`restored the project ${project.role}`, ...lines] : lines
       })
     },
