@@ -15,6 +15,7 @@ import {
   explainChanges,
   type PlannedChange,
   renderFieldChanges,
+  withPlaceWarnings,
   withQuotaWarnings,
 } from './planning.ts'
 
@@ -47,7 +48,7 @@ export async function applyWork(
       explained.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
     return { ...change, ...(warnings && { warnings }), ...(findings && { findings }) }
   })
-  return withQuotaWarnings(client, documents, warned)
+  return withQuotaWarnings(client, documents, await withPlaceWarnings(client, documents, warned))
 }
 
 /** What `applyWork` would change. */
@@ -59,7 +60,8 @@ export async function planWork(
   const packed = packFiles(given)
   const { documents, files } = packed
   const changes = planned ?? (await dryRun(client, packed))
-  const warned = await withQuotaWarnings(client, documents, changes)
+  const placed = await withPlaceWarnings(client, documents, changes)
+  const warned = await withQuotaWarnings(client, documents, placed)
   return explainChanges(client, documents, warned, files)
 }
 

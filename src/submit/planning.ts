@@ -9,6 +9,8 @@ import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import { differencesOf } from '../workloads/differences.ts'
+import { Constraints, SpreadCounts } from '../workloads/fit/constraints.ts'
+import { Vacancy } from '../workloads/fit/vacancy.ts'
 import { hasNoBreakSpace } from '../workloads/no-break-space.ts'
 import {
   type JobDocument,
@@ -17,8 +19,9 @@ import {
   templateFields,
   type WorkloadDocuments,
 } from '../workloads/spec.ts'
+import { usesStorage } from '../workloads/storage.ts'
 import { tomlKey, tomlValue } from '../workloads/toml-text.ts'
-import { callScheduler, roleOf } from './client.ts'
+import { advisedName, callScheduler, roleOf } from './client.ts'
 import { type FileChange, renderFileChange, withFileChanges } from './file-changes.ts'
 import {
   findNoRoom,
@@ -113,6 +116,46 @@ export async function withQuotaWarnings(
     warned.push(warning === undefined ? change : { ...change, warnings: [warning, ...warnings] })
   }
   return warned
+}
+
+/** A new `place` restarts nothing, so instances stay on hosts that it no longer allows. */
+export async function withPlaceWarnings(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+  changes: readonly AnsweredChange[],
+): Promise<readonly AnsweredChange[]> {
+  const warned: AnsweredChange[] = []
+  for (const change of changes) {
+    const { kind, name, fields, warnings = [] } = change
+    const isDue = kind === 'service' && change.change === 'change' && fields.includes('place')
+    const warning =
+      isDue && (await placeWarning(client, name, documentFor(documents, change) as ServiceDocument))
+    warned.push(warning ? { ...change, warnings: [...warnings, warning] } : change)
+  }
+  return warned
+}
+
+async function placeWarning(client: ClusterClient, fullName: string, document: ServiceDocument) {
+  // A global service leaves such hosts by itself.
+  if (document.mode === 'global') return undefined
+  const get_instances = { name: exactName(client, fullName) }
+  const { instances } = (await callScheduler(client, GetInstances, { get_instances })).get_instances
+  const agents = new Map((await visibleAgents(client)).map((a) => [a.agent_info.id?.value, a]))
+  const constraints = new Constraints(document.place)
+  const counts = new SpreadCounts([])
+  for (const { index, agent_id, hostname, state } of instances) {
+    const agent = agents.get(agent_id)
+    if (agent === undefined || state === 'ending') continue
+    const host = new Vacancy(agent)
+    if (constraints.broken(host, counts) !== undefined) {
+      const name = advisedName(client, fullName)
+      const isTied = usesStorage(document) || document.place.same_host !== undefined
+      const command = isTied ? `move ${name} ${index}` : `restart ${name} --keep-images`
+      return `keeps its instances where they run, although its new place does not allow instance ${index} on ${hostname}. To move it: meseta service ${command}`
+    }
+    counts.add(Object.fromEntries(constraints.attributes.map((a) => [a, host.valueOf(a) ?? ''])))
+  }
+  return undefined
 }
 
 /** None if the master does not tell. Only named roles have a quota. */
