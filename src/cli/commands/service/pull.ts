@@ -76,7 +76,8 @@ export const pull = clusterCommand({
       output === 'json' || output === 'name' ? { ...terminal, out: terminal.err } : terminal
     let code = problems.length > 0 ? 1 : 0
     for (const name of outdated)
-      code = (await follow(client, new Map([[name, undefined]]), progress)) || code
+      code =
+        (await follow(client, new Map([[name, undefined]]), progress, { givesUp: true })) || code
     return code
   },
 })

@@ -90,22 +90,31 @@ const lookMs = 500
 /**
  * Prints each change until all instances are replaced, or the update waits for the user.
  * @param services by name, the end of an earlier update whose outcome does not count
+ * @param givesUp whether to stop waiting for an update that the scheduler cannot revert. It goes on
  */
 export async function follow(
   client: ClusterClient,
   services: ReadonlyMap<string, number | undefined>,
   terminal: Terminal,
+  { givesUp = false } = {},
 ): Promise<number> {
   const said = new Map<string, string>()
+  const startMs = performance.now()
   for (; ; await sleep(lookMs)) {
     const all: ServiceState[] = []
     for (const [name, earlier] of services) {
-      const { outcome, ...service } = (await describeService(client, name)).service
+      const described = await describeService(client, name)
+      const { outcome, ...service } = described.service
       const isOver = outcome?.ended === earlier && service.state !== 'paused'
       all.push(outcome === undefined || isOver ? service : { ...service, outcome })
       const line = progressLine(service)
       if (said.get(name) !== line) terminal.out(line)
       said.set(name, line)
+      const problem = givesUp && (await deadEndOf(client, name, described, startMs))
+      if (!problem) continue
+      terminal.note(`${name} has no version that worked to return to, and ${problem}`)
+      terminal.note(`It keeps trying. For the details: meseta service info ${name}`)
+      return 1
     }
     if (all.some(({ outcome }) => outcome !== undefined && outcome.reason !== 'done')) {
       for (const service of all) printOutcome(service, terminal)
@@ -120,6 +129,24 @@ export async function follow(
     }
     return 0
   }
+}
+
+/** Why the update would have failed by now, if no version of the service has ever worked. */
+async function deadEndOf(
+  client: ClusterClient,
+  name: string,
+  { service, document, failures = [] }: Awaited<ReturnType<typeof describeService>>,
+  startMs: number,
+): Promise<string | undefined> {
+  const { update } = document as ServiceDocument
+  const failed = failures.filter(({ version }) => version === service.version).length
+  const isBroken = service.keeps_failing === true && failed >= update.failures
+  const isLate = performance.now() - startMs >= update.deadline * 1000
+  if (service.state !== 'updating' || !(isBroken || isLate)) return undefined
+  const { get_versions } = await callScheduler(client, GetVersions, { get_versions: { name } })
+  if (get_versions.versions.some(({ outcome }) => outcome?.state === 'worked')) return undefined
+  const problem = isBroken ? 'this one fails too' : `this one is not up after ${update.deadline} s`
+  return service.reason === undefined ? problem : `${problem}: ${service.reason}`
 }
 
 function progressLine(service: ServiceState): string {
