@@ -1,9 +1,10 @@
 /** `meseta secret`: passwords and keys for services and jobs. */
 import Type from 'typebox'
-import { shortName } from '../../../protocol/work/names.ts'
+import { registryLoginSecret, shortName } from '../../../protocol/work/names.ts'
 import { SECRET_BYTES_MAX, type SecretState } from '../../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { withCluster } from '../../cluster/connection.ts'
+import { loginSecretProblem } from '../../containers/images/index.ts'
 import { typedSecret } from '../../input/secret-text.ts'
 import { referenceProblem } from '../../security/secrets/index.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
@@ -56,6 +57,9 @@ const set = command({
       )
     const change = await withCluster(options, (client) => setSecret(client, name, value))
     for (const warning of change.warnings ?? []) terminal.note(`warning: ${warning}`)
+    const isLogin = shortName(name) === registryLoginSecret
+    const problem = isLogin && loginSecretProblem(Buffer.from(value).toString())
+    if (problem) terminal.note(`warning: ${problem}`)
     if (options.output === 'json') terminal.out(renderJson(change))
     else terminal.out(options.output === 'name' ? `${change.name}\n` : describe(change))
   },

@@ -20,6 +20,7 @@ export {
 export { contentDigest, isContentDigest } from './digests.ts'
 export { filesOf, layersOf } from './eviction.ts'
 export { type ImageRequest, type UnpackedImage, unpackCommand } from './job.ts'
+export { loginSecretProblem } from './logins.ts'
 export { pruneImages } from './prune.ts'
 export {
   evictableBytes,

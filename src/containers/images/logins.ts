@@ -72,6 +72,18 @@ export async function loginsFor(
   }
 }
 
+/** Why no image would get a login from this value of the secret. It never quotes the value. */
+export function loginSecretProblem(text: string): string | undefined {
+  const counts = `Only a name with a password, or an identity token, in "auths" counts, as in {"auths": {"HOST": {"username": "NAME", "password": "PASSWORD"}}}`
+  const secret = `the secret ${registryLoginSecret}`
+  try {
+    if (Object.values(authsOf(parsed(text, secret), '')).some(({ auth }) => auth)) return undefined
+    return `${secret} has no login, and "credsStore" and "credHelpers" work only in an agent's --docker-config. ${counts}`
+  } catch (error) {
+    return `${(error as Error).message}. Until it has, its role can pull no image. ${counts}`
+  }
+}
+
 function readConfig(path: string): Promise<string> {
   return readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     // `docker --config` names the folder.
