@@ -169,6 +169,20 @@ test('a missing path of this machine is created, unless it is a file of the syst
   assert.match(warnings.join(), 'is not mounted: /etc/no-such does not exist here')
 })
 
+test('beside other hosts, a file of the system is left out only if the service stays here', async () => {
+  const cluster = clusterWith([], { localHosts: ['here'], hosts: ['here'], hasOtherHosts: true })
+  const mounting = (more: string) =>
+    convert(
+      `services: { web: { image: app, volumes: [${more}"/etc/no-such:/b:ro"] } }`,
+      { 'data/rows': '1' },
+      { cluster },
+    )
+  const pinned = await mounting('"./data:/data", ')
+  assert.equal(pinned.web.volumes, [`${join(pinned.directory, 'data')}:/data`])
+  assert.match(pinned.warnings.join(), 'is not mounted: /etc/no-such')
+  assert.equal((await mounting('')).web.volumes, ['/etc/no-such:/b:ro'])
+})
+
 test('a missing file is an empty folder, as in Docker, unless the service has run with it', async () => {
   const yaml = 'services: { web: { image: app, volumes: ["./ca.pem:/ca.pem:ro"] } }'
   const live = await convert(yaml, {}, { cluster: clusterWith([], here) })

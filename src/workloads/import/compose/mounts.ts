@@ -117,14 +117,20 @@ export class Mounts {
   }
 
   /** Docker would create a missing path among the system's own, and mount it empty. */
-  #isLeftOut({ at, type, source, mustExist }: Mount, kind: Store['kind']): boolean {
-    const runsHere = this.#stores.isHere && (kind === 'live' || this.#stores.isOnlyHere)
+  #isLeftOut(mount: Mount, kind: Store['kind']): boolean {
+    const { at, type, source, mustExist } = mount
     const isOptional = type === 'path' && !mustExist && OF_SYSTEM.test(source)
     // A program that is only down may bring it back, as it does its socket.
     const mayReturn =
       !source.startsWith('/etc/') &&
       String(this.#outline.stored?.task.volumes).includes(`${source}:`)
-    if (!runsHere || !isOptional || mayReturn || !isMissing(source)) return false
+    if (!this.#stores.isHere || !isOptional || mayReturn || !isMissing(source)) return false
+    const staysHere = (each: Mount) =>
+      !isNeverCreated(each) &&
+      this.#project.findings.attempt(() => this.#stores.of(each))?.kind === 'live'
+    // Another host may have the path, and the service may need it.
+    if (kind !== 'live' && !this.#stores.isOnlyHere && !this.#stores.beside(mount).some(staysHere))
+      return false
     this.#warn(at, `is not mounted: ${source} does not exist here`)
     return true
   }
@@ -261,7 +267,7 @@ export class Mounts {
     if (isNeverCreated(mount) && isMissing(path))
       this.#warn(
         at,
-        `names ${path}, which does not exist here: the service cannot start without it`,
+        `names ${path}, which does not exist here: the service cannot start on a host without it`,
       )
     else this.livePaths.push(path)
   }

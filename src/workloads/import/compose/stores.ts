@@ -110,6 +110,11 @@ export class Stores {
     return this.#project.findings.attempt(isData) ? sharers : []
   }
 
+  /** The mounts whose live folders would keep this service on their machine. */
+  beside({ key }: Mount): Mount[] {
+    return this.#mounts.filter((each) => this.#layout.isOneHost || each.key === key)
+  }
+
   #mayBecomeLive(mount: Mount): boolean {
     return this.isHere && (this.#eligible?.includes(mount) ?? true)
   }
