@@ -38,6 +38,11 @@ export class OutputStamps {
     return hasAny ? size : undefined
   }
 
+  /** Like `offsetSince`, for the first output that is surely later than this time. */
+  offsetAfter(untilMs: number, size: number): Promise<number | undefined> {
+    return this.offsetSince(untilMs + stampIntervalMs + 1, size)
+  }
+
   /** The next part of the output, with a time before each line; undefined if there are no stamps. */
   async withTimes(data: Uint8Array, offset: number): Promise<Uint8Array | undefined> {
     const stamps: Stamp[] = []

@@ -14,8 +14,8 @@ const withTime =
   /^(?:(today|yesterday|\d{4}-\d\d-\d\d)(?:t|,? (?:at )?))?(\d\d?)(?=:| ?[ap])(?::([0-5]\d)(?::([0-5]\d)(\.\d+)?)?)? ?(?:([ap])\.?m\.?)? ?(z|utc|[+-]\d\d:?\d\d)?$/
 
 /**
- * A duration before now, `today`, `yesterday` or a date, each with or without a time, or the last time that a clock
- * showed. Without a zone, it is local time. Undefined for any other text.
+ * A duration before now, `today`, `yesterday` or a date, each with or without a time, the last time that a clock
+ * showed, or a Unix time. Without a zone, it is local time. Undefined for any other text.
  */
 export function parseMoment(given: string, nowMs: number): Moment | undefined {
   const text = given
@@ -26,7 +26,8 @@ export function parseMoment(given: string, nowMs: number): Moment | undefined {
   const day = dayOf(text, nowMs)
   if (day !== undefined) return period(day)
   if (withTime.test(text) || isTimeOfDay(text)) return clockTime(text, nowMs)
-  // A bare number, such as 2248, could be seconds or a time of day.
+  if (/^\d{9,10}(\.\d+)?$/.test(text)) return instant(Math.round(Number(text) * 1000))
+  // A shorter number, such as 2248, could be seconds or a time of day.
   const duration = parseDuration(text.replace(/ ago$/, ''))
   return duration.ok ? instant(Math.max(0, nowMs - duration.value)) : undefined
 }

@@ -36,6 +36,8 @@ export interface OutputOptions {
   readonly tail: number
   /** Leaves out what was written before this time. */
   readonly sinceMs?: number
+  /** Leaves out what was written after this time. */
+  readonly untilMs?: number
   /** Begins each line with its time. */
   readonly timestamps?: boolean
   /** Prints several tasks one after the other. */
@@ -274,14 +276,19 @@ export async function printStreams(
 async function printStream(
   client: ClusterClient,
   { agentId, path: sandbox }: Sandbox,
-  { stderr, tail, sinceMs = 0, timestamps, ended, prefix, taskId, mustExist }: Stream,
+  { stderr, tail, sinceMs = 0, untilMs, timestamps, ended, prefix, taskId, mustExist }: Stream,
   { out, note }: Printer,
 ): Promise<void> {
   const path = `${sandbox}/${stderr ? 'stderr' : 'stdout'}`
   const file = { client, agentId, path, ...(taskId && { taskId }) }
   const call = followCall(file)
   const stamps = new OutputStamps(call, path)
+  let end = Number.POSITIVE_INFINITY
   const start = async () => {
+    if (untilMs !== undefined) {
+      const last = await call({ path, offset: 0, length: 0, since: untilMs / 1000 })
+      end = (await stamps.offsetAfter(untilMs, last.size)) ?? last.offset
+    }
     const asks = (mustExist && ended()) || sinceMs > 0
     const found = asks && (await call({ path, offset: 0, length: 0, since: sinceMs / 1000 }))
     // Without stamps, the agent estimates the offset.
@@ -296,7 +303,9 @@ async function printStream(
   })
   const lines = prefix === undefined ? undefined : new PrefixedLines(prefix)
   let hasWarned = false
-  const write = async (given: Uint8Array, offset: number) => {
+  const write = async (read: Uint8Array, offset: number) => {
+    if (offset >= end) return
+    const given = read.subarray(0, end - offset)
     const stamped = timestamps ? await stamps.withTimes(given, offset) : given
     if (stamped === undefined && !hasWarned) note(`warning: no times are recorded for ${path}`)
     hasWarned ||= stamped === undefined

@@ -48,6 +48,11 @@ test('a day, a month and a year last until the next one', () => {
   }
 })
 
+test('a long number is a Unix time', () => {
+  assert.is(parseMoment('1774958400', nowMs)?.startMs, 1_774_958_400_000)
+  assert.is(parseMoment('1774958400.25', nowMs)?.endMs, 1_774_958_400_250)
+})
+
 test('other text is not a time', () => {
   const ambiguous = ['2248', '0930', '9', 'yesterday 9', '25:00:00', '13pm', '9:61:00']
   for (const text of ['', 'soon', '2026-02-30', '2026-13', '2026-02-28 25:00', ...ambiguous])

@@ -54,6 +54,8 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
   readonly passThrough?: boolean | 'name'
   /** Advice about unknown options, in addition to `--help`. */
   readonly unknownOptionHint?: OptionHint
+  /** Arguments that people know from another program, each with the one that it stands for. */
+  readonly synonyms?: ReadonlyMap<string, string>
 }
 
 /** The exit code; nothing means 0. */
@@ -106,6 +108,7 @@ export function command<
       addOptions(built, [...shared.settings, ...configSection.settings], 'Shared options:')
       built.passThroughOptions(Boolean(spec.passThrough))
       if (spec.passThrough === 'name') takeOptionsAfterName(built)
+      if (spec.synonyms !== undefined) takeSynonyms(built, spec.synonyms)
       type Options = Values<Shared> & Values<Own>
       const warnings = new Set<string>()
       const warn = (problem: string) => {
@@ -160,6 +163,11 @@ function takeOptionsAfterName(built: Command): void {
     const { operands, unknown } = parse([next, ...rest])
     return { operands: [name, ...operands], unknown }
   }
+}
+
+function takeSynonyms(built: Command, synonyms: ReadonlyMap<string, string>): void {
+  const parse = built.parseOptions.bind(built)
+  built.parseOptions = (given) => parse(given.map((each) => synonyms.get(each) ?? each))
 }
 
 /** Declares a noun: `agent` with the subcommands `ls` and `info`. */

@@ -17,6 +17,7 @@ export const logSettings = {
     description: 'number of last lines to print; -1: all',
     default: -1,
     minimum: -1,
+    short: 'n',
     placeholder: 'LINES',
   }),
   since: Type.String({

@@ -16,6 +16,7 @@ async function given(...args: string[]): Promise<{ operands: readonly string[]; 
       own: { count: Type.Integer({ description: 'number', default: 1, short: 'n' }) },
     },
     passThrough: 'name',
+    synonyms: new Map([['-c', '-n']]),
     run: async ({ options, operands }) => {
       got = { operands, count: options.count }
     },
@@ -39,6 +40,10 @@ test('options of the program stay with it', async () => {
   assert.equal(await given('web', 'tail', '-n', '3'), wanted)
   const { count } = await given('web', '--', 'tail', '--count', '3')
   assert.is(count, 1)
+})
+
+test('a synonym stands for its option', async () => {
+  assert.is((await given('web', '-c', '2', 'sleep', '9')).count, 2)
 })
 
 test.run()

@@ -23,6 +23,7 @@ import {
   printTasks,
 } from '../../../submit/task-output.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { momentOf } from '../../../terminal/times.ts'
 import { partsOf } from '../../../workloads/parts.ts'
 import { command } from '../../options/command.ts'
 import {
@@ -39,7 +40,7 @@ export const serviceLogs = command({
   operands: '<name> [index]',
   summary: 'Print the output of one instance, of all, or of a whole project.',
   about:
-    'With --all, and for a project, each line begins with its task and its stream, and --follow continues across restarts and updates. --since then includes replaced instances.',
+    'With --all, and for a project, each line begins with its task and its stream, and --follow continues across restarts and updates. --since then includes replaced instances. -f is the same as -F.',
   examples: [
     ['meseta service logs web', 'the first instance'],
     ['meseta service logs web --all --follow', 'follow all instances, both streams'],
@@ -50,8 +51,24 @@ export const serviceLogs = command({
     ['meseta service logs web --part migrate', 'an init task or sidecar'],
   ],
   shared: { ...connectionSettings, ...roleSetting },
+  synonyms: new Map([
+    ['-f', '-F'],
+    ['-ft', '-Ft'],
+    ['-tf', '-tF'],
+    ['--tail=all', '--tail=-1'],
+  ]),
+  unknownOptionHint: {
+    '--index': 'The index follows the name, and counts from 0: meseta service logs web 0',
+    '--no-color': 'To turn colors off, set NO_COLOR=1.',
+    '--no-log-prefix': 'Lines have no prefix if you name one service, without --all.',
+  },
   own: {
     ...logSettings,
+    until: Type.String({
+      description: 'only output up to this time, in the same forms as --since',
+      default: '',
+      placeholder: 'TIME',
+    }),
     all: Type.Boolean({
       description: 'both streams of all instances; with an index, of that instance',
       default: false,
@@ -72,8 +89,10 @@ export const serviceLogs = command({
     }),
   },
   run: ({ options: given, operands: [wanted = '', index], terminal }) => {
-    const hasFormer = given.replaced || given.since !== ''
-    const options = { ...withSinceMs(given), inOrder: hasFormer }
+    const hasFormer = given.replaced || given.since !== '' || given.until !== ''
+    if (given.follow && given.until !== '') throw usage('give only one of --follow and --until')
+    const until = given.until !== '' && { untilMs: momentOf(given.until, '--until').endMs }
+    const options = { ...withSinceMs(given), ...until, inOrder: hasFormer }
     const { previous, task: taskId, part } = options
     const all = options.all || options.replaced
     if ([all, previous, taskId !== ''].filter(Boolean).length > 1)
