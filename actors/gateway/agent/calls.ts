@@ -10,7 +10,7 @@ import type { SessionCall } from '../../../src/client/session.ts'
 import { readList } from '../../../src/paging/reading.ts'
 import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'
-import { answerOf, CallRefused, empty, text } from '../http/responses.ts'
+import { answerOf, CallRefused, empty, json, text } from '../http/responses.ts'
 import { operatorDocument } from '../v1/documents.ts'
 import { loggingLevel } from '../v1/logging-level.ts'
 import { answerWire, readCall } from '../v1/requests.ts'
@@ -55,6 +55,11 @@ export async function handleAgentCall(request: Request, agent: string, context: 
   const level = await loggingLevel(document, () => pidOf(agent, context), context)
   if (level !== undefined && level.type === undefined) return empty(200)
   const answer = level ?? (await answerTo(document, agent, context))
+  // Mesos' messages have no field for its answer.
+  if (name === 'GET_SANDBOXES')
+    return wire === 'application/json'
+      ? json(answer)
+      : text(501, `${name} is Meseta's own: accept application/json.`)
   return name === 'PRUNE_IMAGES' ? empty(200) : answerOf('agent.Response', answer, wire)
 }
 
