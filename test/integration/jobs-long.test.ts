@@ -333,7 +333,9 @@ test('a name is never taken for a longer one, and failed tasks come first', slow
   const { stderr } = await meseta('job', 'wait', 'part-12')
   assert.match(stderr, 'failed: 1 of 3 finished, 1 failed, 1 stopped')
   assert.match((await meseta('job', 'tasks', 'part-12')).stdout, /^INDEX.*\n +2 +failed/)
-  assert.is((await meseta('job', 'logs', 'part-12')).stdout, 'task 2\n')
+  const logs = await meseta('job', 'logs', 'part-12')
+  assert.is(logs.stdout, 'task 0\n', 'scripts get task 0')
+  assert.match(logs.stderr, 'task 2 has failed on')
 })
 
 test('many jobs are stopped and removed at once, but not those with a schedule', slow, async () => {

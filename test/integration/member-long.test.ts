@@ -217,7 +217,9 @@ if (chromium === undefined) {
 
     const tab = (name: string) => page.getByRole('link', { name, exact: true }).click()
     await tab('Files')
-    const row = page.getByRole('row').filter({ hasText: 'stdout' })
+    const row = page
+      .getByRole('row')
+      .filter({ has: page.getByRole('link', { name: 'stdout', exact: true }) })
     assert.match(await downloadBy(row.getByRole('link', { name: 'Download' })), 'hello')
     await tab('key')
     await page.getByText('key is withheld').waitFor()
