@@ -192,7 +192,9 @@ function runAfter(status) {
   const run = requestRun(job, { cause: 'by hand' }, beginMs)
   const member = { task_id: 't', index: 0, version: 1, state: 'running', running_ms: beginMs }
   Object.assign(run, { state: 'running', members: [member] })
-  new JobWorkload(job, { workloads: new Map() }).ended(member, status, beginMs)
+  const failingHosts = { failed() {}, finished() {} }
+  const state = { workloads: new Map(), roles: { main: '*' }, placement: { failingHosts } }
+  new JobWorkload(job, state).ended(member, status, beginMs)
   return [run.state, run.reason]
 }
 
