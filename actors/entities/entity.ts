@@ -11,6 +11,7 @@ import type {
   TableEntityOptions,
 } from './definition.ts'
 import { type Handler, MachineLogic } from './machine.ts'
+import { stateWithTwins } from './stored-invokes.ts'
 import { type Hosted, type Logic, requireNoPromise } from './turn.ts'
 
 const DAY_MS = 86_400_000
@@ -44,9 +45,15 @@ export function entity(given: object): EntityType {
   const stray = [...handlers.keys()].find((name) => !declared.has(name))
   if (stray !== undefined) throw refuse(`the handler ${stray} is not in its messages`)
   let logic: Logic
-  if (typeof options.machine?.getInitialSnapshot === 'function')
-    logic = new MachineLogic(options.machine as AnyStateMachine, handlers, options.answer)
-  else if (options.machine === undefined && typeof options.init === 'function') {
+  if (typeof options.machine?.getInitialSnapshot === 'function') {
+    const machine = options.machine as AnyStateMachine
+    const state = machine.root && stateWithTwins(machine.root)
+    if (state)
+      throw refuse(
+        `give each invoke of the state ${state} an id, because only their order tells them apart`,
+      )
+    logic = new MachineLogic(machine, handlers, options.answer)
+  } else if (options.machine === undefined && typeof options.init === 'function') {
     const unhandled = messages.find(({ name }) => !handlers.has(name))
     if (unhandled !== undefined) throw refuse(`${unhandled.name} has no handler`)
     logic = tableLogic(options.init, handlers)

@@ -27,6 +27,24 @@ export function kindOf(src: unknown): unknown {
   return String(src).startsWith('xstate.invoke.') ? undefined : src
 }
 
+/** The id of a state with invokes that only their order tells apart. A version that swaps them would swap their inputs. */
+export function stateWithTwins(
+  state: AnyStateMachine['root'],
+  seen = new Set<unknown>(),
+): string | undefined {
+  if (seen.has(state)) return undefined
+  seen.add(state)
+  const kinds = state.invoke.filter(({ id }) => isNamedByPlace(id)).map(({ src }) => kindOf(src))
+  if (new Set(kinds).size < kinds.length) return state.id
+  const machines = [state.config.invoke ?? []].flat().flatMap(({ src }) => {
+    const logic = typeof src === 'string' ? state.machine.implementations.actors[src] : src
+    return Object(logic).root ?? []
+  })
+  return [...Object.values(state.states), ...machines]
+    .map((each) => stateWithTwins(each, seen))
+    .find((id) => id !== undefined)
+}
+
 /** @param mayStart whether to start what is new. Only a new version does, since that has effects outside */
 export function fitInvokes(machine: AnyStateMachine, turn: Turn, mayStart: boolean): void {
   const stored = decodeData(turn.snapshot!, turn.cx) as Stored

@@ -240,18 +240,20 @@ test('invokes that cannot be told apart stop the entity, and those with ids can'
     })
   const child = (id: string) => ({ src: createMachine({ id, invoke: { src: pending() } }) })
   const [inline, named] = [{ src: pending() }, { src: 'call' }]
+  for (const twins of [[inline, inline], [named, named], [{ src: machineOf(inline, inline) }]])
+    assert.throws(() => order(machineOf(...twins)), /give each invoke of the state .*busy an id/)
   for (const [before, after, expected] of [
-    [[inline], [inline, inline], 'ENTITY_UNREADABLE'],
-    [[named], [named, named], 'ENTITY_UNREADABLE'],
+    [[inline], [inline, { ...inline, id: 'b' }], 'ENTITY_UNREADABLE'],
+    [[named], [named, { ...named, id: 'b' }], 'ENTITY_UNREADABLE'],
     [[{ ...named, id: 'a' }], [{ ...named, id: 'b' }], 'ENTITY_UNREADABLE'],
     [[child('one')], [child('two')], 'ENTITY_UNREADABLE'],
     [[], [child('one')], 'ENTITY_UNREADABLE'],
     [
       [
         { ...inline, input: 1 },
-        { ...inline, input: 2 },
+        { ...named, input: 2 },
       ],
-      [inline, inline],
+      [named, inline],
       [1, 2],
     ],
     [[{ ...named, input: 1 }], [{ ...named, id: 'a', input: 2 }], [1]],
