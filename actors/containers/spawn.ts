@@ -20,7 +20,7 @@ export interface Program {
   /** All variables except those of its user. */
   readonly env: Readonly<Record<string, string>>
   readonly userRequest: UserRequest
-  /** For a further process in a container: it asks for another user than that of the task. */
+  /** For a further process in a container: it asks for a user other than the task's. */
   readonly hasOwnUser?: boolean
   readonly containerConfig: ContainerConfig
   /** Of its host, for further processes in the container. */

@@ -1,4 +1,4 @@
-/** Another user than that of its task, for a further process in a container with an image. */
+/** A user other than the task's, for a further process in a container with an image. */
 import type { Disk } from '../../../src/runtime/index.ts'
 import { chosenUser } from '../image-user.ts'
 import type { ExecUser } from '../launchers/oci-config.ts'
