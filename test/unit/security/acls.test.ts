@@ -109,13 +109,13 @@ test('the ACLs of masters of neighbouring releases can be used', () => {
   assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
 })
 
-const guide = readFileSync(
-  resolve(import.meta.dirname, '../../../docs/operate/security.md'),
-  'utf8',
-)
+const page = (path: string) =>
+  readFileSync(resolve(import.meta.dirname, '../../../docs', path), 'utf8')
+const guide = page('operate/security.md')
+const reference = page('reference/security.md')
 
-test('the guide lists every action, and the action that it follows', () => {
-  const rows = guide.split('### Actions')[1]!.split('\n#')[0]!.split('\n')
+test('the reference lists every action, and the action that it follows', () => {
+  const rows = reference.split('### Actions')[1]!.split('\n#')[0]!.split('\n')
   for (const action of actions.keys()) {
     const row = rows.find((each) => each.replace(/(?<=.) \|.*/, '').includes(`\`${action}\``))
     assert.ok(row, action)
@@ -123,8 +123,8 @@ test('the guide lists every action, and the action that it follows', () => {
   }
 })
 
-test('the confined login of the guide may do its own work, and nothing else', () => {
-  const acls = aclsOf(JSON.parse(/### A confined login.*?```jsonc\n(.*?)```/s.exec(guide)![1]!))
+test('the confined login of the reference may do its own work, and nothing else', () => {
+  const acls = aclsOf(JSON.parse(/### A confined login.*?```jsonc\n(.*?)```/s.exec(reference)![1]!))
   const may = (principal: string, action: string, object: string | undefined) =>
     mayDo({ acls, authenticate: true }, { principal, kind: 'operator' }, [action as Action, object])
   const objectsFor = (action: string) =>
