@@ -56,6 +56,8 @@ export interface RunUnderWay {
   done: number
   /** Working time so far. */
   ms: number
+  /** The value of `ms` when the master last got shares. */
+  sentMs: number
   readonly ofInterval: boolean
 }
 

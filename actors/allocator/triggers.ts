@@ -21,13 +21,18 @@ export const RunAllocation = message('RUN_ALLOCATION', 'Starts the requested run
 
 /**
  * Limits of one slice: duration in ms, the number of agents that are not skipped between checks of
- * the clock, and the number of shares. Frameworks should not wait for the first offers until the
- * last are made. But each slice costs an event and its answer for every framework that gets a share,
- * so small slices are slow when there are many frameworks.
+ * the clock, and the number of shares.
  */
 const SLICE_MS = 6
 const AGENTS_PER_LOOK = 4
 const SHARES_PER_SLICE = 8000
+/**
+ * Frameworks should not wait for the first offers until the last are made. But an event and its answer
+ * cost as much as dozens of offers. So the master gets the shares when there are this many for each
+ * framework, or after this much work, ms.
+ */
+const SHARES_PER_EVENT = 80
+const GATHER_MS = 30
 
 /** Requests a run over these agents. Ignored during the pause after a failover. */
 export function trigger(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
@@ -65,7 +70,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   if (cluster.preemption !== undefined)
     grantRooms(cluster, cluster.preemption, beganMs, run.grant.bind(run))
   const stage = run.guarantees ? 'guarantees' : 'shares'
-  state.current = { run, agents, stage, done: 0, ms: 0, ofInterval: state.intervalDue }
+  state.current = { run, agents, stage, done: 0, ms: 0, sentMs: 0, ofInterval: state.intervalDue }
   state.timings.latency.add(beganMs - queuedMs)
   state.candidates = new Set()
   state.queuedMs = undefined
@@ -77,8 +82,11 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
   const current = state.current!
   const { run } = current
   const over = runUntil(current, beganMs + SLICE_MS, cx)
-  const shares = run.take()
   current.ms += cx.monotonic() - beganMs
+  const enough = Math.min(SHARES_PER_SLICE, SHARES_PER_EVENT * (state.cluster.frameworks.size - 1))
+  const isDue = over || run.made >= enough || current.ms - current.sentMs >= GATHER_MS
+  const shares = isDue ? run.take() : []
+  if (isDue) current.sentMs = current.ms
   const goOn = () => {
     if (over) endRun(state, current, cx)
     else runSlice(state, cx.monotonic(), cx)

@@ -248,6 +248,35 @@ test('a long run is split into slices: other messages are served in between, and
   await base.stop()
 })
 
+test('with many frameworks, the shares of several slices go to the master together', async () => {
+  const base = world()
+  const ports = base.ports('n')
+  let spentMs = 0
+  const monotonic = () => ports.clock.monotonic() + ++spentMs
+  const slow = { ...ports, clock: { ...ports.clock, monotonic } }
+  const children = [child(allocator({ allocationIntervalMs: 60_000 }))]
+  const sizesWith = async (frameworks: number) => {
+    const name = `n${frameworks}`
+    const own = { ...base.ports(name), clock: slow.clock }
+    const master = await base.probe(await base.start(name, { children, ports: own }), 'master')
+    master.answers.set('ALLOCATION', {})
+    const send = (type, body) => master.send(pid('allocator', name), type, body)
+    for (let i = 0; i < frameworks; i++) await send(AddFramework, frameworkOf(`f${i}`))
+    await send(AddAgents, agentsOf(...Array.from({ length: 300 }, (_, i) => `a${i}`)))
+    await base.advance(100)
+    return master.take('ALLOCATION').map(({ body }) => body.shares.length)
+  }
+  const [alone, many] = [await sizesWith(1), await sizesWith(10)]
+  for (const sizes of [alone, many])
+    assert.is(
+      sizes.reduce((sum, size) => sum + size),
+      300,
+    )
+  assert.ok(many[0] >= 3 * alone[0], `${many} against ${alone}`)
+  assert.ok(many.length > 1, 'the first offers do not wait for the last')
+  await base.stop()
+})
+
 test('a run makes at most about 8,000 offers before other messages are served', async () => {
   const { w, master, told } = await scene()
   await master.send(to, AddFramework, frameworkOf('f'))
