@@ -138,6 +138,30 @@ test('ids become ranges where they are consecutive and of the same master', () =
   assert.equal(shortenIds(ids, undefined), { offer_ids: ids })
 })
 
+test('two offers from the same parts share no object', () => {
+  const allocation_info = { role: 'a' }
+  const reservations = [{ type: 'DYNAMIC', role: 'a', labels: { labels: [{ key: 'k' }] } }]
+  const agent = { agent_id: { value: 'one' }, hostname: 'one', executor_ids: [{ value: 'e' }] }
+  const resources = [
+    { ...scalar('disk', 1), allocation_info, reservations, disk: { persistence: { id: 'v' } } },
+    { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 1, end: 2 }] } },
+    { name: 'colours', type: 'SET', set: { item: ['red'] } },
+  ]
+  const allocation = { resources, allocation_info }
+  const offers = wholeOffers('f').read({
+    ...{ sequence: 1, id_prefix: 'O', first: 7, agents: [0, 0], allocations: [0, 0] },
+    changes: [{ index: 0, agent, allocation }],
+  })
+  const expected = { framework_id: { value: 'f' }, ...agent, ...allocation }
+  deepStrictEqual(offers, [
+    { id: { value: 'O7' }, ...expected },
+    { id: { value: 'O8' }, ...expected },
+  ])
+  const objectsIn = (value) =>
+    typeof value === 'object' ? [value, ...Object.values(value).flatMap(objectsIn)] : []
+  assert.is(new Set(objectsIn(offers)).size, objectsIn(offers).length)
+})
+
 test('the SDK hands out offers that its caller may change, and subscribes again after a lost one', async () => {
   const m = await masterWorld()
   await m.agent('one')
