@@ -100,6 +100,14 @@ export class Splicer {
     this.#length += bytes.length
   }
 
+  /** Appends a whole number below 65,536. */
+  short(value: number): void {
+    this.#reserve(3)
+    this.#memory[this.#length++] = 0xcd
+    this.#memory[this.#length++] = value >> 8
+    this.#memory[this.#length++] = value & 0xff
+  }
+
   /** Appends a string. Short ASCII strings, such as ids, are fastest. */
   text(value: string): void {
     if (value.length >= 0x100 || !this.#ascii(value)) this.put(encode(value))

@@ -1,15 +1,11 @@
 /** Writes compact offers (protocol/compact-offers.ts), and remembers which parts each subscription has. */
 import { LRUCache } from 'lru-cache'
 import type { Share } from '../../../protocol/allocator.ts'
-import {
-  type AllocationPart,
-  CACHE_SIZE_DEFAULT,
-  type CompactOffers,
-} from '../../../protocol/compact-offers.ts'
+import { type AllocationPart, CACHE_SIZE_DEFAULT } from '../../../protocol/compact-offers.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
-import { agentPartFor, allocationPart, variantOf } from './encoding.ts'
-import type { Agent, CompactStream, Framework, OfferBatch, Offers } from './state.ts'
+import { allocationPart, variantOf } from './encoding.ts'
+import type { Agent, CompactBatch, CompactStream, Framework, OfferBatch, Offers } from './state.ts'
 
 interface Allocation {
   readonly part: AllocationPart
@@ -52,7 +48,7 @@ class Allocations {
 
 const allocationsByMaster = new WeakMap<Offers, Allocations>()
 
-type Change = NonNullable<CompactOffers['changes']>[number]
+type Change = CompactBatch['changes'][number]
 
 export class CompactWriter implements CompactStream {
   readonly #offers: Offers
@@ -71,7 +67,7 @@ export class CompactWriter implements CompactStream {
     this.#size = size
   }
 
-  write({ framework, agents, shares }: OfferBatch): CompactOffers {
+  write({ framework, agents, shares }: OfferBatch): CompactBatch {
     const agentNumbers: number[] = []
     const allocationNumbers: number[] = []
     const changes: Change[] = []
@@ -93,10 +89,11 @@ export class CompactWriter implements CompactStream {
       const isNewAllocation = this.#allocations[allocationNumber] !== allocation.serial
       if (!isNewAgent && !isNewAllocation) continue
       this.#allocations[allocationNumber] = allocation.serial
-      const change: Change = { index }
-      if (isNewAgent) change.agent = agentPartFor(framework, agent)
-      if (isNewAllocation) change.allocation = allocation.part
-      changes.push(change)
+      changes.push({
+        index,
+        agent: isNewAgent ? agent : undefined,
+        allocation: isNewAllocation ? allocation.part : undefined,
+      })
     }
     return {
       sequence: ++this.#sequence,
@@ -104,11 +101,11 @@ export class CompactWriter implements CompactStream {
       first: this.#offers.nextSerial,
       agents: agentNumbers,
       allocations: allocationNumbers,
-      ...(changes.length > 0 && { changes }),
+      changes,
     }
   }
 
-  withdraw({ agents, allocations, changes = [] }: CompactOffers): void {
+  withdraw({ agents, allocations, changes }: CompactBatch): void {
     this.#sequence--
     for (const { index } of changes) {
       this.#agents[agents[index]!] = undefined

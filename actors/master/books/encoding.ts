@@ -5,7 +5,8 @@
  */
 import type { Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
-import type { AgentPart, AllocationPart } from '../../../protocol/compact-offers.ts'
+import type { AgentPart, AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
+import type { EventOf } from '../../../protocol/scheduler.ts'
 import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type {
@@ -18,7 +19,7 @@ import type {
 import { extended } from '../../../src/base/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
-import type { Agent, Framework, MasterState, Offer, OfferBatch } from './state.ts'
+import type { Agent, CompactBatch, Framework, MasterState, Offer, OfferBatch } from './state.ts'
 
 /** The fields of an offer that depend only on its agent. */
 export function encodeAgentPart(
@@ -47,7 +48,7 @@ export function agentPart(
 }
 
 /** The same with the framework's executors. */
-export function agentPartFor({ id }: Framework, agent: Agent): AgentPart {
+function agentPartFor({ id }: Framework, agent: Agent): AgentPart {
   const part: AgentPart = agentPart(agent.info, agent.unavailability)
   const executors = agent.executors.get(id)
   if (executors !== undefined) part.executor_ids = [...executors.keys()].map((value) => ({ value }))
@@ -75,7 +76,55 @@ export function offerDocument(offer: Omit<Offer, 'serial' | 'createdMs'>): Offer
   }
 }
 
-/** An OFFERS event in MessagePack. */
+/** An OFFERS event from documents, in any format. */
+export function encodeEvent(
+  { epoch }: MasterState,
+  { streamId, format }: Framework,
+  offers: EventOf<'OFFERS'>['offers'],
+): Uint8Array {
+  return encode({ type: 'OFFERS', epoch, stream_id: streamId, offers }, format)
+}
+
+/** Whether the framework can read the encoded part of the agent, which has times as integers. */
+export function canSplice({ format }: Framework, { unavailability }: Agent): boolean {
+  return format === 'msgpack' || (format !== 'json' && unavailability === undefined)
+}
+
+/** An OFFERS event with compact offers. A new subscription gets every agent once, so agents are spliced here too. */
+export function encodeCompactOffers(
+  state: MasterState,
+  framework: Framework,
+  { sequence, id_prefix, first, agents, allocations, changes }: CompactBatch,
+): Uint8Array {
+  const compact: CompactOffers = { sequence, id_prefix, first, agents, allocations }
+  if (changes.length === 0) return encodeEvent(state, framework, { compact })
+  if (!changes.every(({ agent }) => agent !== undefined && canSplice(framework, agent))) {
+    compact.changes = changes.map(({ index, agent, allocation }) => ({
+      index,
+      ...(agent && { agent: agentPartFor(framework, agent) }),
+      ...(allocation && { allocation }),
+    }))
+    return encodeEvent(state, framework, { compact })
+  }
+  compact.changes = []
+  const splicer = new Splicer()
+  splicer.put(withoutLastValue(encodeEvent(state, framework, { compact })))
+  splicer.array(changes.length)
+  for (const { index, agent, allocation } of changes) {
+    splicer.map(allocation ? 3 : 2)
+    splicer.text('index')
+    splicer.short(index)
+    const running = executorIds(agent!, framework)
+    splicer.text('agent')
+    splicer.map(agent!.encoded.count + running.count)
+    splicer.put(agent!.encoded.bytes)
+    if (running.count > 0) splicer.put(running.bytes)
+    if (allocation) splicer.put(encodeFields({ allocation }).bytes)
+  }
+  return splicer.end()
+}
+
+/** An OFFERS event with whole offers in MessagePack. */
 export function encodeOffers(
   state: MasterState,
   { framework, agents, shares }: OfferBatch,
@@ -145,7 +194,7 @@ function encodeRolePart(framework: Framework, role: string): RolePart {
   return { fields: { count, bytes: withoutLastValue(bytes) }, variant: variantOf(framework, role) }
 }
 
-/** A copy without the `null` at the end, which takes one byte. */
+/** A copy without the `null` or the empty list at the end, which takes one byte. */
 function withoutLastValue(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.subarray(0, -1))
 }

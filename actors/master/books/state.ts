@@ -10,7 +10,7 @@
 import type { LRUCache } from 'lru-cache'
 import type { Share } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
-import type { CompactOffers } from '../../../protocol/compact-offers.ts'
+import type { AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
 import type { AgentHealth, HealthReport } from '../../../protocol/operator/index.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import type { Subjects } from '../../../protocol/subjects.ts'
@@ -107,12 +107,21 @@ export interface OfferBatch {
   readonly shares: readonly Share[]
 }
 
+/** Compact offers, with the agents themselves in place of their parts. */
+export interface CompactBatch extends Omit<CompactOffers, 'changes'> {
+  readonly changes: ReadonlyArray<{
+    readonly index: number
+    readonly agent: Agent | undefined
+    readonly allocation: AllocationPart | undefined
+  }>
+}
+
 /** The compact offers of one subscription. */
 export interface CompactStream {
   /** Assumes that the subscriber gets the result. */
-  write(batch: OfferBatch): CompactOffers
+  write(batch: OfferBatch): CompactBatch
   /** The last result was not sent after all. */
-  withdraw(written: CompactOffers): void
+  withdraw(written: CompactBatch): void
 }
 
 /** All outstanding offers. */

@@ -1,13 +1,18 @@
 /** Creates offers from allocations, and handles their time-outs and declines. */
 import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator.ts'
-import { encode } from '../../../protocol/codec.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf, EventOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler.ts'
 import type { Filters } from '../../../protocol/v1/index.ts'
 import { contains, isShared, resources } from '../../../src/resources/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
-import { encodeOffers, offerDocument } from '../books/encoding.ts'
+import {
+  canSplice,
+  encodeCompactOffers,
+  encodeEvent,
+  encodeOffers,
+  offerDocument,
+} from '../books/encoding.ts'
 import { encodeJsonOffers } from '../books/encoding-json.ts'
 import { silenceSubject } from '../books/events.ts'
 import {
@@ -121,7 +126,7 @@ function publishOffers(state: MasterState, batch: OfferBatch, cx: Context): void
   const { framework, agents, shares } = batch
   const stream = compactStreamOf(state, framework, cx)
   const compact = stream?.write(batch)
-  const data = compact ? encodeEvent(state, framework, { compact }) : encodeWhole(state, batch)
+  const data = compact ? encodeCompactOffers(state, framework, compact) : encodeWhole(state, batch)
   if (data.length <= Math.min(cx.maxPayload, shares.length > 1 ? EVENT_BYTES_MAX : Infinity)) {
     addOffers(state, batch, cx)
     const subject = state.subjects.frameworkEvent(framework.id)
@@ -148,22 +153,12 @@ function publishOffers(state: MasterState, batch: OfferBatch, cx: Context): void
 function encodeWhole(state: MasterState, batch: OfferBatch): Uint8Array {
   const { framework, agents, shares } = batch
   if (framework.format === 'json') return encodeJsonOffers(state, batch)
-  // The shared encodings contain times as integers.
-  if (framework.format === 'msgpack' || agents.every((agent) => agent.unavailability === undefined))
-    return encodeOffers(state, batch)
+  if (agents.every((agent) => canSplice(framework, agent))) return encodeOffers(state, batch)
   const { prefix, nextSerial } = state.offers
   const offers = shares.map((share, index) =>
     offerDocument({ id: prefix + (nextSerial + index), framework, agent: agents[index]!, share }),
   )
   return encodeEvent(state, framework, { offers })
-}
-
-function encodeEvent(
-  { epoch }: MasterState,
-  { streamId, format }: Framework,
-  offers: EventOf<'OFFERS'>['offers'],
-): Uint8Array {
-  return encode({ type: 'OFFERS', epoch, stream_id: streamId, offers }, format)
 }
 
 /** A single timer for all offers, because they are stored in the order of their creation. */
