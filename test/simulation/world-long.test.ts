@@ -54,7 +54,8 @@ test('frameworks see the same offers with compact ones as without, while message
     ...plan.frameworks[0]!,
     ...{ name: `framework-${index + 1}`, offerCacheSize },
   }))
-  const weather = { ...plan.weather, drop: 0.02, duplicate: 0.02 }
+  // With fewer losses, a subscriber that ignored gaps in the sequence would pass.
+  const weather = { ...plan.weather, drop: 0.1, duplicate: 0.02 }
   const { failure, situations } = await run({ ...plan, frameworks, weather })
   assert.is(failure, undefined)
   for (const seen of ['whole offers', 'compact offers', 'compact offers with changes'])
