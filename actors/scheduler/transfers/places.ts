@@ -24,6 +24,8 @@ export interface Destination extends Host {
   readonly bindings: ReadonlyMap<Part, VolumeBinding>
   /** They reserve its resources, and create its volumes. */
   readonly operations: readonly OfferOperation[]
+  /** Why members of the group cannot run there. */
+  readonly unfit: readonly string[]
 }
 
 export interface WantedVolumes {
@@ -70,14 +72,15 @@ export function placesFor(
       operations.push(...taken.operations)
       near += taken.near
     }
-    const unfit = [...tryMembers(state, members, room, isPart)]
-    if (mustFit && unfit.length > 0)
-      return refused(unfit.map(([{ name }, why]) => `${why.text} for ${name}`).join(', '))
+    const unfit = [...tryMembers(state, members, room, isPart)].map(
+      ([{ name }, why]) => `${why.text} for ${name}`,
+    )
+    if (mustFit && unfit.length > 0) return refused(unfit.join(', '))
     const disk = offer.resources?.find(({ name }) => name === 'disk')?.scalar?.value ?? 0
     const place = { agent_id: idOf(agent), host: offer.hostname, bindings, operations }
-    return [{ ...place, unfit: unfit.length, near, disk }]
+    return [{ ...place, unfit, near, disk }]
   })
-  fitting.sort((a, b) => a.unfit - b.unfit || a.near - b.near || b.disk - a.disk)
+  fitting.sort((a, b) => a.unfit.length - b.unfit.length || a.near - b.near || b.disk - a.disk)
   return { places: fitting, reasons }
 }
 

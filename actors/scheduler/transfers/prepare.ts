@@ -89,6 +89,10 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
   )
   const place = yield* choose(state, record, wanted, candidates, from?.agent_id)
   for (const [part, binding] of place.bindings) part.target = binding
+  if (place.unfit.length > 0)
+    record.notes.push(
+      `warning: the data is on ${place.host}, where not everything that uses it can run (${place.unfit.join(', ')}). Remove the cause, or use "meseta service move"`,
+    )
   // First, so that a new leader frees whatever is reserved.
   yield* saveRecord(state, transfer)
   yield* reserve(state, place, order.isMember ? record.by : undefined)
