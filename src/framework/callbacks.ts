@@ -68,7 +68,7 @@ export interface SchedulerOptions {
   readonly suppressedRoles?: readonly string[]
   /**
    * Needs of the first tasks, so that the first offers have the right size. Use `driver.want`
-   * later.
+   * later. `[]` does not stop offers; `suppressedRoles` does.
    */
   readonly needs?: readonly Need[]
   readonly callbacks: SchedulerCallbacks

@@ -5,7 +5,7 @@
 import { decode, encode } from '../../protocol/codec.ts'
 import { shortenIds } from '../../protocol/compact-offers.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
-import type { Call, RequestReply } from '../../protocol/scheduler.ts'
+import { type Call, type RequestReply, validateCall } from '../../protocol/scheduler.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
@@ -15,7 +15,7 @@ import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
-import { asksForMore, documentOf, type Need, type Unsatisfiable } from './needs.ts'
+import { asksForMore, checkNeed, documentOf, type Need, type Unsatisfiable } from './needs.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
@@ -36,6 +36,8 @@ export class Driver {
   offerIdPrefix: string | undefined
   /** Called with needs that no agent can ever satisfy. Set by the scheduler. */
   onUnsatisfiable: ((all: readonly Unsatisfiable[]) => void) | undefined
+  /** Called with the status of a task that never reached the master. Set by the scheduler. */
+  onStatus: ((status: TaskStatus) => void) | undefined
   readonly #cx: Context
   readonly #callSubject: string
   readonly #tasks: KnownTasks
@@ -79,20 +81,39 @@ export class Driver {
 
   /** Applies operations to offers of one agent, in order. Declines the rest with `filters`. */
   accept(offers: readonly Offer[], operations: readonly OfferOperation[], filters?: Filters): void {
-    for (const { launch, launch_group, id } of operations) {
-      const agentId = offers[0]?.agent_id.value
+    const agentId = offers[0]?.agent_id.value
+    for (const { id } of operations) {
       if (id !== undefined && agentId !== undefined)
         this.#operations.sent(id.value, agentId, this.#cx.monotonic())
-      const tasks = launch?.task_infos ?? launch_group?.task_group.tasks ?? []
-      for (const { task_id, agent_id } of tasks) {
-        this.#tasks.launched(task_id.value, agent_id.value, this.#cx.monotonic())
-      }
     }
+    // In plain JavaScript, an id may be a string instead of `{ value }`.
+    const tasks = operations
+      .flatMap(
+        ({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? [],
+      )
+      .filter(({ task_id }) => typeof task_id.value === 'string')
+    for (const { task_id, agent_id } of tasks)
+      this.#tasks.launched(task_id.value, agent_id.value, this.#cx.monotonic())
     const offer_ids = offers.map(({ id }) => id)
-    this.call({
-      ...this.#call('ACCEPT'),
-      accept: { offer_ids, operations: [...operations], ...(filters && { filters }) },
+    const accept = { offer_ids, operations: [...operations], ...(filters && { filters }) }
+    const call = { ...this.#call('ACCEPT'), accept }
+    if (validateCall(call).ok) {
+      this.call(call)
+      return
+    }
+    // The master drops a malformed call in silence, unless it is a request. A newer master may accept it.
+    this.#ask(call, ({ error }) => {
+      if (error?.code === 'INVALID_MESSAGE') this.#dropAccept(offers, tasks, error.message)
     })
+  }
+
+  /** Does what the master does with a well-formed call that has invalid tasks. */
+  #dropAccept(offers: readonly Offer[], tasks: readonly TaskInfo[], message: string): void {
+    this.#cx.log('error', 'the master refused to accept offers', { reason: message })
+    this.decline(offers)
+    const status = { state: 'TASK_ERROR', source: 'SOURCE_MASTER', message } as const
+    for (const { task_id } of tasks)
+      this.onStatus?.({ ...status, task_id, reason: 'REASON_TASK_INVALID' })
   }
 
   /** Launches tasks on offers of one agent. Declines the rest with `filters`. */
@@ -125,8 +146,10 @@ export class Driver {
   /**
    * Says which tasks the framework still wants to launch. Offers then fit them, and stop while it
    * wants none. Call it after each change, such as a launch. It also holds after a failover.
+   * @throws TypeError for a need that could never get an offer
    */
   want(needs: readonly Need[], { wholeOffers = false } = {}): void {
+    for (const need of needs) checkNeed(need, this.#roles)
     const before = this.#wanted ?? []
     const wanted = needs.filter(({ count = 1 }) => count > 0).map((need) => ({ ...need }))
     this.#wanted = wanted
@@ -268,19 +291,23 @@ export class Driver {
   }
 
   #request(needs: readonly Need[], dryRun: boolean): void {
-    if (this.#ended) return
     const request = {
       requests: needs.map(documentOf),
       ...(dryRun ? { dry_run: true } : this.#wantsWholeOffers && { dry_run: true, waiting: true }),
     }
+    this.#ask({ ...this.#call('REQUEST'), request }, (reply) => {
+      if (dryRun || needs === this.#needs) this.#reportUnsatisfiable(needs, reply as RequestReply)
+    })
+  }
+
+  /** Sends a call as a request. Without an answer there will soon be a new subscription. */
+  #ask(call: Call, then: (reply: Partial<ErrorReply>) => void): void {
+    if (this.#ended) return
     this.inTurn(() => {
-      const data = this.#encode({ ...this.#call('REQUEST'), request })
-      this.#cx.request(this.#callSubject, data, { timeoutMs: REQUEST_TIMEOUT_MS }, (outcome) => {
-        // Without an answer there will soon be a new subscription.
+      const options = { timeoutMs: REQUEST_TIMEOUT_MS }
+      this.#cx.request(this.#callSubject, this.#encode(call), options, (outcome) => {
         const reply = outcome.ok ? decode(outcome.value) : undefined
-        if (reply?.ok && (dryRun || needs === this.#needs)) {
-          this.#reportUnsatisfiable(needs, reply.value.value as RequestReply)
-        }
+        if (reply?.ok) this.asTurn(() => then(reply.value.value as Partial<ErrorReply>))
       })
     })
   }
@@ -292,7 +319,7 @@ export class Driver {
       const need = needs[index]
       return need === undefined ? [] : [{ need, reason }]
     })
-    if (all.length > 0) this.asTurn(() => this.onUnsatisfiable?.(all))
+    if (all.length > 0) this.onUnsatisfiable?.(all)
   }
 
   /** Sends any call, as a document. */

@@ -40,6 +40,8 @@ interface Known {
   kill?: Kill
   /** The uuid of the final status of a former task with its id. */
   readonly formerEnd?: Uint8Array | undefined
+  /** The running task whose id it was given. That one goes on if the master refuses this one. */
+  readonly namesake?: Known | undefined
 }
 
 /** Number of final statuses that are remembered, in case their ids are used again. */
@@ -63,7 +65,9 @@ export class KnownTasks {
     const formerEnd = this.#ends.get(taskId)
     const state = 'TASK_STAGING'
     this.#endsAfterQuestion.delete(taskId)
-    this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnd })
+    const known = this.#tasks.get(taskId)
+    const namesake = known?.state === 'TASK_RUNNING' ? known : undefined
+    this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnd, namesake })
   }
 
   /** Whether a status repeats the end of a task whose id has been launched again since. */
@@ -102,6 +106,11 @@ export class KnownTasks {
   /** Records a status. A terminal one removes the task. */
   heard(status: TaskStatus, nowMs: number): void {
     const taskId = status.task_id.value
+    const namesake = status.state === 'TASK_ERROR' ? this.#tasks.get(taskId)?.namesake : undefined
+    if (namesake !== undefined) {
+      this.#tasks.set(taskId, namesake)
+      return
+    }
     if (terminalTaskStates.has(status.state)) {
       if (this.#tasks.get(taskId)?.wasAsked) this.#endsAfterQuestion.set(taskId, status.state)
       this.#tasks.delete(taskId)

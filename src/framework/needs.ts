@@ -1,4 +1,5 @@
 /** The needs of a framework's next tasks, in the author's and in the master's format. */
+import { inspect } from 'node:util'
 import type { AttributeConstraint, Request as Document } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Request } from './placement.ts'
@@ -29,6 +30,20 @@ export interface Unsatisfiable {
   readonly need: Need
   /** The reason, for people. */
   readonly reason: string
+}
+
+/** A count below 1 is allowed, because a difference may give it. @throws TypeError */
+export function checkNeed(need: Need, roles: readonly string[]): void {
+  const { cpus, mem, disk = 0, gpus = 0, ports = 0, count = 1, role } = need
+  for (const [name, value] of Object.entries({ cpus, mem, disk, gpus, ports })) {
+    if (Number.isFinite(value) && value >= 0) continue
+    const unit = name === 'mem' || name === 'disk' ? ' of MB' : ''
+    throw new TypeError(`the ${name} of a need must be a number${unit}, not ${inspect(value)}`)
+  }
+  if (!Number.isInteger(count))
+    throw new TypeError(`the count of a need must be a whole number, not ${inspect(count)}`)
+  if (role !== undefined && !roles.includes(role))
+    throw new TypeError(`the role of a need must be one of ${roles.join(', ')}, not ${role}`)
 }
 
 /** Whether no earlier need has as many tasks of this kind. */

@@ -30,6 +30,7 @@ import { KnownTasks } from './known-tasks.ts'
 import { isMultiRole } from './login.ts'
 import { OldTasks } from './old-tasks.ts'
 import type { SchedulerState } from './scheduler-state.ts'
+import { takeStatus } from './statuses.ts'
 import { RECONCILE_FIRST_MS, startUpkeep, watchHeartbeat } from './upkeep.ts'
 
 export type { SchedulerCallbacks, SchedulerOptions }
@@ -184,8 +185,7 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
   driver.onUnsatisfiable = (all) => callbacks.unsatisfiable?.(all, driver)
   const isReturning = options.framework.id !== undefined || (options.tasks ?? []).length > 0
   const offer = (offers: readonly Offer[]) => giveOffers(callbacks, offers, driver)
-  started?.(driver, cx)
-  return {
+  const state: SchedulerState = {
     options,
     oldTasks:
       isReturning && oldTasksMs > 0 ? new OldTasks(driver, cx, oldTasksMs, offer) : undefined,
@@ -202,6 +202,9 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
     failures: 0,
     reconcileMs: RECONCILE_FIRST_MS,
   }
+  driver.onStatus = (status) => takeStatus(state, status, cx)
+  started?.(driver, cx)
+  return state
 }
 
 function listen(state: SchedulerState, cx: Context): void {

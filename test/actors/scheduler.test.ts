@@ -179,6 +179,52 @@ test('a framework subscribes with its own id, and loses no event that precedes t
   await w.stop()
 })
 
+const taskCalled = (value: string, command: unknown = { value: 'true' }) => {
+  return { name: value, task_id: { value }, agent_id: { value: 'a1' }, resources: [], command }
+}
+
+test('a malformed task gets TASK_ERROR with the cause, and its offer is given back', async () => {
+  const seen: string[] = []
+  const update = ({ state, message }) => void seen.push(`${state}: ${message}`)
+  const { w, master, turn } = await setUp({ callbacks: { update } })
+  master.answer = { error: { code: 'INVALID_MESSAGE', message: 'command: must be an object' } }
+  await turn((driver) => driver.launch([offer('o1')], [taskCalled('t', 'true')]))
+  assert.equal(seen, ['TASK_ERROR: command: must be an object'])
+  assert.equal(master.of('DECLINE')[0].decline.offer_ids, [{ value: 'o1' }])
+  await turn((driver) => driver.launch([offer('o2')], [{ ...taskCalled('t'), task_id: 't' }]))
+  assert.is(master.of('DECLINE').length, 2)
+  await turn((driver) => assert.is(driver.liveTasks, 0))
+  master.answer = {}
+  await turn((driver) => driver.launch([offer('o3')], [taskCalled('new', 'of a newer master')]))
+  assert.equal([seen.length, master.of('DECLINE').length], [1, 2])
+  await w.stop()
+})
+
+test('a running task stays known when a second one with its id is refused', async () => {
+  const { w, master, turn } = await setUp()
+  await turn((driver) => driver.launch([offer('o1')], [taskCalled('t')]))
+  await master.update('t', 'TASK_RUNNING')
+  await turn((driver) => driver.launch([offer('o2')], [taskCalled('t')]))
+  await master.update('t', 'TASK_ERROR', 2)
+  await turn((driver) => assert.is(driver.liveTasks, 1))
+  await master.update('t', 'TASK_FINISHED', 3)
+  await turn((driver) => assert.is(driver.liveTasks, 0))
+  await w.stop()
+})
+
+test('wanting what could never get an offer throws, and names the field', async () => {
+  const { w, turn } = await setUp()
+  await turn((driver) => {
+    const wanting = (fields) => () => driver.want([{ cpus: 1, mem: 32, ...fields }])
+    assert.throws(wanting({ mem: '32MB' }), /mem of a need must be a number of MB, not '32MB'/)
+    assert.throws(wanting({ cpus: undefined, cpu: 1 }), /cpus of a need must be a number/)
+    assert.throws(wanting({ count: Number.NaN }), /count of a need must be a whole number/)
+    assert.throws(wanting({ role: 'other' }), /role of a need must be one of \*, not other/)
+    assert.not.throws(wanting({ count: -1 }))
+  })
+  await w.stop()
+})
+
 test('it retries with growing pauses while no master listens', async () => {
   const { w, master, told } = await setUp({ retryMs: 100, retryMsMax: 1000 }, false)
   await w.advance(5000)
