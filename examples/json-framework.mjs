@@ -1,6 +1,7 @@
 // A whole framework in plain JavaScript and JSON, with nothing but a NATS client:
 //     node examples/json-framework.mjs
 // On a secure cluster, use a framework's login called `json`, or `meseta framework run`.
+// It does not survive a restart of the master. The examples in Python and Go do.
 import { readFileSync } from 'node:fs'
 import { connect, credsAuthenticator, JSONCodec } from 'nats'
 
@@ -9,7 +10,10 @@ function loginFrom(path) {
   if (!path) return {}
   const file = readFileSync(path)
   const ca = file.subarray(file.indexOf('-----BEGIN CERTIFICATE')).toString()
-  return { authenticator: credsAuthenticator(file), tls: { ca } }
+  const login = credsAuthenticator(file)
+  // A broker that reloads its logins would end a connection that names its key.
+  const authenticator = (nonce) => ({ ...login(nonce), nkey: undefined })
+  return { authenticator, tls: { ca } }
 }
 
 const { env } = process
