@@ -21,12 +21,12 @@ const as = (who: Member, line: string) => [
   `cd ${folderOf(who)}; export PATH=${prefix}/bin:$PATH; ${line}`,
 ]
 
-/** The shell writes its process id, which Snakemake then has. */
+/** Snakemake leads a process group, as on a terminal. The file `pid` has its id. */
 const snakemake = (who: Member) =>
   login.start(
     as(
       who,
-      'echo $$ >pid; exec env --default-signal=INT snakemake --profile /opt/meseta/examples/engines/snakemake',
+      'echo $$ >pid; exec setsid env --default-signal=INT snakemake --profile /opt/meseta/examples/engines/snakemake',
     ),
   )
 
@@ -72,7 +72,7 @@ cluster.test("Ctrl-C ends her jobs, and not her teammate's", async () => {
   for (const who of members) await login.run(as(who, 'rm total began; touch hold'))
   const [ofAnn, ofBob] = [snakemake('ann'), snakemake('bob')]
   for (const who of members) await soon(`the step of ${who}`, () => login.run(as(who, 'ls began')))
-  await login.run(as('ann', 'kill -INT $(cat pid)'))
+  await login.run(as('ann', 'kill -INT -- -$(cat pid)'))
   await ofAnn.ended
   await soon("Ann's job to end", async () => (await atWork('ann')) === 0)
   assert.is(await atWork('bob'), 1)

@@ -6,6 +6,8 @@ default-resources: [mem_mb=1000]
 latency-wait: 60
 cluster-generic-submit-cmd: >-
   meseta job run --print-id --generate-name --workdir . --inherit-env
-  --cpus {threads} --mem {resources.mem_mb} {name} -- sh
+  --cpus {threads} --mem {resources.mem_mb} $SNAKEMAKE_CLUSTER_SIDECAR_VARS-{name} -- sh
 cluster-generic-status-cmd: meseta job status
-cluster-generic-cancel-cmd: cancel.sh
+# The sidecar stops the jobs after Ctrl-C.
+cluster-generic-sidecar-cmd: cancel.sh
+cluster-generic-cancel-cmd: "true"
