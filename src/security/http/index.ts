@@ -122,7 +122,8 @@ export class HttpAccess {
     // Preserves the part of the original address after `#`.
     const at = new URL(request.url).searchParams.get('at') ?? '/'
     const cookie = this.#sessions.begin(login, form.get('key') ?? '', request.headers)
-    return seeOther(`../#${encodeURI(at)}`, cookie)
+    // Its escapes must stay as they are, such as the %2F in the name of a team's job.
+    return seeOther(`../#${encodeURI(at).replaceAll('%25', '%')}`, cookie)
   }
 
   #signOut(request: Request, client: string): Response {

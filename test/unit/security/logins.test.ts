@@ -126,8 +126,9 @@ test('a read-only login is refused everything else with the reason', async () =>
 test('signing in gives a cookie that scripts and other sites cannot use; signing out ends it', async () => {
   const w = world()
   assert.is((await w.signIn({ principal: 'ops', secret: 'wrong' })).status, 403)
-  const answer = await w.signIn({ principal: 'ops', secret: 'right' }, '/ui/sign-in?at=/tasks')
-  assert.equal([answer.status, answer.headers.get('location')], [303, '../#/tasks'])
+  const at = `/ui/sign-in?at=${encodeURIComponent('/jobs/lab%2Ffit\n')}`
+  const answer = await w.signIn({ principal: 'ops', secret: 'right' }, at)
+  assert.equal([answer.status, answer.headers.get('location')], [303, '../#/jobs/lab%2Ffit%0A'])
   const [cookie = '', ...marks] = (answer.headers.get('set-cookie') ?? '').split('; ')
   assert.equal(marks, ['Path=/', 'Max-Age=43200', 'HttpOnly', 'SameSite=Strict'])
   const session = sessionOf(answer)
