@@ -82,6 +82,20 @@ test('a retry waits for a busy host, but not for ever', async () => {
   }
 })
 
+test('an array waits while the good host is busy with another role, and says why', async () => {
+  const { w, bad, submit, resultOf, named } = await cluster()
+  await submit('shop/busy', { command: 'sleep 400', cpus: 4, ...only('a2') })
+  await w.until(async () => w.running().length === 1)
+  await submit('lab/fit', { command: 'true', count: 8, parallelism: 4 })
+  await w.world.advance(200_000)
+  assert.equal(await named(), ['a1 lab'])
+  const { runs } = (await w.call({ type: 'GET_JOB', get_job: { name: 'lab/fit' } })).get_job
+  assert.match(runs[0].reason, 'it avoids a host where tasks have failed')
+  assert.is((await resultOf('lab/fit')).state, 'finished')
+  assert.ok(bad.launches < 8, `${bad.launches} tasks went to the bad host`)
+  await w.stop()
+})
+
 test('a program that fails everywhere does not count against any host', async () => {
   const { w, bad, submit, resultOf, named } = await cluster()
   bad.isBroken = false

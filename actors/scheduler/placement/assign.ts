@@ -213,6 +213,7 @@ export class Assignment {
         (avoided.length > 0 ? without(avoided) : undefined)
       const best = other ?? search.offers.best(isOpen)
       if (best && !other && this.#awaitsOtherHost(waiter, pendingTask, avoided)) {
+        waiter.wait.avoidsHost = true
         turn.passed++
         continue
       }
@@ -236,6 +237,7 @@ export class Assignment {
         return { launches, mayGoOn: false }
       }
       this.#state.placementFailures.delete(group.name)
+      delete waiter.wait.avoidsHost
       launches.push({ group, pendingTask, placed: placeOn(best, request, this.#pools.values()) })
       if (isDriver) this.#headrooms?.add(waiter, best.offer.agent_id.value)
       turn.placed++
@@ -406,9 +408,15 @@ export class Assignment {
   #turnOf(waiter: Waiter): Turn {
     const known = this.#turns.get(waiter)
     if (known !== undefined) return known
-    const turn = this.#newTurn(waiter.group)
-    const barred = waiter.isLasting ? undefined : this.#state.failingHosts.barred(waiter.role)
-    if (barred?.size && this.#fitsWithout(waiter, barred)) turn.barred = barred
+    const { group, role, wait, isLasting } = waiter
+    const { failingHosts } = this.#state
+    const turn = this.#newTurn(group)
+    const barred = isLasting ? undefined : failingHosts.barred(role, group.members)
+    if (barred?.size && this.#fitsWithout(waiter, barred)) {
+      turn.barred = barred
+      wait.avoidsHost = true
+      failingHosts.avoided(role, barred)
+    }
     this.#turns.set(waiter, turn)
     return turn
   }

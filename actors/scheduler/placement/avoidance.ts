@@ -10,7 +10,7 @@ import type { Waiter } from './waiting.ts'
 export function avoidsHosts({ failingHosts }: PlacementState, waiter: Waiter): boolean {
   const { group, role, isLasting } = waiter
   const isRetry = group.pending.some((each) => group.agentsToAvoid?.(each).length)
-  return !isLasting && (isRetry || failingHosts.barred(role).size > 0)
+  return !isLasting && (isRetry || failingHosts.barred(role, group.members).size > 0)
 }
 
 /** Whether the other agents could run these tasks if they were idle. Otherwise waiting is of no use. */

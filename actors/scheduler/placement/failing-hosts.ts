@@ -2,7 +2,8 @@
  * Finds the hosts that fail every task of a role's jobs, as one without a shared folder does. Such a
  * host always has room, so it would use up the retries of a whole array.
  *
- * A faulty program fails everywhere, so a host is blamed only while another one works. Each role has
+ * A faulty program fails everywhere, so a host is blamed only while another one works. If the others
+ * are busy, only the runs that have failed on it wait, until they have tried another. Each role has
  * its own records, so that no team can keep another off a host.
  */
 import type { FailingHost } from '../../../protocol/work/index.ts'
@@ -35,12 +36,16 @@ interface Streak {
   reason: string
   /** What has worked on another host meanwhile. */
   witness?: 'same run' | 'other run'
+  /** A run waits for another host because of it. */
+  isAvoided?: boolean
 }
 
 export class FailingHosts {
   readonly #core: Core
   /** By role, and then by agent id. */
   readonly #streaks = new Map<string, Map<string, Streak>>()
+  /** The runs of which a task has worked. */
+  readonly #proven = new WeakSet<RunKey>()
   #reviewedMs = Number.NEGATIVE_INFINITY
 
   constructor(core: Core) {
@@ -52,6 +57,8 @@ export class FailingHosts {
     this.#streaks.set(role, streaks)
     const { agent_id, host, launched_ms } = task
     const before = streaks.get(agent_id)
+    for (const other of streaks.values())
+      if (other !== before && other.runs.has(run)) delete other.isAvoided
     streaks.set(agent_id, {
       host,
       beginMs: launched_ms,
@@ -66,6 +73,7 @@ export class FailingHosts {
   }
 
   finished(role: string, run: RunKey, task: TaskRecord): void {
+    this.#proven.add(run)
     this.#worked(role, run, task, () => true)
   }
 
@@ -74,20 +82,29 @@ export class FailingHosts {
     return this.#long(role).map(([agentId]) => agentId)
   }
 
-  /** The agents that get a task only if no other could ever run it. */
-  barred(role: string): Set<string> {
+  /** The agents that get a task of the run only if no other could ever run it. */
+  barred(role: string, run: RunKey): Set<string> {
+    const long = this.#long(role)
+    if (long.length === 0) return new Set()
     const nowMs = this.#core.cx.now()
-    const isBarred = ({ witness, failures, lastMs }: Streak) => {
-      const ms = witness === 'same run' ? BARRED_MS_MAX : failures * BARRED_MS
-      return witness !== undefined && nowMs < lastMs + Math.min(ms, BARRED_MS_MAX)
+    const tried = [...(this.#streaks.get(role)?.values() ?? [])].filter(({ runs }) => runs.has(run))
+    const only = tried.length === 1 && !this.#proven.has(run) ? tried[0] : undefined
+    const barredMs = (streak: Streak) => {
+      if (streak === only || streak.witness === 'same run') return BARRED_MS_MAX
+      return streak.witness === undefined ? 0 : Math.min(streak.failures * BARRED_MS, BARRED_MS_MAX)
     }
-    return new Set(this.#long(role).flatMap(([id, streak]) => (isBarred(streak) ? id : [])))
+    return new Set(long.flatMap(([id, each]) => (nowMs < each.lastMs + barredMs(each) ? id : [])))
+  }
+
+  /** A run does without these barred agents. */
+  avoided(role: string, agentIds: ReadonlySet<string>): void {
+    for (const [id, streak] of this.#long(role)) if (agentIds.has(id)) streak.isAvoided = true
   }
 
   list(): FailingHost[] {
     return [...this.#streaks.keys()].flatMap((role) =>
-      this.#long(role).flatMap(([agent_id, { host, failures, reason, witness }]) =>
-        witness === undefined ? [] : { agent_id, hostname: host, role, failures, reason },
+      this.#long(role).flatMap(([agent_id, { host, failures, reason, witness, isAvoided }]) =>
+        witness || isAvoided ? { agent_id, hostname: host, role, failures, reason } : [],
       ),
     )
   }

@@ -81,6 +81,7 @@ function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
   const all = [...(placementFailures.get(group) ?? [])]
     .map(([host, why]) => `${host}: ${why.text}`)
     .sort()
+  if (waits.get(group)?.avoidsHost) all.unshift('it avoids a host where tasks have failed')
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
   const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all

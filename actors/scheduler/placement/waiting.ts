@@ -28,6 +28,8 @@ export interface Wait {
   againMs: number
   /** It found no place that another group does not hold. */
   isBehind: boolean
+  /** Since its last launch, it has left out a host where tasks have failed. */
+  avoidsHost?: boolean
   /** How often in a row it has left offers to a role with a smaller share, and nobody launched. */
   deferrals: number
   /** Number of its tasks at the last evaluation. */
