@@ -189,6 +189,14 @@ export const GetJob = answered(
   },
 )
 
+const dependency = Type.Object({
+  /** Of a run in the same role. */
+  id: Type.String({ maxLength: 500 }),
+  /** `failure` is any end other than a success. */
+  on: Type.Enum(['success', 'failure', 'end']),
+})
+export interface Dependency extends Static<typeof dependency> {}
+
 export const StartJob = answered(
   'START_JOB',
   'Adds a run to the queue of a job, with additional variables for its tasks.',
@@ -198,6 +206,8 @@ export const StartJob = answered(
       env: Type.Optional(mapOf(Type.String())),
       /** For this run; default: that of the job. */
       document: Type.Optional(Table),
+      /** The run waits for these results, and is stopped if one cannot come. Schedulers up to 0.4.0, which give no ids, ignore it. */
+      after: Type.Optional(Type.Array(dependency, { minItems: 1, maxItems: 1000 })),
       /** The job exists only for its runs, so it expires if its team has a `job_ttl`. APPLY_WORK undoes this. */
       one_off: Type.Optional(Type.Boolean()),
     }),
@@ -252,8 +262,13 @@ export const FollowRuns = answered(
   'FOLLOW_RUNS',
   'Lets a job follow the last run of each job in its `after`, even one that has already ended.',
   {
-    /** `one_off` is as in START_JOB. */
-    follow_runs: Type.Object({ name, one_off: Type.Optional(Type.Boolean()) }),
+    follow_runs: Type.Object({
+      name,
+      /** As in START_JOB. Of a parent that a member has submitted, her job then follows no run of a teammate. */
+      one_off: Type.Optional(Type.Boolean()),
+      /** The caller keeps `next_id`, so that run is stopped if the job gets another document first. */
+      keeps_id: Type.Optional(Type.Boolean()),
+    }),
     ...identified,
   },
   {

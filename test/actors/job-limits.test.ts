@@ -94,7 +94,7 @@ test('the status of a task that cannot enter its workdir is explained', async ()
     await call('START_JOB', { name })
     await reaches('failed', name)
   }
-  assert.match((await run()).reason, /125: .* cannot enter the workdir \/home\/ann on a1$/)
+  assert.match((await run()).reason, /125: .* the workdir \/home\/ann is missing on a1, or closed/)
   assert.is((await run('plain')).reason, 'Command exited with status 125')
   await stop()
 })

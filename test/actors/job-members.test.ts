@@ -1,5 +1,5 @@
 /** The jobs of a team's members, on a cluster in memory: ids, accounts, stopped tasks and expiry. */
-import type { JobState, RunTask, WorkCall } from '../../protocol/work/index.ts'
+import type { JobState, RunState, RunTask, WorkCall } from '../../protocol/work/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -20,13 +20,13 @@ async function team(settings: object = {}) {
   const apply = (login: string | undefined, job: object) =>
     call(login, 'APPLY_WORK', { work: { job } })
   /** As `meseta job run` does with a command. */
-  const submit = async (login: string | undefined, name: string, document: object) => {
+  const submit = async (login: string | undefined, name: string, document: object, more = {}) => {
     await apply(login, { [name]: document })
-    return (await call(login, 'START_JOB', { name, document, one_off: true })).run
+    return (await call(login, 'START_JOB', { name, document, one_off: true, ...more })).run
   }
   const ended = async (name: string, login: string | undefined) => {
     const now = async () => (await call(login, 'GET_RUN', { name, run: 1 })).run
-    await w.until(async () => (await now()).ended !== undefined && !(await now()).stopping)
+    await w.until(async () => (await now())?.ended !== undefined && !(await now()).stopping)
     return now()
   }
   return { w, call, apply, submit, ended }
@@ -47,6 +47,87 @@ test('an id never finds the run of a later job with the same name', async () => 
     second.id,
   )
   await w.removeJobs()
+  await w.stop()
+})
+
+test('a run that follows an id waits for that run, and for no other of its name', async () => {
+  const { w, call, submit, ended } = await team()
+  const first = await submit(undefined, 'fit', { command: 'sleep 30', retries: 0, concurrency: 2 })
+  const follow = (name: string, id: string, on: string) =>
+    submit(undefined, name, { command: 'true' }, { after: [{ id, on }] })
+  const plot = await follow('plot', first.id, 'success')
+  assert.equal([plot.state, plot.reason], ['waiting', `waits for ${first.id}`])
+  await follow('alarm', first.id, 'failure')
+  await follow('clean', plot.id, 'end')
+  await submit(undefined, 'fit', { command: 'true', concurrency: 2 })
+  await w.crash('s1')
+  await w.boot('s1')
+  const second = async () => (await w.call({ type: 'GET_JOBS' }))?.get_jobs.jobs[2].last.state
+  await w.until(async () => (await second()) === 'finished')
+  assert.is((await call(undefined, 'GET_RUN', { name: 'plot', run: 1 })).run.state, 'waiting')
+
+  await call(undefined, 'STOP_RUN', { name: 'fit', run: 1 })
+  const { state, reason } = await ended('plot', undefined)
+  assert.equal(
+    [state, reason],
+    ['stopped', `it needs the success of ${first.id}, which ended as stopped`],
+  )
+  for (const name of ['alarm', 'clean']) assert.is((await ended(name, undefined)).state, 'finished')
+  for (const name of ['fit', 'plot']) await call(undefined, 'RETRY_RUN', { name, run: 1 })
+  assert.is((await ended('plot', undefined)).state, 'finished')
+  assert.is((await call(undefined, 'GET_JOB', { name: 'plot' })).runs.length, 1)
+  await w.stop()
+})
+
+test('such a run ends if the other is removed, and cannot wait for that of another role', async () => {
+  const { w, call, submit, ended } = await team()
+  const never = { command: 'true', cpus: 100 }
+  const [own, foreign] = [await submit('ann', 'fit', never), await submit(undefined, 'fit', never)]
+  await submit('ann', 'plot', { command: 'true' }, { after: [{ id: own.id, on: 'end' }] })
+  await call('ann', 'REMOVE_JOB', { name: 'fit' })
+  assert.match((await ended('plot', 'ann')).reason, 'which no longer exists')
+  const after = [{ id: foreign.id, on: 'end' }]
+  assert.match((await call('ann', 'START_JOB', { name: 'plot', after })).message, 'in the role of')
+  await w.stop()
+})
+
+test("a member's job follows her own runs of a name, and none of a teammate's", async () => {
+  const { w, call, apply, submit, ended } = await team()
+  const causes = async () =>
+    (await call('ann', 'GET_JOB', { name: 'post' })).runs.map(({ cause }: RunState) => cause)
+  await submit('ann', 'fit', { command: 'sleep 1' })
+  await submit('bob', 'fit', { command: 'sleep 2' })
+  await apply('ann', { post: { command: 'true', after: ['fit'] } })
+  await call('ann', 'FOLLOW_RUNS', { name: 'post', one_off: true })
+  await ended('post', 'ann')
+  for (const login of ['bob', 'ann']) await submit(login, 'fit', { command: 'true' })
+  await w.until(async () => (await causes()).length > 1)
+  assert.equal(await causes(), ['after lab/fit 4', 'after lab/fit 1'])
+  await w.stop()
+})
+
+test('the id of a run that has yet to begin does not pass to a later submission', async () => {
+  const { w, call, apply, submit } = await team()
+  await submit('ann', 'fit', { command: 'true', cpus: 100 })
+  await apply('ann', { post: { command: 'true', after: ['fit'] } })
+  const follow = { name: 'post', one_off: true, keeps_id: true }
+  const { next_id } = await call('ann', 'FOLLOW_RUNS', follow)
+  assert.is((await submit('bob', 'post', { command: 'true', cpus: 100 })).number, 2)
+  await call('ann', 'STOP_RUN', { name: 'post', run: 2 })
+  const [later, own] = (await call('ann', 'GET_JOB', { name: 'post' })).runs
+  assert.equal([own.id, own.submitter, own.state], [next_id, 'ann', 'stopped'])
+  assert.is(later.reason, 'stopped by ann')
+  await w.stop()
+})
+
+test("a teammate's submissions do not push her runs off the list", async () => {
+  const { w, call, submit } = await team()
+  for (const login of ['ann', 'bob', 'bob'])
+    await submit(login, 'fit', { command: 'true', keep: 1 })
+  const listed = async () =>
+    (await call('ann', 'GET_JOB', { name: 'fit' })).runs.map(({ number }: RunState) => number)
+  await w.until(async () => (await listed()).length < 3)
+  assert.equal(await listed(), [3, 1])
   await w.stop()
 })
 

@@ -1,13 +1,14 @@
 /** Which runs of its parents a job waits for (graph.ts). */
 import {
   followParents,
+  isMeantBy,
   type JobLookup,
   missingParents,
   parentsOf,
   resultId,
   unseenResults,
 } from './graph.ts'
-import { isActive, isStopping, type Job, type Run } from './job.ts'
+import { isActive, isStopping, type Job, type Run, submitterOf } from './job.ts'
 
 /**
  * Lets a job follow the last run of each parent, although that began before the job was applied.
@@ -15,7 +16,7 @@ import { isActive, isStopping, type Job, type Run } from './job.ts'
  */
 export function followLastRuns(job: Job, lookUp: JobLookup, nowMs: number): Run | undefined {
   followParents(job, lookUp, nowMs)
-  const last = parentsOf(job.document).map((name) => [name, currentRun(name, lookUp)] as const)
+  const last = parentsOf(job.document).map((name) => [name, currentRun(job, name, lookUp)] as const)
   const cause = `after ${last.map(([name, run]) => `${name} ${run?.number}`).join(', ')}`
   const isIt = (run: Run) => run.cause === cause && run.document === job.document && isActive(run)
   // The last parent may have ended since the job was applied.
@@ -33,9 +34,19 @@ export function followLastRuns(job: Job, lookUp: JobLookup, nowMs: number): Run 
   return job.runs.find(({ number }) => number > before)
 }
 
-/** The last run of a job, unless a job that it follows has run since, or is about to. */
-export function currentRun(name: string, lookUp: JobLookup): Run | undefined {
-  const lastOf = (job: Job | undefined) => job?.runs.findLast(({ state }) => state !== 'skipped')
+/** Lets a member's job follow only her own runs of the parents that she has submitted too. */
+export function followOnlyOwn(job: Job, login: string, lookUp: JobLookup): void {
+  const isHers = ({ one_off, owner, author = owner, runs }: Job) =>
+    (one_off && author === login) || runs.some((run) => submitterOf(run) === login)
+  const all = parentsOf(job.document).flatMap((name) => lookUp(name) ?? [])
+  job.only_own = { login, parents: all.filter(isHers).map(({ name }) => name) }
+}
+
+/** The last run of a child's parent, unless a job that the parent follows has run since, or is about to. */
+export function currentRun(child: Job, name: string, lookUp: JobLookup): Run | undefined {
+  const isMeant = isMeantBy(child, name)
+  const lastOf = (job: Job | undefined) =>
+    job?.runs.findLast((run) => run.state !== 'skipped' && isMeant(run))
   const names = new Set([name])
   for (const each of names) {
     const job = lookUp(each)
@@ -56,7 +67,7 @@ export function awaitedParents(job: Job, lookUp: JobLookup): string[] {
     const parent = lookUp(name)
     if (parent === undefined || job.paused) return false
     return (
-      (on !== 'failure' && parent.runs.some(isAwaited)) ||
+      (on !== 'failure' && parent.runs.filter(isMeantBy(job, name)).some(isAwaited)) ||
       unseenResults(job, parent).some(isStopping)
     )
   })

@@ -15,6 +15,7 @@ import { problemOfInputs } from '../files/sent-files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
 import type { Job, Run } from './job.ts'
 import { storable } from './records.ts'
+import { addRun, endRun } from './runs.ts'
 import { followThrottle } from './settings.ts'
 import type { JobsState } from './state.ts'
 import { JobWorkload, jobOf, nextDueTimes, scheduleOf } from './workload.ts'
@@ -79,7 +80,14 @@ export function jobChanges(
       document: job,
       apply() {
         if (change === 'none' && !job.one_off) return
+        if (change === 'change' && present && job.promised === job.number + 1) {
+          // The id must not come to mean a run of the new document.
+          const request = { cause: 'by hand', document: present.document.document }
+          endRun(addRun(job, request, nowMs), 'stopped', 'its job was replaced', nowMs)
+          workload.wakeChildren()
+        }
         delete job.one_off
+        delete job.only_own
         if (change === 'change') delete job.author
         if (change === 'change' && owned.owner !== job.owner)
           Object.assign(job, defined({ author: owned.owner }))

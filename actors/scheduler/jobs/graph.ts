@@ -7,7 +7,14 @@
  */
 import { cycleAmong } from '../../../src/workloads/cycles.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
-import { isStopping, type Job, type ParentResult, type Round, type Run } from './job.ts'
+import {
+  isStopping,
+  type Job,
+  type ParentResult,
+  type Round,
+  type Run,
+  submitterOf,
+} from './job.ts'
 import { requestRun } from './runs.ts'
 
 export type JobLookup = (name: string) => Job | undefined
@@ -28,10 +35,11 @@ export function followParents(job: Job, lookUp: JobLookup, nowMs: number): boole
     }
     const fresh = unseenResults(job, parent).filter((run) => !isStopping(run))
     if (fresh.length === 0) continue
+    isChanged = true
     const own = job.links[name]!
     const listed = new Set(parent.runs.map(resultId))
     own.seen = [...own.seen.filter((id) => listed.has(id)), ...fresh.map(resultId)]
-    results.push(...fresh.map((run) => [parent, run] as const))
+    results.push(...fresh.filter(isMeantBy(job, name)).map((run) => [parent, run] as const))
   }
   if (results.length === 0) return isChanged
   const rounds = new Rounds(job.document, lookUp)
@@ -53,6 +61,12 @@ export function skipResults(job: Job, lookUp: JobLookup): void {
 
 export function parentsOf({ after }: JobDocument): string[] {
   return [...new Set(after.map(({ job }) => job))]
+}
+
+/** Whether a run of the parent counts. A teammate may only have chosen the same name. */
+export function isMeantBy({ only_own }: Job, parent: string): (run: Run) => boolean {
+  if (!only_own?.parents.includes(parent)) return () => true
+  return (run) => (submitterOf(run) ?? only_own.login) === only_own.login
 }
 
 /** A run that is retried has a new result. */

@@ -1,4 +1,5 @@
 /** A job and its runs in memory. records.ts has their stored form. */
+import type { Dependency } from '../../../protocol/work/index.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { Preemptions } from '../core/preemptions.ts'
 import type { TaskRecord } from '../core/task-records.ts'
@@ -20,6 +21,8 @@ export interface Run {
   readonly submitter?: string
   /** Without a submitter: the login that submitted its one-off job, to run after others. */
   readonly author?: string
+  /** The member of a team who last stopped it, or some of its tasks. */
+  stopper?: string
   /** Additional variables for its tasks. */
   readonly env: Readonly<Record<string, string>>
   /** Absent in runs of release 0.2.0 and in those that follow them, which match any round. */
@@ -27,6 +30,8 @@ export interface Run {
   /** Somebody requested it, or the run that began its round. */
   by_hand: boolean
   state: 'waiting' | 'running' | 'finished' | 'failed' | 'missed' | 'skipped' | 'stopped'
+  /** The runs whose results it lacks. It gets no turn until this is absent. */
+  after?: readonly Dependency[]
   /** Since when it may start, as far as the other runs of its job are concerned. */
   turn_ms?: number
   /** When it gave up its turn, because no agent could run it. */
@@ -82,6 +87,10 @@ export interface Job extends WorkloadRecord {
   author?: string
   /** It was submitted as a command, and has not been applied since. */
   one_off?: boolean
+  /** Of these parents, it follows no run that another login has submitted. */
+  only_own?: { readonly login: string; readonly parents: readonly string[] }
+  /** The number of a run whose id its submitter got before the parents had ended. */
+  promised?: number
   /** Where a schedule begins that does not say so itself. */
   anchor_ms: number
   paused: boolean
@@ -103,6 +112,10 @@ export interface Job extends WorkloadRecord {
   succeeded_ms?: number
   /** When it was last restored from a backup. */
   restored_ms?: number
+}
+
+export function submitterOf({ submitter, author }: Run): string | undefined {
+  return submitter ?? author
 }
 
 export function isActive({ state }: Run): boolean {

@@ -10,6 +10,7 @@ import type { Schedule } from '../../../src/workloads/schedule.ts'
 import { START_WITHIN_DEFAULT } from '../../../src/workloads/spec.ts'
 import type { PendingTask } from '../core/groups.ts'
 import type { TaskRecord } from '../core/task-records.ts'
+import { settleDependencies } from './dependencies.ts'
 import { followParents, type JobLookup } from './graph.ts'
 import { isActive, type Job, type Run } from './job.ts'
 import { addRun, concurrencyOf, endRun, pruneRuns, requestRun } from './runs.ts'
@@ -43,6 +44,7 @@ export function settle(job: Job, context: JobEvaluationContext): boolean {
     continueRuns(job, nowMs),
     beginDue(job, context),
     followParents(job, context.job, nowMs),
+    settleDependencies(job, context.job, nowMs),
     passUnplaceable(job, context),
     giveTurns(job, nowMs),
     pruneRuns(job, isNeeded),
@@ -136,9 +138,13 @@ function beginDue(job: Job, { nowMs, schedule }: JobEvaluationContext): boolean 
   return true
 }
 
-/** Whether it waits for other runs of its job. */
+/** Whether it waits for other runs of its job, or for its dependencies. */
 export function isQueued(run: Run): boolean {
   return isActive(run) && run.turn_ms === undefined
+}
+
+function wantsTurn(run: Run): boolean {
+  return isQueued(run) && run.after === undefined
 }
 
 /** The runs that count against `concurrency`. A stopped one does until its tasks are gone. */
@@ -148,7 +154,7 @@ export function runsWithTurn({ runs }: Job): Run[] {
 
 /** Lets queued runs start while there is room. Returns whether any may. */
 export function giveTurns(job: Job, nowMs: number): boolean {
-  const queued = job.runs.filter(isQueued)
+  const queued = job.runs.filter(wantsTurn)
   if (queued.length === 0) return false
   queued.sort((a, b) => (a.passed_ms ?? 0) - (b.passed_ms ?? 0))
   const free = Math.max(0, concurrencyOf(job.document) - runsWithTurn(job).length)
@@ -172,7 +178,9 @@ function passUnplaceable(job: Job, { nowMs, fitsNowhere }: JobEvaluationContext)
 
 /** Runs that have their turn but have not started, while runs with another document wait. */
 function blockers({ runs }: Job, nowMs: number): Run[] {
-  const behind = runs.filter((run) => isQueued(run) && nowMs - (run.passed_ms ?? 0) > PASS_AGAIN_MS)
+  const behind = runs.filter(
+    (run) => wantsTurn(run) && nowMs - (run.passed_ms ?? 0) > PASS_AGAIN_MS,
+  )
   return runs.filter(
     (run) =>
       run.state === 'waiting' &&

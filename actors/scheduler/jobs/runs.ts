@@ -7,7 +7,7 @@ import type { JobDocument } from '../../../src/workloads/spec.ts'
 import { preemptionText, withPreemption } from '../core/preemptions.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type Element, Elements } from './elements.ts'
-import { isActive, type Job, type Round, type Run } from './job.ts'
+import { isActive, type Job, type Round, type Run, submitterOf } from './job.ts'
 import type { StoredUsage } from './task-usage.ts'
 
 /** Maximum number of runs of one job that wait or run. */
@@ -15,7 +15,6 @@ export const ACTIVE_RUNS_MAX = 1000
 /** Maximum number of array elements in the head of a job's record. */
 const UNPAGED_MAX = 256
 const REASON_LENGTH_MAX = 500
-export const STOPPED = 'stopped by an operator'
 const RETRY_MS = 10_000
 const RETRY_MS_MAX = 600_000
 
@@ -128,14 +127,18 @@ export function stopElements(run: Run, indexes: readonly number[], nowMs: number
   for (const index of open) {
     const task = live.get(index)
     const last = run.elements.get(index) ?? { index, task_id: '', host: '', failures: 0 }
-    if (task === undefined) run.elements.set(asStopped(last))
+    if (task === undefined) run.elements.set(asStopped(run, last))
     else task.stopped = true
   }
   endIfComplete(run, nowMs)
 }
 
-function asStopped(element: Omit<Element, 'state'>): Element {
-  return { ...element, state: 'failed', stopped: true, reason: STOPPED }
+export function stoppedText({ stopper = 'an operator' }: Run): string {
+  return `stopped by ${stopper}`
+}
+
+function asStopped(run: Run, element: Omit<Element, 'state'>): Element {
+  return { ...element, state: 'failed', stopped: true, reason: stoppedText(run) }
 }
 
 /** Records that the run loses a task to another role. A gang then ends and starts again whole. */
@@ -174,7 +177,7 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
   const element = defined({ index, task_id, agent_id, host, used: end.used, ...counts })
   // The scheduler killed it, or it followed another task of its gang.
   const isInnocent = task.ending === true || (run.clearing === true && outcome !== 'lost')
-  if (task.stopped && outcome !== 'finished') elements.set(asStopped(element))
+  if (task.stopped && outcome !== 'finished') elements.set(asStopped(run, element))
   else if (outcome === 'never ran') elements.requeue(index)
   else if (outcome === 'finished') elements.set({ ...element, state: 'finished' })
   else if (outcome === 'preempted') {
@@ -194,7 +197,7 @@ function endIfComplete(run: Run, nowMs: number): void {
   if (finished + failed < count) return
   if (failed === 0) endRun(run, 'finished', undefined, nowMs)
   else if (failed > stopped) endRun(run, 'failed', summaryOfFailures(run.elements), nowMs)
-  else endRun(run, 'stopped', `${stopped} of ${count} tasks ${STOPPED}`, nowMs)
+  else endRun(run, 'stopped', `${stopped} of ${count} tasks ${stoppedText(run)}`, nowMs)
 }
 
 /** Returns the new number of an element. A gang has one number for all. */
@@ -250,7 +253,12 @@ export function pruneRuns(job: Job, isNeeded: (run: Run) => boolean): boolean {
   const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
   if (ended.length <= job.document.keep) return false
   ended.sort((a, b) => (a.ended_ms ?? 0) - (b.ended_ms ?? 0))
-  const old = new Set(ended.slice(0, -job.document.keep).filter((run) => !isNeeded(run)))
+  // The submissions of one member must not push out those of another.
+  const ownerOf = (run: Run) => (job.one_off ? submitterOf(run) : undefined)
+  const excess = [...new Set(ended.map(ownerOf))].flatMap((owner) =>
+    ended.filter((run) => ownerOf(run) === owner).slice(0, -job.document.keep),
+  )
+  const old = new Set(excess.filter((run) => !isNeeded(run)))
   if (old.size === 0) return false
   job.forgotten = countRuns(job, old)
   const succeededMs = lastSuccessMs(job, old)

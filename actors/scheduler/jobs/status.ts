@@ -1,8 +1,14 @@
 /** Describes runs and their tasks to operators. */
 
-import type { Reason, ReasonCode, RunState, RunTask } from '../../../protocol/work/index.ts'
+import type {
+  Dependency,
+  Reason,
+  ReasonCode,
+  RunState,
+  RunTask,
+} from '../../../protocol/work/index.ts'
 import { causeInText } from '../../../protocol/work/older-wording.ts'
-import { runIdOf } from '../../../protocol/work/run-ids.ts'
+import { parseRunId, runIdOf } from '../../../protocol/work/run-ids.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { preemptionText } from '../core/preemptions.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
@@ -14,7 +20,7 @@ import { Shares } from '../placement/order.ts'
 import type { PlacementState } from '../placement/state.ts'
 import { awaitedParents } from './awaiting.ts'
 import type { JobLookup } from './graph.ts'
-import { isActive, isStopping, type Job, type Run } from './job.ts'
+import { isActive, isStopping, type Job, type Run, submitterOf } from './job.ts'
 import { isQueued, limitMs, runsWithTurn } from './reconciler.ts'
 import { ownSettings } from './settings.ts'
 import { usageFrom, usageOfRun } from './task-usage.ts'
@@ -26,10 +32,6 @@ const FIRST_TASKS = 3
 
 export function groupName({ name }: Job, { number }: Run): string {
   return `${name}-${number}`
-}
-
-export function submitterOf({ submitter, author }: Run): string | undefined {
-  return submitter ?? author
 }
 
 export function progressOf(run: Run): NonNullable<RunState['progress']> {
@@ -102,6 +104,7 @@ export class RunDescriber {
   #waitReasons(job: Job, run: Run): Reason[] {
     if (!isActive(run)) return []
     if (run.members.length > 0) return unreachableReasons(run.members)
+    if (run.after !== undefined) return dependencyReasons(run.after)
     if (isQueued(run)) {
       const reasons = this.#queueReasons.get(job) ?? queueReasons(job)
       this.#queueReasons.set(job, reasons)
@@ -142,6 +145,12 @@ function codeOfResult(run: Run): ReasonCode {
   return finished + failed >= count && (run.ended_ms ?? 0) < limitMs(run)
     ? 'TASKS_FAILED'
     : 'RUN_ENDED'
+}
+
+function dependencyReasons([first, ...more]: readonly Dependency[]): Reason[] {
+  const { id = '' } = first ?? {}
+  const others = more.length === 0 ? '' : ` and ${more.length} more`
+  return [because('AWAITS_JOB', `waits for ${id}${others}`, defined({ job: parseRunId(id)?.name }))]
 }
 
 function queueReasons(job: Job): Reason[] {
@@ -200,7 +209,8 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
 export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[] {
   const queued = queueReasons(job)
   const held = job.runs.filter(isActive).flatMap((run): HeldWork[] => {
-    const reasons = isQueued(run) ? queued : pauseReasons(run, nowMs)
+    const own = run.after && dependencyReasons(run.after)
+    const reasons = own ?? (isQueued(run) ? queued : pauseReasons(run, nowMs))
     const tasks = progressOf(run).waiting
     if (reasons.length === 0 || tasks === 0) return []
     return [{ run: run.number, tasks, submittedMs: run.due_ms, reasons }]

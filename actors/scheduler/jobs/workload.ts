@@ -23,6 +23,7 @@ import {
   type WorkloadRecord,
 } from '../core/workload.ts'
 import { linesOf } from '../files/sent-files.ts'
+import { awaitedNumbers } from './dependencies.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
@@ -90,15 +91,20 @@ export class JobWorkload implements Workload {
 
   #context(nowMs: number): JobEvaluationContext {
     const job = this.document
-    let unseen: ReadonlySet<Run> | undefined
+    let unseen: ReadonlySet<number> | undefined
     return {
       nowMs,
       schedule: this.schedule,
       job: lookUpIn(this.#state),
       fitsNowhere: (run) => this.#state.placement.feasibility.reasons.has(groupName(job, run)),
       isNeeded: (run) => {
-        unseen ??= new Set(this.#children().flatMap((each) => unseenResults(each.document, job)))
-        return unseen.has(run) || nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
+        unseen ??= new Set(
+          this.#children().flatMap(({ document: child }) => [
+            ...unseenResults(child, job).map(({ number }) => number),
+            ...awaitedNumbers(child, job.name),
+          ]),
+        )
+        return unseen.has(run.number) || nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
       },
     }
   }
@@ -214,8 +220,11 @@ export class JobWorkload implements Workload {
   }
 
   #children(): JobWorkload[] {
-    return jobWorkloads(this.#state).filter(({ document }) =>
-      document.document.after.some(({ job }) => job === this.document.name),
+    const { name } = this.document
+    return jobWorkloads(this.#state).filter(
+      ({ document: child }) =>
+        child.document.after.some(({ job }) => job === name) ||
+        awaitedNumbers(child, name).length > 0,
     )
   }
 
@@ -318,10 +327,13 @@ function reasonOf(document: JobDocument, { host }: TaskRecord, status: TaskStatu
   if (status.reason === 'REASON_MAX_COMPLETION_TIME_REACHED')
     return `it ran for more than its task_time_limit of ${task_time_limit} s`
   const said = status.message ?? status.state
+  // Agents say "this host", and a list of runs does not show which.
+  if (status.reason === 'REASON_CONTAINER_LAUNCH_FAILED' && !said.includes(host))
+    return `${said} (on ${host})`
   if (exitStatusOf(status) === NOT_FOUND) return `${said}: probably a program is missing on ${host}`
   // The program may exit with this status too.
   return workdir !== undefined && image === undefined && exitStatusOf(status) === CANNOT_ENTER
-    ? `${said}: probably its user cannot enter the workdir ${workdir} on ${host}`
+    ? `${said}: probably the workdir ${workdir} is missing on ${host}, or closed to its user`
     : said
 }
 

@@ -1,15 +1,17 @@
 /** Calls about jobs, and about the files that are sent with documents. */
 
 import type { JobState, workJobCalls } from '../../../../protocol/work/index.ts'
-import { runIdOf } from '../../../../protocol/work/run-ids.ts'
+import { roleOfName } from '../../../../protocol/work/names.ts'
+import { parseRunId, runIdOf } from '../../../../protocol/work/run-ids.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import { chunkOf, linesOf, problemOfFiles, receiveChunk } from '../../files/sent-files.ts'
-import { awaitedParents, currentRun, followLastRuns } from '../../jobs/awaiting.ts'
+import { awaitedParents, currentRun, followLastRuns, followOnlyOwn } from '../../jobs/awaiting.ts'
 import { documentOfRun, sharedDocument } from '../../jobs/changes.ts'
+import { settleDependencies } from '../../jobs/dependencies.ts'
 import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
-import { isActive, isStopping, type Job, type Run } from '../../jobs/job.ts'
+import { isActive, isStopping, type Job, type Run, submitterOf } from '../../jobs/job.ts'
 import { giveTurns } from '../../jobs/reconciler.ts'
 import {
   countRuns,
@@ -18,12 +20,12 @@ import {
   problemOfQueue,
   requestRun,
   retryRun,
-  STOPPED,
   stopElements,
+  stoppedText,
 } from '../../jobs/runs.ts'
 import { changeDocument, withSettings } from '../../jobs/settings.ts'
 import type { JobsState } from '../../jobs/state.ts'
-import { RunDescriber, submitterOf, tasksOf } from '../../jobs/status.ts'
+import { RunDescriber, tasksOf } from '../../jobs/status.ts'
 import {
   type JobWorkload,
   jobOf,
@@ -35,8 +37,8 @@ import { loginsState } from '../../logins/list.ts'
 import type { SeesFramework } from '../../placement/holders.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
-import type { Answer, Handlers } from '../handlers.ts'
-import { existing } from '../needs.ts'
+import type { Answer, Caller, Handlers } from '../handlers.ts'
+import { existing, isInTeam } from '../needs.ts'
 
 const NEXT_SHOWN = 5
 
@@ -105,10 +107,16 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  START_JOB(state, { start_job: { name, env = {}, document: given, one_off } }, answer, caller) {
+  START_JOB(state, { start_job }, answer, caller) {
+    const { name, env = {}, document: given, after, one_off } = start_job
     withJob(state, name, answer, (workload) => {
       const job = workload.document
-
+      // A team could learn the state of another's work by waiting for it.
+      const foreign = after?.find(({ id }) => !isRunInRole(id, roleOfName(name)))
+      if (foreign !== undefined)
+        return answer.refused(
+          invalid(`${foreign.id} is not the id of a run in the role of ${name}`),
+        )
       const read = documentOfRun(job, given)
       if (!read.ok) return answer.refused(invalid(read.error))
       const document = read.value
@@ -120,6 +128,8 @@ export const jobCalls: Handlers<JobsState, Types> = {
       const round = roundToRepair(job)
       const request = { cause: 'by hand', by_hand: true, env, document, ...(round && { round }) }
       const run = requestRun(job, { ...request, submitter: caller?.principal }, nowMs)
+      if (after !== undefined) run.after = after
+      if (settleDependencies(job, lookUpIn(state), nowMs)) workload.wakeChildren()
       giveTurns(job, nowMs)
       answer.save(workload, () => ({ start_job: briefly(state, job, run) }))
     })
@@ -152,7 +162,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  FOLLOW_RUNS(state, { follow_runs: { name, one_off } }, answer) {
+  FOLLOW_RUNS(state, { follow_runs: { name, one_off, keeps_id } }, answer, caller) {
     withJob(state, name, answer, (workload) => {
       const job = workload.document
       const lookUp = lookUpIn(state)
@@ -163,12 +173,15 @@ export const jobCalls: Handlers<JobsState, Types> = {
         return answer.refused(conflict(problem))
       }
       if (one_off) job.one_off = true
+      const member = memberOf(caller)
+      if (one_off && member !== undefined) followOnlyOwn(job, member, lookUp)
       const run = followLastRuns(job, lookUp, state.cx.now())
+      if (keeps_id && run === undefined) job.promised = job.number + 1
       giveTurns(job, state.cx.now())
       const awaited = parentsOf(job.document)
         .filter((parent) => run === undefined && !job.ready.some((each) => each.job === parent))
         .map((parent) => {
-          const last = currentRun(parent, lookUp)
+          const last = currentRun(job, parent, lookUp)
           return { job: parent, ...(last && briefly(state, lookUp(parent) as Job, last)) }
         })
       const next = { next_id: runIdOf(job.name, job.created_ms, job.number + 1) }
@@ -185,11 +198,13 @@ export const jobCalls: Handlers<JobsState, Types> = {
     })
   },
 
-  STOP_RUN(state, { stop_run }, answer) {
+  STOP_RUN(state, { stop_run }, answer, caller) {
     const { indexes } = stop_run
     const stop = (workload: JobWorkload, run: Run) => {
-      if (indexes === undefined) endRun(run, 'stopped', STOPPED, state.cx.now())
-      else if (refusedIndexes(workload.document, run, indexes, answer)) return
+      if (indexes !== undefined && refusedIndexes(workload.document, run, indexes, answer)) return
+      delete run.stopper
+      Object.assign(run, defined({ stopper: memberOf(caller) }))
+      if (indexes === undefined) endRun(run, 'stopped', stoppedText(run), state.cx.now())
       else stopElements(run, indexes, state.cx.now())
       if (!isActive(run)) workload.wakeChildren()
       answer.save(workload)
@@ -224,6 +239,15 @@ function withRun(
     else if (run === undefined) answer.refused(notFound(kind, `${name} ${number}`))
     else then(workload, run)
   })
+}
+
+function memberOf(caller: Caller | undefined): string | undefined {
+  return caller && isInTeam(caller) ? caller.principal : undefined
+}
+
+function isRunInRole(id: string, role: string | undefined): boolean {
+  const { name } = parseRunId(id) ?? {}
+  return name !== undefined && roleOfName(name) === role
 }
 
 function refusedRetry(job: Job, run: Run, answer: Answer): boolean {

@@ -14,7 +14,7 @@ import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
 import { retainVolumes } from '../../data/retained.ts'
 import { idleJobs } from '../../jobs/expiry.ts'
-import { type JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
+import { JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
 import { serviceOf } from '../../services/workload.ts'
@@ -88,6 +88,7 @@ function removeWorkload(
       state.driver.kill(task.task_id, killOf(workload, task))
     }
     dropUnplacedStorage(state.data)
+    if (workload instanceof JobWorkload) workload.wakeChildren()
     // Its group may have fallen apart.
     scheduleEvaluation(state)
     done()

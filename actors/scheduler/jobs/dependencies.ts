@@ -1,0 +1,51 @@
+/**
+ * Runs that wait for other runs, by their ids. Unlike a link between jobs (graph.ts), that holds for
+ * one submission, and no later run with the same name can satisfy it.
+ */
+import type { Dependency } from '../../../protocol/work/index.ts'
+import { parseRunId } from '../../../protocol/work/run-ids.ts'
+import type { JobLookup } from './graph.ts'
+import { isActive, isStopping, type Job, type Run } from './job.ts'
+import { endRun } from './runs.ts'
+
+/** Drops the dependencies that are met, and stops the runs with one that cannot be. Returns whether the job changed. */
+export function settleDependencies(job: Job, lookUp: JobLookup, nowMs: number): boolean {
+  let isChanged = false
+  for (const run of job.runs) {
+    if (run.after === undefined || !isActive(run)) continue
+    const verdicts = run.after.map((each) => verdictOn(each, lookUp))
+    if (verdicts.every((each) => each === 'open')) continue
+    isChanged = true
+    const obstacle = verdicts.find((each) => typeof each === 'object')
+    if (obstacle !== undefined) endRun(run, 'stopped', obstacle.reason, nowMs)
+    // A retry waits for the others again.
+    run.after = run.after.filter((_, at) => verdicts[at] !== 'met')
+    if (run.after.length === 0) delete run.after
+  }
+  return isChanged
+}
+
+/** The numbers of the parent's runs that the runs of a job still wait for. */
+export function awaitedNumbers({ runs }: Job, parent: string): number[] {
+  const ids = runs.flatMap((run) => (isActive(run) && run.after) || [])
+  return ids.map(({ id }) => parseRunId(id)).flatMap((id) => (id?.name === parent ? id.number : []))
+}
+
+function verdictOn({ id, on }: Dependency, lookUp: JobLookup): 'open' | 'met' | { reason: string } {
+  const { name = '', createdMs, number } = parseRunId(id) ?? {}
+  const parent = lookUp(name)
+  const gone = { reason: `it follows ${id}, which no longer exists` }
+  if (parent === undefined || Math.round(parent.created_ms) !== createdMs) return gone
+  // A job that follows others has an id for its next run.
+  if (number === parent.number + 1 && parent.document.after.length > 0) return 'open'
+  const run = parent.runs.find((each) => each.number === number)
+  if (run === undefined) return gone
+  if (isActive(run) || isStopping(run)) return 'open'
+  return on === 'end' || on === resultOf(run)
+    ? 'met'
+    : { reason: `it needs the ${on} of ${id}, which ended as ${run.state}` }
+}
+
+function resultOf({ state }: Run): Dependency['on'] {
+  return state === 'finished' ? 'success' : 'failure'
+}
