@@ -57,6 +57,8 @@ export function ambiguityOf(text: string): string | undefined {
       `${Number(first)}${large}${Number(second) === 0 ? '' : `${Number(second)}${small}`}`
     return `is ambiguous: write ${as('m', 's')} for minutes and seconds, or ${as('h', 'm')} for hours and minutes`
   }
+  const [, days, hours] = /^(\d+)-([01]?\d|2[0-3])$/.exec(text.trim()) ?? []
+  if (days !== undefined) return `is ambiguous: write ${days}d${Number(hours)}h for days and hours`
   // Beside another unit, as in 1H30M, it can only be a minute.
   const [, count] = new RegExp(String.raw`^(${NUMBER})\s*M[\s,]*$`).exec(text.trim()) ?? []
   return count && `is ambiguous: write ${count}m for minutes, or give months in days, as in 30d`

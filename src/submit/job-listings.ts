@@ -12,8 +12,12 @@ export function isActive({ state }: RunState): boolean {
 }
 
 /** `run 3 of backup is waiting: waits for run 2 to end` */
-export function runSentence(name: string, { number, state, reason }: RunState): string {
-  return `run ${number} of ${name} is ${state}${reason ? `: ${reason}` : ''}`
+export function runSentence(name: string, run: RunState): string {
+  return `run ${run.number} of ${name} ${stateText(run)}${run.reason ? `: ${run.reason}` : ''}`
+}
+
+export function stateText({ state }: RunState): string {
+  return state === 'failed' ? 'has failed' : `is ${state}`
 }
 
 /** In the same order otherwise. A task that waits for its retry follows those that have failed for good. */

@@ -26,7 +26,7 @@ export type KnownNames = Awaited<ReturnType<typeof knownNames>>
  * that of `--role`, else that of the login's team, else the default role. A role in the name may
  * begin below that of `--role` or of the team, as the role of a Compose project does, unless it
  * belongs to a team that the login sees.
- * @param caution for irreversible commands
+ * @param caution for irreversible commands, which take no prefix and ask before they guess the role
  * @throws CommandError NOT_FOUND, AMBIGUOUS_ID or USAGE
  */
 export async function resolveWorkload(
@@ -69,7 +69,7 @@ async function lookUp(
   const namespace = isBelow ? below : whole
   const candidates = names.filter((name) => roleOfName(name) === namespace).map((id) => ({ id }))
   const wanted = qualifyName(shortName(given), namespace)
-  const matches = (id: string) => (caution === 'exact' ? id === wanted : id.startsWith(wanted))
+  const matches = (id: string) => (caution === undefined ? id.startsWith(wanted) : id === wanted)
   if (shortName(given) === '' || !candidates.some(({ id }) => matches(id))) {
     const error = notFound(kind, wanted, candidates)
     const [, service = ''] = /^(.+)-\d+$/.exec(wanted) ?? []
@@ -87,10 +87,7 @@ async function lookUp(
   const { id } = resolveId(kind, wanted, candidates)
   // A login outside the teams can use any role, so it may have meant the one that it typed.
   const isGuess = isBelow && namespaces.login_role === undefined
-  if (typeof caution === 'object') {
-    await confirmMatch(kind, wanted, { id }, caution)
-    if (isGuess && !caution.yes) await confirmMatch(kind, given, { id }, caution)
-  }
+  if (isGuess && typeof caution === 'object') await confirmMatch(kind, given, { id }, caution)
   // Later calls must not move a name of the default role into that of --role.
   return own === undefined ? id : qualifyName(id, '*')
 }

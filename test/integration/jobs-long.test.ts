@@ -198,7 +198,7 @@ test(
     assert.is(readFileSync(at('timed', '0', 'stdout'), 'utf8'), 'warned\n')
 
     const child = await meseta('job', 'run', '--after', 'timed', 'then', '--', 'true')
-    assert.match(child.stderr, 'run 1 of timed is failed, so then waits for its next result')
+    assert.match(child.stderr, 'run 1 of timed has failed, so then waits for its next result')
     const bare = await meseta('job', 'retry', 'timed', '--task-time-limit', '30')
     assert.match(bare.stderr, '--task-time-limit 30 needs a unit, as in 30s, 30m or 30h')
     const more = ['--mem', '64MB', '--task-time-limit', '7s']
@@ -242,7 +242,7 @@ test('a pipeline of commands says who follows, and why a step has not run', slow
   const unchanged = await inRole('run', '--retries', '0', '--wait', 'prep', '--', 'exit 4')
   assert.match(unchanged.stderr, 'warning: lab/step follows this run too')
   await inRole('run', '--after', 'prep', 'plot', '--', 'true')
-  const why = 'run 3 of lab/prep is failed: Command exited with status 4'
+  const why = 'run 3 of lab/prep has failed: Command exited with status 4'
   assert.match((await inRole('wait', 'plot')).stderr, why)
   assert.match((await inRole('info', 'plot')).stdout, why)
   const tooLarge = await inRole('retry', 'prep', '--mem', '9TB')
@@ -310,11 +310,17 @@ test('an id means its submission, whatever takes the name later', slow, async ()
   assert.is((await meseta('job', 'wait', child)).code, 0)
   const second = await submit('step', 'echo second')
   assert.is((await meseta('job', 'wait', second, first)).code, 7)
+  const never = await submit('--after', first, 'never', 'true')
+  assert.match(
+    (await meseta('job', 'wait', never)).stderr,
+    `success of ${first}, which ended as failed`,
+  )
+  assert.match((await meseta('job', 'stop', `${first}_7`)).stderr, `${first} --index 7`)
   assert.is((await meseta('job', 'status', first, second)).stdout, 'failed\nsuccess\n')
   assert.is((await meseta('job', 'logs', first)).stdout, 'first\n')
   assert.is((await meseta('job', 'stop', first)).stdout, `${first} has already ended\n`)
   assert.match((await meseta('job', 'rm', first)).stderr, 'step has other runs')
-  assert.is((await meseta('job', 'rm', 'job/step', child)).code, 0)
+  assert.is((await meseta('job', 'rm', 'job/step', child, never)).code, 0)
   await submit('step', 'true')
   assert.is((await meseta('job', 'wait', first)).code, exitCodeFor('NOT_FOUND'))
 })
@@ -324,7 +330,7 @@ test('a name is never taken for a longer one, and failed tasks come first', slow
   await meseta('job', 'run', '-n', '3', '--cpus', '0.1', '--retries', '0', 'part-12', line)
   const failed = ['job', 'tasks', 'part-12', '--state', 'failed', '-o', 'name']
   await until(async () => (await meseta(...failed)).stdout === '2\n', { what: 'the failure' })
-  for (const verb of ['job stop', 'job retry', 'job pause', 'task kill --yes']) {
+  for (const verb of ['job stop', 'job retry', 'job pause', 'job rm --yes', 'task kill --yes']) {
     const { code, stderr } = await meseta(...verb.split(' '), 'part-1')
     assert.is(code, exitCodeFor('NOT_FOUND'), stderr)
   }

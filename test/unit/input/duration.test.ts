@@ -71,6 +71,7 @@ test('a text with two readings is refused with both', () => {
   )
   assert.match(String(read('01:30')), /1m30s for minutes .* 1h30m for hours/)
   assert.match(String(read('5M')), /5m for minutes, or give months in days/)
+  assert.match(String(read('1-12')), 'write 1d12h for days and hours')
 })
 
 test('documents have the same forms, with or without quotes', () => {

@@ -1,40 +1,42 @@
-/** `job run --after`: the job also follows the runs that its parents have already begun. */
-import { FollowRuns, GetJob, GetJobs } from '../../../../protocol/work/index.ts'
+/** `job run --after`. With names, the job also follows the runs that its parents have already begun. With ids, only its run waits. */
+import { type Dependency, FollowRuns, GetJob, GetJobs } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { parseRunId } from '../../../../protocol/work/run-ids.ts'
-import { CommandError, codeOf, exitCodes } from '../../../base/command-error.ts'
+import { codeOf, exitCodes, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { callScheduler } from '../../../submit/client.ts'
-import { isActive, runSentence } from '../../../submit/job-listings.ts'
+import { isActive, runSentence, stateText } from '../../../submit/job-listings.ts'
 import { idOfRun, type RunId, waitForParents } from '../../../submit/job-wait.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
+import { afterEntries } from './fields.ts'
 import { findJob } from './finding.ts'
 
-/** The entries of `--after`, as in `fit` and `fit:failure`, and the ids of runs among their jobs. */
-export function parentsIn(given: readonly string[]): { after: string[]; ids: string[] } {
-  const entries = given.flatMap((each) => each.split(',')).map((each) => each.split(':'))
-  return {
-    after: entries.map(([job = '', ...on]) => [parseRunId(job)?.name ?? job, ...on].join(':')),
-    ids: entries.flatMap(([job = '']) => (parseRunId(job) === undefined ? [] : job)),
-  }
+/** The entries of `--after` that have ids of runs, as in `fit@mjv3k2x1.7:failure`. @throws CommandError USAGE */
+export function dependenciesIn(given: readonly string[]): Dependency[] {
+  const all = afterEntries(given)
+  const ids = all.filter(({ job }) => parseRunId(job) !== undefined)
+  if (ids.length > 0 && ids.length < all.length)
+    throw usage('--after: give ids of runs or names of jobs, not both')
+  return ids.map(({ job, on = 'success' }) => ({
+    id: job,
+    on: on.toLowerCase() as Dependency['on'],
+  }))
 }
 
-/** A job follows the last run of its parent, so the id of an earlier one would mean another run. */
-export async function checkParentIds(
+/** The same with full names. @throws CommandError NOT_FOUND */
+export async function checkDependencies(
   client: ClusterClient,
-  ids: readonly string[],
+  given: readonly Dependency[],
   terminal: Terminal,
-): Promise<void> {
-  for (const id of ids) {
+): Promise<Dependency[]> {
+  const all: Dependency[] = []
+  for (const { id, on } of given) {
     const found = await findJob(client, id, [], { terminal })
-    if (found.isAwaited || found.one(found.runs) === found.runs[0]) continue
-    throw new CommandError(
-      'CONFLICT',
-      `--after ${id}: ${found.name} was submitted again since, and a job follows the last run of its parent`,
-      'Give each submission a job of its own, with --generate-name.',
-    )
+    if (!found.isAwaited) found.one(found.runs)
+    all.push({ id: found.job.name + id.slice(id.lastIndexOf('@')), on })
   }
+  return all
 }
 
 /** A job behind a misspelt name would wait for ever. @throws CommandError NOT_FOUND */
@@ -51,8 +53,9 @@ export async function checkParents(
       // No permission would help: the scheduler refuses a parent in another role, and says so.
       if (codeOf(error) !== 'DENIED' || roleOfName(job) === undefined) throw error
     })
-    const { caller, runs: [last] = [] } = parent?.get_job ?? {}
-    if (caller !== undefined && last?.submitter !== undefined && last.submitter !== caller)
+    const { caller, job: state, runs: [last] = [] } = parent?.get_job ?? {}
+    // Otherwise it follows only her own runs.
+    if (caller !== undefined && last?.submitter && !state?.submitters?.includes(caller))
       terminal.note(
         `warning: the last run of ${job}, which ${name} follows, was submitted by ${last.submitter}`,
       )
@@ -68,10 +71,12 @@ export async function warnOfFollowers(
   fullName: string,
   terminal: Terminal,
 ): Promise<void> {
-  const { jobs } = (await callScheduler(client, GetJobs, {})).get_jobs
+  const { jobs, caller } = (await callScheduler(client, GetJobs, {})).get_jobs
   const followers = jobs.filter(
-    ({ paused, trigger = '' }) =>
-      !paused && /^after (.*)/.exec(trigger)?.[1]?.split(', ').includes(fullName),
+    ({ paused, owner, author = owner ?? caller, trigger = '' }) =>
+      !paused &&
+      (caller ?? author) === author &&
+      /^after (.*)/.exec(trigger)?.[1]?.split(', ').includes(fullName),
   )
   for (const { name } of followers)
     terminal.note(
@@ -79,7 +84,7 @@ export async function warnOfFollowers(
     )
 }
 
-/** For each job that a job follows: `run 1 of fit is failed: Command exited with status 1` */
+/** For each job that a job follows: `run 1 of fit has failed: Command exited with status 1` */
 export async function parentStates(
   client: ClusterClient,
   { after }: JobDocument,
@@ -101,12 +106,12 @@ export async function parentStates(
 export async function followRuns(
   client: ClusterClient,
   name: string,
-  waits: boolean,
+  { waits, keeps_id }: { readonly waits: boolean; readonly keeps_id: boolean },
   onId: (id: string | undefined) => void,
   terminal: Terminal,
 ): Promise<RunId | number | undefined> {
   const { follow_runs } = await callScheduler(client, FollowRuns, {
-    follow_runs: { name, one_off: true },
+    follow_runs: { name, one_off: true, keeps_id },
   })
   const { run, awaited, last_run, next_id } = follow_runs
   onId(run?.id ?? next_id)
@@ -118,8 +123,9 @@ export async function followRuns(
     const which = run && `run ${run.number} of ${job}`
     if (run === undefined) terminal.note(`${name} waits for the next run of ${job}`)
     else if (isActive(run)) terminal.note(`${name} waits for ${which}`)
-    else if (run.stopping) terminal.note(`${which} is ${run.state}, and its tasks have yet to end`)
-    else terminal.note(`warning: ${which} is ${run.state}, so ${name} waits for its next result`)
+    else if (run.stopping)
+      terminal.note(`${which} ${stateText(run)}, and its tasks have yet to end`)
+    else terminal.note(`warning: ${which} ${stateText(run)}, so ${name} waits for its next result`)
   }
   if (!waits) return undefined
   const failed = await waitForParents(client, name, 0, terminal)

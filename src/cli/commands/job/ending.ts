@@ -17,7 +17,7 @@ import { yesSetting } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting, unlessMissing } from '../../../submit/client.ts'
 import { isActive } from '../../../submit/job-listings.ts'
 import { idOfRun } from '../../../submit/job-wait.ts'
-import { exactWorkload, knownNames, resolveWorkload } from '../../../submit/names.ts'
+import { knownNames, resolveWorkload } from '../../../submit/names.ts'
 import { exactName } from '../../../submit/planning.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { COUNT_MAX } from '../../../workloads/spec.ts'
@@ -90,6 +90,10 @@ export const stopCommand = clusterCommand({
         const active = runs.filter(isActive)
         const isMany = options.all || numbers.length > 1
         const meant = isMany ? found.all(active, 'active run') : [found.one(active, 'active run')]
+        const other = meant.find((run) => found.isTeammates(run))
+        const isUnsure = id === undefined && targets.length === 1 && !options.yes
+        if (other !== undefined && isUnsure && terminal.ask !== undefined)
+          await ask(`Stop the work of ${other.submitter}?`, terminal.ask)
         await stop(name, meant, options.all || id !== undefined)
       },
       terminal,
@@ -122,13 +126,12 @@ export const rmCommand = clusterCommand({
       return forEach(all, ({ name }) => unlessMissing(remove(name)), terminal)
     }
     const known = await knownNames(client, 'job')
-    const caution = { yes: options.yes, terminal, strict: true }
-    const nameOf = (each: string) => {
-      if (parseRunId(each) !== undefined) return jobOfOnlyRun(client, each, terminal)
-      return given.length === 1
+    // Several removals run at once, so they cannot ask.
+    const caution = { yes: options.yes, terminal: given.length === 1 ? terminal : {}, strict: true }
+    const nameOf = (each: string) =>
+      parseRunId(each) === undefined
         ? resolveWorkload(client, 'job', each, caution, known)
-        : exactWorkload(client, 'job', each, known)
-    }
+        : jobOfOnlyRun(client, each, terminal)
     return forEach(
       given,
       async (each) => {
@@ -202,12 +205,15 @@ async function selectedJobs(client: ClusterClient, selection: Selection, termina
 
 /** An id stands for one submission, so it must not remove others. */
 async function jobOfOnlyRun(client: ClusterClient, id: string, terminal: Terminal) {
-  const { name, runs, numbers, isAwaited } = await findJob(client, id, [], { terminal })
+  const { name, job, caller, runs, numbers, isAwaited } = await findJob(client, id, [], {
+    terminal,
+  })
   if (runs.length === (isAwaited ? 0 : 1) && runs.every(({ number }) => `${number}` === numbers[0]))
     return name
+  const others = job.submitters?.filter((login) => login !== caller) ?? []
   throw new CommandError(
     'CONFLICT',
-    `${name} has other runs than ${id}`,
+    `${name} has other runs than ${id}${others.length > 0 ? `, also of ${listed(others)}` : ''}`,
     `To remove them all: meseta job rm ${name}`,
   )
 }

@@ -16,7 +16,7 @@ export const jobSettings = {
   }),
   after: Type.Array(Type.String(), {
     description:
-      'run when the last run of this job has succeeded, and after its later ones; JOB:failure and JOB:end for other results',
+      'run when the last run of this job has succeeded, and after its later ones; or once, after the run with this id; JOB:failure and JOB:end for other results',
     default: [],
     placeholder: 'JOB',
   }),
@@ -84,15 +84,7 @@ export function described(name: string, options: Described, words: readonly stri
   const { schedule, zone, count, together, retries, time_limit } = options
   const { parallelism, concurrency, keep, task_time_limit, warn_signal, warn_before } = options
   checkTaskTimeLimit(task_time_limit)
-  const after = options.after
-    .flatMap((each) => each.split(','))
-    .map((each) => /^(?<job>.*?)(?::(?<on>.*))?$/s.exec(each)?.groups)
-    .map((parts) => ({ ...parts }))
-  const misread = after.find(({ on }) => on !== undefined && !/^(success|failure|end)$/i.test(on))
-  if (misread !== undefined)
-    throw usage(
-      `--after ${misread.job}:${misread.on}: write the job first, as NAME, NAME:failure or NAME:end`,
-    )
+  const after = afterEntries(options.after)
   const document = readOptions(['job', jobField], options, words, {
     zone,
     count,
@@ -109,4 +101,19 @@ export function described(name: string, options: Described, words: readonly stri
     ...(concurrency > 1 && { concurrency }),
   })
   return { [name]: document }
+}
+
+/** `fit`, `fit:failure`. @throws CommandError USAGE */
+export function afterEntries(given: readonly string[]): Array<{ job: string; on?: string }> {
+  const all = given
+    .flatMap((each) => each.split(','))
+    .map((each) => ({
+      job: '',
+      ...(/^(?<job>.*?)(?::(?<on>.*))?$/s.exec(each)?.groups as { on?: string }),
+    }))
+  const misread = all.find(({ on }) => on !== undefined && !/^(success|failure|end)$/i.test(on))
+  if (misread === undefined) return all
+  throw usage(
+    `--after ${misread.job}:${misread.on}: write the job first, as NAME, NAME:failure or NAME:end`,
+  )
 }

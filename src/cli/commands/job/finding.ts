@@ -50,6 +50,12 @@ export async function findJob(
 ): Promise<FoundJob> {
   const wanted = [...new Set(numbers.filter((each) => each !== undefined))]
   const id = parseRunId(given)
+  const [, run = '', index] = /^(.+)_(\d+)$/.exec(given) ?? []
+  if (parseRunId(run) !== undefined)
+    throw usage(
+      `${given} is not the id of a run`,
+      `For one task of an array: meseta job stop ${run} --index ${index}, or meseta job logs ${run} ${index}`,
+    )
   if (id === undefined) {
     const name = await (exact
       ? exactWorkload(client, 'job', given, known)
@@ -170,17 +176,17 @@ export class FoundJob {
     )
   }
 
-  #isTeammates({ submitter }: RunState): boolean {
+  isTeammates({ submitter }: RunState): boolean {
     return this.caller !== undefined && submitter !== undefined && submitter !== this.caller
   }
 
   #isLeftOut(run: RunState): boolean {
-    return this.#isTeammates(run) && this.job.submitters?.includes(this.caller ?? '') === true
+    return this.isTeammates(run) && this.job.submitters?.includes(this.caller ?? '') === true
   }
 
   #announced(runs: RunState[]): RunState[] {
     for (const run of this.id === undefined ? runs : [])
-      if (this.#isTeammates(run))
+      if (this.isTeammates(run))
         this.#terminal.note(
           `warning: run ${run.number} of ${this.name} was submitted by ${run.submitter}`,
         )

@@ -9,7 +9,7 @@ import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
-import { roleSetting } from '../../../submit/client.ts'
+import { advisedName, roleSetting } from '../../../submit/client.ts'
 import { failedFirst, isActive, waitingAdvice, withoutTasks } from '../../../submit/job-listings.ts'
 import { waitForParents } from '../../../submit/job-wait.ts'
 import { oneOffService } from '../../../submit/one-off-service.ts'
@@ -94,7 +94,11 @@ export const jobLogs = command({
       if (task === undefined) throw missingTask(name, run, shown)
       const count = run.progress?.count ?? 1
       if (index === undefined && count > 1) {
-        if (failed) terminal.note(`task ${failed.index} has failed on ${failed.hostname}`)
+        const advice = `. To see it: meseta job logs ${advisedName(client, name)} ${run.number} ${failed?.index}`
+        if (failed)
+          terminal.note(
+            `task ${failed.index} has failed on ${failed.hostname}${task.index === failed.index ? '' : advice}`,
+          )
         terminal.note(`showing task ${shown} of ${count} tasks; --all shows them all`)
       }
       await noteEarlierAttempts(client, run, task.task_id, terminal)

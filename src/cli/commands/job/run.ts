@@ -1,9 +1,9 @@
 /** The commands that submit work: `job run` and `job start`. */
 import { randomUUID } from 'node:crypto'
 import Type from 'typebox'
-import { type RunState, StartJob } from '../../../../protocol/work/index.ts'
+import { type Dependency, type RunState, StartJob } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../../protocol/work/names.ts'
-import { CommandError, usage } from '../../../base/command-error.ts'
+import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
@@ -28,7 +28,13 @@ import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
-import { checkParentIds, checkParents, followRuns, parentsIn, warnOfFollowers } from './after.ts'
+import {
+  checkDependencies,
+  checkParents,
+  dependenciesIn,
+  followRuns,
+  warnOfFollowers,
+} from './after.ts'
 import { PLACEHOLDER, readList, withItem } from './each-line.ts'
 import { described, describesJob, jobSettings } from './fields.ts'
 import { jobOf } from './finding.ts'
@@ -111,7 +117,10 @@ export const runCommand = command({
     if (isFile && options.generate_name)
       throw usage('--generate-name: needs a command, because a file names its jobs itself')
     const name = options.generate_name ? generatedName(stem) : stem
-    const { after, ids: parentIds } = parentsIn(options.after)
+    const dependencies = isFile ? [] : dependenciesIn(options.after)
+    if (dependencies.length > 0 && options.schedule !== '')
+      throw usage('--after: a job with a schedule cannot wait for a run')
+    const after = dependencies.length > 0 ? [] : options.after
     const given = isFile
       ? jobsIn(name)
       : described(name, withGangPort(fromSubmitter({ ...options, after }, terminal)), words)
@@ -121,7 +130,7 @@ export const runCommand = command({
       )
     const starts = Object.keys(given).filter((each) => startsNow(given[each] as JobDocument))
     const waits = options.wait || options.results !== ''
-    const follows = !isFile && options.after.length > 0
+    const follows = !isFile && after.length > 0
     if (waits && starts.length === 0 && !follows)
       throw usage('there is nothing to wait for, because no job starts now')
     if (options.print_id && starts.length === 0 && !follows)
@@ -145,7 +154,7 @@ export const runCommand = command({
     prepareResults(options)
     return withCluster(options, async (client) => {
       if (follows) await checkParents(client, name, job[name] as JobDocument, terminal)
-      if (follows) await checkParentIds(client, parentIds, terminal)
+      const awaited = await checkDependencies(client, dependencies, terminal)
       const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
       for (const each of byRole.values()) await inputs.send(client, each)
       await sendFiles(client, packed)
@@ -167,14 +176,16 @@ export const runCommand = command({
           name,
           document: job[name] as JobDocument,
           one_off: !isFile,
+          ...(awaited.length > 0 && { after: awaited }),
         })
         checkAccepted(name, run)
         terminal.note(`started run ${run.number} of ${name}${run.reason ? `: ${run.reason}` : ''}`)
         onId(name, run.id)
         started.push(idOfRun(name, run))
       }
+      const keeps_id = options.print_id || options.output === 'json'
       const followed = follows
-        ? await followRuns(client, name, waits, (id) => onId(name, id), terminal)
+        ? await followRuns(client, name, { waits, keeps_id }, (id) => onId(name, id), terminal)
         : undefined
       if (typeof followed === 'object') started.push(followed)
       if (options.output === 'json' && !options.print_id) {
@@ -214,11 +225,15 @@ export const startCommand = command({
       const name = await exactWorkload(client, 'job', given)
       const { job, document, caller } = await jobOf(client, name)
       const { author = job.owner } = job
-      if (caller !== undefined && author !== undefined && author !== caller)
-        terminal.note(`${name} has the document of ${author}.`)
+      const isTeammates = caller !== undefined && author !== undefined && author !== caller
+      if (isTeammates) terminal.note(`${name} has the document of ${author}.`)
       await inputs.send(client, name)
       const own = !inputs.isEmpty && { document: inputs.addTo(document as JobDocument) }
-      const run = await startRun(client, { name, env, ...own })
+      const run = await startRun(client, { name, env, ...own }).catch((error) => {
+        if (!isTeammates || codeOf(error) !== 'DENIED') throw error
+        const advice = 'To run a command of your own: meseta job run NAME -- COMMAND'
+        throw new CommandError('DENIED', error.message, advice, { details: error.details })
+      })
       if (options.print_id) printId(run.id, terminal)
       else if (options.output === 'json') terminal.out(renderJson(run))
       else if (options.output === 'name') terminal.out(`${run.number}\n`)
@@ -236,6 +251,7 @@ async function startRun(
     name: string
     env?: Record<string, string>
     document?: JobDocument
+    after?: Dependency[]
     one_off?: boolean
   },
 ): Promise<RunState> {

@@ -18,6 +18,8 @@ import { lineIn } from '../../../workloads/workdir.ts'
 import { type FollowRun, uniqueName } from './specs.ts'
 
 const LOOK_MS = 250
+/** The exit code of a shell for a program that it cannot find. */
+const NOT_FOUND = 127
 
 /**
  * The task reads a pipe that the session holds open, so it ends even if this program is killed. The
@@ -63,7 +65,8 @@ export async function runAsJob(given: Given): Promise<number> {
     const end = await execInTask(client, running, { ...exec, input, tty }, terminal).catch(
       (error: Error) => error,
     )
-    const { state, reason, begun = 0, ended = 0 } = await runOf(client, name)
+    const { state, reason, tasks, begun = 0, ended = 0 } = await runOf(client, name)
+    if (end === NOT_FOUND) terminal.note(`Probably a program is missing on ${tasks[0]?.hostname}.`)
     if (state !== 'failed' && state !== 'stopped') {
       if (typeof end === 'number') return end
       throw end

@@ -35,7 +35,7 @@ export const runCommand = command({
     ["meseta run -- sh -c 'echo hi; exit 3'", 'prints hi, exits with 3'],
     ['meseta run --shell "ls | wc -l"', 'a shell command'],
     ['meseta run --instances 500 -- true', '500 tasks'],
-    ['meseta run -it -- bash', 'an interactive shell'],
+    ['meseta run -it --timeout 1h -- bash', 'an interactive shell, for an hour at most'],
     ['meseta run -i -- sort < names', 'with input from a file here'],
     ['meseta run --cpus 2 --mem 4096 --timeout 10m -- make -j2', 'with resources and a time limit'],
     ['meseta run --image docker://debian:12 -- cat /etc/os-release', 'in an image'],
@@ -74,6 +74,8 @@ export const runCommand = command({
   own: runSettings,
   unknownOptionHint: {
     '--count': 'The number of tasks is --instances.',
+    '--time-limit': 'The time limit is --timeout.',
+    '--task-time-limit': 'The time limit is --timeout.',
     '--port': 'Named ports are for services and jobs. To forward one: --net bridge --publish 80',
     '--login': 'Only the scheduler makes logins for tasks: use "meseta job run".',
   },
