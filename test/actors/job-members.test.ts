@@ -95,12 +95,12 @@ test("a member's job follows her own runs of a name, and none of a teammate's", 
   const { w, call, apply, submit, ended } = await team()
   const causes = async () =>
     (await call('ann', 'GET_JOB', { name: 'post' })).runs.map(({ cause }: RunState) => cause)
-  await submit('ann', 'fit', { command: 'sleep 1' })
-  await submit('bob', 'fit', { command: 'sleep 2' })
-  await apply('ann', { post: { command: 'true', after: ['fit'] } })
+  const quick = { command: 'true', retries: 0 }
+  for (const login of ['ann', 'bob']) await submit(login, 'fit', quick)
+  await apply('ann', { post: { ...quick, after: [{ job: 'fit', on: 'end' }] } })
   await call('ann', 'FOLLOW_RUNS', { name: 'post', one_off: true })
   await ended('post', 'ann')
-  for (const login of ['bob', 'ann']) await submit(login, 'fit', { command: 'true' })
+  for (const login of ['bob', 'ann']) await submit(login, 'fit', quick)
   await w.until(async () => (await causes()).length > 1)
   assert.equal(await causes(), ['after lab/fit 4', 'after lab/fit 1'])
   await w.stop()

@@ -106,7 +106,7 @@ test('malformed durations are refused', () => {
     '1h3om',
     '1m30',
     '1:3:0',
-    '2-12',
+    '2-24',
     '1m1h',
     '1h1h',
   ]
