@@ -208,4 +208,16 @@ withImages('its first writer gets it, also after a task that reads a subpath', s
   await has(() => join(volumes('pages')[0] ?? '', 'public/b'), 'b\n')
 })
 
+withImages('a restore warns if what mounts the storage can run on no host', slow, async () => {
+  const storage = { data: { name: 'homeless', size: 10 } }
+  const stray = { command: 'sleep 600', place: { on: { host: 'nowhere' } }, storage }
+  const document = join(directory, 'stray.json')
+  writeFileSync(document, JSON.stringify({ role: 'shop', service: { stray } }))
+  await run('apply', '-f', document)
+  const restore = ['storage', 'restore', 'shop/homeless', '--file', saved, '--yes']
+  const { code, stderr } = await meseta(restore, env())
+  assert.is(code, 0, stderr)
+  assert.match(stderr, /warning: the data is on .*not nowhere for shop.stray/)
+})
+
 test.run()
