@@ -44,6 +44,9 @@ export function capabilityMask(capabilities: readonly FrameworkCapabilityType[])
   return mask
 }
 
+/** Most agents share this one, which saves a run a cache miss for each. */
+const PLAIN: AgentProfile = { needs: 0, bars: 0, flatRolesOnly: false }
+
 export function profileOf(
   { domain, capabilities }: Pick<Agent, 'domain' | 'capabilities'>,
   total: Bundle,
@@ -53,13 +56,14 @@ export function profileOf(
   const hasGpus = total.resources.some((resource) => resource.name === 'gpus')
   const remote = region !== undefined && settings.region !== undefined && region !== settings.region
   const knows = (capability: AgentCapabilityType) => capabilities?.includes(capability) ?? true
-  return {
+  const profile = {
     needs:
       (hasGpus && settings.filterGpuResources ? Capability.GPU_RESOURCES : 0) |
       (remote ? Capability.REGION_AWARE : 0),
     bars: knows('MULTI_ROLE') ? 0 : Capability.MULTI_ROLE,
     flatRolesOnly: !knows('HIERARCHICAL_ROLE'),
   }
+  return profile.needs === 0 && profile.bars === 0 && !profile.flatRolesOnly ? PLAIN : profile
 }
 
 export function minimumOf(quantities: Iterable<readonly [string, number]>, names: ResourceNames) {

@@ -122,7 +122,7 @@ export class Run implements Visitor {
   #walk(agent: Agent, toGuarantee: boolean): void {
     const cluster = this.#cluster
     if (this.skips(agent)) return
-    const lasts = this.#queuedMs <= agent.passedByUntilMs
+    const lasts = agent.passedBy !== NEVER && this.#queuedMs <= agent.passedByUntilMs
     const isClaimed = cluster.preemption?.rooms.has(agent) === true
     const free = isClaimed ? unclaimed(cluster, agent) : availableOf(cluster, agent)
     const shared = this.#offeredShared.get(agent)

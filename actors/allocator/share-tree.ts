@@ -292,6 +292,8 @@ export class ShareTree {
     // An allocation never moves a node forward.
     let low = from + 1
     let high = active
+    // Among equal siblings, it goes to the end.
+    if (low < high && this.#compare(children[high - 1]!, node) < 0) low = high
     while (low < high) {
       const middle = (low + high) >>> 1
       if (this.#compare(children[middle]!, node) < 0) low = middle + 1

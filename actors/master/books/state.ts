@@ -324,8 +324,9 @@ export interface UsageGaps {
 }
 
 /** Whether the agent may be offered. */
-export function isInService(state: MasterState, { id, connected }: Agent): boolean {
-  return connected && !state.registry.deactivated.has(id)
+export function isInService({ registry }: MasterState, { id, connected }: Agent): boolean {
+  // Even an empty set would read the id, which is a cache miss for each offer.
+  return connected && (registry.deactivated.size === 0 || !registry.deactivated.has(id))
 }
 
 /** Whether the agent is admitted but has not returned since the failover. */
