@@ -88,6 +88,8 @@ class Decliner {
   }
 }
 
+const messageBytesMax = 512 * 1024
+
 /**
  * Declines have no filter, so each agent is offered once in every allocation cycle, and the rate is
  * at most agents / interval. The limit is the same events between bare clients, counted in offers.
@@ -105,8 +107,10 @@ export async function measureOffers(
   })
   const offers_per_event = decliner.offers / decliner.events
   const bytes_per_event = Math.round(decliner.bytes / decliner.events)
-  const events = await bareMessages(testbed, bytes_per_event, options.durationMs)
-  const bare_nats = limitOf(figures, events * offers_per_event)
+  // Over HTTP, an event can be larger than a broker allows.
+  const parts = Math.ceil(bytes_per_event / messageBytesMax)
+  const messages = await bareMessages(testbed, Math.round(bytes_per_event / parts), options.durationMs)
+  const bare_nats = limitOf(figures, (messages / parts) * offers_per_event)
   return { ...given, ...figures, bare_nats, offers_per_event, bytes_per_event, registration }
 }
 
