@@ -109,7 +109,11 @@ export async function measureOffers(
   const bytes_per_event = Math.round(decliner.bytes / decliner.events)
   // Over HTTP, an event can be larger than a broker allows.
   const parts = Math.ceil(bytes_per_event / messageBytesMax)
-  const messages = await bareMessages(testbed, Math.round(bytes_per_event / parts), options.durationMs)
+  const messages = await bareMessages(
+    testbed,
+    Math.round(bytes_per_event / parts),
+    options.durationMs,
+  )
   const bare_nats = limitOf(figures, (messages / parts) * offers_per_event)
   return { ...given, ...figures, bare_nats, offers_per_event, bytes_per_event, registration }
 }
