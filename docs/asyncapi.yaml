@@ -9254,6 +9254,24 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+              after:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "id"
+                    - "on"
+                  properties:
+                    id:
+                      type: "string"
+                      maxLength: 500
+                    on:
+                      enum:
+                        - "success"
+                        - "failure"
+                        - "end"
+                minItems: 1
+                maxItems: 1000
               one_off:
                 type: "boolean"
           request_id:
@@ -9408,6 +9426,8 @@ components:
                 minLength: 1
                 maxLength: 320
               one_off:
+                type: "boolean"
+              keeps_id:
                 type: "boolean"
           request_id:
             type: "string"
