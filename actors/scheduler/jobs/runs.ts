@@ -253,7 +253,7 @@ export function pruneRuns(job: Job, isNeeded: (run: Run) => boolean): boolean {
   const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
   if (ended.length <= job.document.keep) return false
   ended.sort((a, b) => (a.ended_ms ?? 0) - (b.ended_ms ?? 0))
-  // The submissions of one member must not push out those of another.
+  // One member's submissions must not push out another member's.
   const ownerOf = (run: Run) => (job.one_off ? submitterOf(run) : undefined)
   const excess = [...new Set(ended.map(ownerOf))].flatMap((owner) =>
     ended.filter((run) => ownerOf(run) === owner).slice(0, -job.document.keep),
