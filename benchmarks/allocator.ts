@@ -33,24 +33,19 @@ interface Size {
   /** First targets, ms; absent if there are none. */
   readonly addMs?: number
   readonly cycleMs?: number
-  /** Time of Mesos' C++ allocator for the same work, ms. */
-  readonly mesosAddMs?: number
-  readonly mesosCycleMs?: number
 }
 
 const sizes: readonly Size[] = [
-  { agents: 1000, frameworks: 50, roles: 1, cycleMs: 6, mesosAddMs: 112, mesosCycleMs: 54 },
-  { agents: 2000, frameworks: 200, roles: 1, cycleMs: 14, mesosAddMs: 240, mesosCycleMs: 137 },
+  { agents: 1000, frameworks: 50, roles: 1, cycleMs: 6 },
+  { agents: 2000, frameworks: 200, roles: 1, cycleMs: 14 },
   { agents: 2000, frameworks: 200, roles: 200, cycleMs: 14 },
-  { agents: 10_000, frameworks: 1000, roles: 1, cycleMs: 100, mesosAddMs: 1400, mesosCycleMs: 886 },
+  { agents: 10_000, frameworks: 1000, roles: 1, cycleMs: 100 },
   {
     agents: 10_000,
     frameworks: 1000,
     roles: 1000,
     addMs: 1000,
     cycleMs: 150,
-    mesosAddMs: 24_000,
-    mesosCycleMs: 1460,
   },
   { agents: 50_000, frameworks: 1000, roles: 1, cycleMs: 600 },
 ]
@@ -206,11 +201,9 @@ function tableOf(figures: readonly Figures[]): string {
     ],
     ['add ms', ({ addMs }) => ms(addMs)],
     ['target', ({ size }) => ms(size.addMs)],
-    ['Mesos', ({ size }) => ms(size.mesosAddMs)],
     ['cycle ms', ({ cycleMs }) => ms(cycleMs)],
     ['CPU ms', ({ cycleCpuMs }) => ms(cycleCpuMs)],
     ['target', ({ size }) => ms(size.cycleMs)],
-    ['Mesos', ({ size }) => ms(size.mesosCycleMs)],
     ['limit ms', ({ limitMs }) => ms(limitMs)],
     ['ratio', ({ cycleMs, limitMs }) => (cycleMs / limitMs).toFixed(1)],
     ['offers/s', (one) => thousands(one.offersPerSecond)],

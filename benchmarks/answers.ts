@@ -51,19 +51,18 @@ else {
       'its p99',
       'ratio',
       'target',
-      'Mesos',
       'longest turn, CPU ms (ms)',
     ],
     style: { head: [], border: [] },
   })
   const round = (value: number | undefined) => (value === undefined ? '' : value.toFixed(1))
   for (const line of lines) {
-    const { what, ms, p99Ms, maxMs, limitMs, limitP99Ms, target = '', mesos = '', turn } = line
+    const { what, ms, p99Ms, maxMs, limitMs, limitP99Ms, target = '', turn } = line
     const ratio = limitMs === undefined ? '' : (ms / limitMs).toFixed(1)
     const longest =
       turn === undefined ? '' : `${turn.cpuMs.toFixed(1)} (${turn.ms.toFixed(1)}), ${turn.what}`
     const figures = [ms, p99Ms, maxMs, limitMs, limitP99Ms].map(round)
-    table.push([what, ...figures, ratio, target, mesos, longest])
+    table.push([what, ...figures, ratio, target, longest])
   }
   process.stdout.write(`${table}\n`)
 }

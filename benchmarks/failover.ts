@@ -56,7 +56,6 @@ interface Line {
   readonly max: number
   readonly limit?: number
   readonly target: string
-  readonly mesos?: string
   /** CPU time of the new leader since its start, which varies less on a busy machine. */
   readonly cpuSeconds?: number
 }
@@ -88,7 +87,6 @@ async function offersAgain(): Promise<Line[]> {
         ...line('the first offer', found.offersMs),
         limit: lease,
         target: '2.5 s, max 5 s',
-        mesos: '4-8 s',
       },
     ]
   } finally {
@@ -136,7 +134,6 @@ async function agentsBack(): Promise<Line[]> {
       {
         ...line(`${simulatedAgents} agents registered`, registered),
         target: '4 s',
-        mesos: '6.7 s',
       },
       {
         ...line(`${returned}, from the election on`, (end - electedMs) / 1000),
@@ -194,13 +191,13 @@ if (json) {
   process.stdout.write(`${JSON.stringify(result, null, 2)}\n`)
 } else {
   const table = new Table({
-    head: ['', 'median', 'max', 'limit', 'target', 'Mesos', 'CPU'],
+    head: ['', 'median', 'max', 'limit', 'target', 'CPU'],
     style: { head: [], border: [] },
   })
   const seconds = (value: number) => `${value.toFixed(2)} s`
-  for (const { what, median: middle, max, limit, target, mesos, cpuSeconds } of lines) {
+  for (const { what, median: middle, max, limit, target, cpuSeconds } of lines) {
     const [least = '', cpu = ''] = [limit, cpuSeconds].map((value) => value && seconds(value))
-    table.push([what, seconds(middle), seconds(max), least, target, mesos ?? '', cpu])
+    table.push([what, seconds(middle), seconds(max), least, target, cpu])
   }
   const trial = `${kills} kills, ${realAgents} agents, ${busy} busy processes beside`
   process.stdout.write(`${trial}; elections without a kill: ${needless}\n${table}\n`)

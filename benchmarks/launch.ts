@@ -63,7 +63,6 @@ interface Line {
   readonly limit?: number
   readonly ratio?: number
   readonly target: string
-  readonly mesos?: number
   /** CPU time of master and broker for each task, ms, where they do the work. */
   readonly cpuMsPerTask?: number
   /** The same for each process, including those that create the load. */
@@ -158,7 +157,6 @@ async function realCommands(): Promise<Line[]> {
         limit: raw,
         ratio: median(rates) / raw,
         target: '50 %',
-        mesos: 8,
       },
       {
         what: 'ACCEPT to TASK_RUNNING, one in flight',
@@ -166,7 +164,6 @@ async function realCommands(): Promise<Line[]> {
         unit: 'ms',
         p99: percentile(latencies, 99),
         target: '25 ms',
-        mesos: 143,
       },
     ]
   } finally {
@@ -255,7 +252,6 @@ async function simulatedTasks(): Promise<Line[]> {
       limit: bare_nats.per_second,
       ratio: bare_nats.ratio,
       target: '10000/s',
-      mesos: 990,
       cpuMsPerTask: cpuMsByProcess.master! + cpuMsByProcess.broker!,
       cpuMsByProcess,
     }
@@ -276,11 +272,11 @@ for (const [name, part] of Object.entries(parts))
 if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'launch', lines }, null, 2)}\n`)
 else {
   const table = new Table({
-    head: ['', 'figure', 'limit', 'ratio', 'target', 'Mesos', 'CPU-ms/task'],
+    head: ['', 'figure', 'limit', 'ratio', 'target', 'CPU-ms/task'],
     style: { head: [], border: [] },
   })
   const percent = (value: number) => `${(100 * value).toFixed(0)} %`
-  for (const { what, value, unit, limit, ratio, target, mesos, cpuMsPerTask, ...line } of lines) {
+  for (const { what, value, unit, limit, ratio, target, cpuMsPerTask, ...line } of lines) {
     const around = line.spread === undefined ? '' : ` ± ${percent(line.spread)}`
     const last = line.p99 === undefined ? '' : ` (p99 ${line.p99.toFixed(1)})`
     table.push([
@@ -289,7 +285,6 @@ else {
       limit?.toFixed(0) ?? '',
       ratio === undefined ? '' : percent(ratio),
       target,
-      mesos ?? '',
       cpuMsPerTask?.toFixed(2) ?? '',
     ])
   }

@@ -208,31 +208,28 @@ if (json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`)
 else {
   const style = { head: [], border: [] }
   const percent = (value: number) => `${(100 * value).toFixed(1)} %`
-  const facts = new Table({ head: ['', 'figure', 'target', 'Mesos'], style })
+  const facts = new Table({ head: ['', 'figure', 'target'], style })
   const { halfRate } = report
   facts.push(
-    ['tasks finished', String(report.tasks), '', ''],
-    ['tasks/s', report.tasksPerSecond.toFixed(0), '3750', 'under 1000'],
+    ['tasks finished', String(report.tasks), ''],
+    ['tasks/s', report.tasksPerSecond.toFixed(0), '3750'],
     [
       'limit (bare NATS), ratio',
       `${report.rawTasksPerSecond.toFixed(0)}, ${percent(report.ratio)}`,
-      '',
       '',
     ],
     [
       'ACCEPT to RUNNING, p50 / p99 ms',
       `${report.runningMsP50.toFixed(1)} / ${report.runningMsP99.toFixed(1)}`,
       '',
-      '',
     ],
     [
       `same at half the rate (${halfRate.tasksPerSecond.toFixed(0)}/s)`,
       `${halfRate.p50.toFixed(1)} / ${halfRate.p99.toFixed(1)}`,
       'p99 50 ms',
-      '',
     ],
-    ['master CPU-ms/task', report.masterCpuMsPerTask.toFixed(3), '', '1.1-1.5'],
-    ['master resident MiB', report.masterMiB.toFixed(0), '', ''],
+    ['master CPU-ms/task', report.masterCpuMsPerTask.toFixed(3), ''],
+    ['master resident MiB', report.masterMiB.toFixed(0), ''],
   )
   process.stdout.write(`${facts}\n`)
   const shares = new Table({

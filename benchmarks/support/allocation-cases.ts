@@ -18,9 +18,8 @@ export interface Setting {
 
 export interface Case {
   readonly name: string
-  /** First targets, and the times of Mesos' C++ allocator, ms; absent if there are none. */
+  /** First targets, ms; absent if there are none. */
   readonly target?: { readonly cycleMs: number; readonly idleMs: number }
-  readonly mesos?: { readonly cycleMs: number; readonly idleMs: number }
   /** `scale` divides the numbers of agents and frameworks. */
   setting(scale: number): Promise<Setting>
 }
@@ -31,13 +30,11 @@ export const cases: readonly Case[] = [
   {
     name: 'quota 300',
     target: { cycleMs: 9, idleMs: 3 },
-    mesos: { cycleMs: 100, idleMs: 90 },
     setting: (scale) => quotas('drf', 250 / scale, 50 / scale),
   },
   {
     name: 'quota 3000',
     target: { cycleMs: 120, idleMs: 30 },
-    mesos: { cycleMs: 23_600, idleMs: 18_700 },
     setting: (scale) => quotas('drf', 2500 / scale, 500 / scale),
   },
   { name: 'quota 3000, random', setting: (scale) => quotas('random', 2500 / scale, 500 / scale) },

@@ -23,7 +23,6 @@ export interface Line {
   readonly limitMs?: number
   readonly limitP99Ms?: number
   readonly target?: string
-  readonly mesos?: string
   readonly turn?: Turn
   readonly count?: number
 }
@@ -200,7 +199,6 @@ interface Population {
   /** For each framework on each agent. */
   readonly tasks: number
   readonly target?: string
-  readonly mesos?: string
 }
 
 function populationFlags({ frameworks, tasks }: Population): string[] {
@@ -214,7 +212,7 @@ function nameOf({ agents, frameworks, tasks }: Population): string {
 }
 
 const populations: readonly Population[] = [
-  { agents: 10_000, frameworks: 0, tasks: 0, target: '250 ms', mesos: '252 ms' },
+  { agents: 10_000, frameworks: 0, tasks: 0, target: '250 ms' },
   { agents: 1000, frameworks: 5, tasks: 2 },
   { agents: 10_000, frameworks: 5, tasks: 2 },
   { agents: 20_000, frameworks: 5, tasks: 2 },
@@ -232,7 +230,7 @@ export async function statePart(quick: boolean): Promise<Line[]> {
 }
 
 async function stateOf(population: Population): Promise<Line[]> {
-  const { agents, target, mesos } = population
+  const { agents, target } = population
   return withMaster(async (bench, master, prober) => {
     const flags = ['--registration-backoff-ms', '0', ...populationFlags(population)]
     await agentsAdded(bench, agents, () => startAgents(bench, agents, flags))
@@ -257,8 +255,9 @@ async function stateOf(population: Population): Promise<Line[]> {
       lines.push({ what: name, ...figures, ...more })
       lines.push(lineOf(`a question meanwhile`, latencies, limit, { target: '10 ms' }))
     }
-    const compared = { ...(target && { target }), ...(mesos && { mesos }) }
-    await measure('GET_STATE as JSON', compared, () => readPages(bench, 'GET_STATE', 'json'))
+    await measure('GET_STATE as JSON', target ? { target } : {}, () =>
+      readPages(bench, 'GET_STATE', 'json'),
+    )
     await measure('GET_STATE as msgpack', {}, () => readPages(bench, 'GET_STATE', 'msgpack'))
     await measure('GET_METRICS', {}, () => readPages(bench, 'GET_METRICS', 'json'))
     return lines
@@ -286,7 +285,7 @@ async function readPages({ nats }: BenchCluster, type: string, format: Format): 
 }
 
 const returns: readonly Population[] = [
-  { agents: 2000, frameworks: 5, tasks: 10, mesos: '950 ms (published)' },
+  { agents: 2000, frameworks: 5, tasks: 10 },
   { agents: 2000, frameworks: 5, tasks: 20 },
   { agents: 20_000, frameworks: 1, tasks: 5, target: '10 s' },
 ]
@@ -304,7 +303,7 @@ export async function returnPart(quick: boolean): Promise<Line[]> {
 }
 
 async function returnOf(population: Population, quick: boolean): Promise<Line[]> {
-  const { agents, frameworks: each, tasks, target, mesos } = population
+  const { agents, frameworks: each, tasks, target } = population
   return withMaster(async (bench, master, prober) => {
     const flags = ['--registration-backoff-ms', '0', ...populationFlags(population)]
     // A new leader has usually been running for a while, and is prepared.
@@ -322,7 +321,6 @@ async function returnOf(population: Population, quick: boolean): Promise<Line[]>
         what: `${nameOf(population)}, from the first to the last one back`,
         ...{ ms, limitMs: (agents / raw) * 1000, turn },
         ...(target && { target }),
-        ...(mesos && { mesos }),
       },
       lineOf('a question meanwhile', latencies, limit, { target: '10 ms' }),
     ]
