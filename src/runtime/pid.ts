@@ -31,6 +31,10 @@ export function isToken(text: string): boolean {
   return TOKEN.test(text)
 }
 
+export function describeInvalidId(id: string): string {
+  return `'${id}' is not a valid actor id: use letters, digits and _-:,()+=`
+}
+
 /** The address of the actor that currently has `id` on `node`. */
 export function pid(id: string, node: string): Pid {
   return `${id}@${node}` as Pid

@@ -144,10 +144,61 @@ test('many children of one kind stop together, and the others keep their order',
   await w.advance(100)
   await stopped
   assert.is(ends.length, 1002)
-  assert.equal([...new Set(ends)], ['front 20', 'cart 40', 'order 40', 'store 60'])
+  assert.equal([...new Set(ends)], ['front 20', 'cart 40', 'order 60', 'store 80'])
 })
 
-test('spawning with an invalid id throws at the call', async () => {
+const times = (count: number, ...kinds: string[]) => Array(count).fill(kinds).flat()
+const pools = {
+  'one after the other': [...times(16, 'connection'), ...times(16, 'worker')],
+  'in pairs': times(16, 'connection', 'worker'),
+  'with more connections later': ['connection', 'worker', 'connection'].flatMap((kind) =>
+    times(16, kind),
+  ),
+}
+
+for (const [how, kinds] of Object.entries(pools))
+  test(`workers can use their connections while they stop, if the pools start ${how}`, async () => {
+    const saved: boolean[] = []
+    const worker = table({
+      label: 'worker',
+      messages: [],
+      handlers: {},
+      init: () => ({}),
+      stopping: (_state, cx) =>
+        cx.ask(pid(cx.id.replace('worker', 'connection'), 'n'), Do, {}, {}, ({ ok }) => {
+          saved.push(ok)
+          cx.stop()
+        }),
+    })
+    const behaviours = { worker, connection: actor((cx) => cx.reply(1)).behaviour }
+    const counts = { worker: 0, connection: 0 }
+    const children = kinds.map((kind) =>
+      child({ id: `${kind}-${counts[kind]++}`, behaviour: behaviours[kind] }),
+    )
+    const stopped = (await w.start('n', { children })).stop()
+    await w.advance(100)
+    await stopped
+    assert.equal(saved, Array(16).fill(true))
+  })
+
+test('an invalid id fails only that child of a parent that handles exits', async () => {
+  const reasons: string[] = []
+  const behaviour = table({
+    label: 'users',
+    messages: [],
+    handlers: {},
+    init(_args, cx) {
+      for (const id of ['bob', 'ann.lee']) cx.spawn({ ...actor(() => {}), id })
+    },
+    exited: (_state, { reason }) => void reasons.push(reason.detail),
+  })
+  const node = await w.start('n', { children: [child({ id: 'users', behaviour })] })
+  await w.advance(1)
+  assert.ok(node.cell('users') && node.cell('bob'))
+  assert.match(reasons.join(), "'ann.lee' is not a valid actor id: use letters")
+})
+
+test('spawning with an invalid id throws in a parent that does not handle exits', async () => {
   const spawner = actor((cx) => cx.spawn({ ...actor(() => {}), id: 'order/17' }))
   const probe = await w.probe(await w.start('n', { children: [spawner] }))
   await probe.send(address, Do, {})

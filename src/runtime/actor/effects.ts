@@ -5,7 +5,7 @@
  */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { NodeParts } from '../parts.ts'
-import { exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
+import { describeInvalidId, exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
 import { writeValues } from '../remote/value-writer.ts'
@@ -285,8 +285,9 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   spawn<A>(spec: ChildSpec<A>): Pid {
-    if (typeof spec.id !== 'string' || !isToken(spec.id))
-      throw new TypeError(`'${spec.id}' is not a valid actor id: use letters, digits and _-:,()+=`)
+    // A parent that handles `exited` hears of the failed child there. Any other would die with the child.
+    if (!isToken(spec.id) && !this.cell.spec.behaviour.traps)
+      throw new TypeError(describeInvalidId(spec.id))
     const { registry } = this.owner
     const serial = registry.nextSerial()
     this.#record(() => registry.spawn(spec as unknown as ChildSpec, this.cell, serial))

@@ -4,18 +4,17 @@
  */
 
 import type { Started } from '../parts.ts'
-import { exactPid, isToken, type Pid, parsePid, releasePid } from '../pid.ts'
+import { describeInvalidId, exactPid, isToken, type Pid, parsePid, releasePid } from '../pid.ts'
 import type { TimerHandle } from '../ports.ts'
 import { Cell, type Owner } from './cell.ts'
 import type { ChildSpec } from './context.ts'
 import { Envelope, REPLY, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
 import * as links from './links.ts'
+import { stopOrder } from './stop-order.ts'
 import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
-/** So many children with one label are peers, and none relies on another. */
-const PEERS_MIN = 16
 
 /** A stop under way. */
 interface Stop {
@@ -69,7 +68,7 @@ export class Registry {
     serial = this.nextSerial(),
   ): Started<Cell> {
     const node = this.#node
-    if (!isToken(spec.id)) return this.#refuse(spec, `'${spec.id}' is not a valid actor id`)
+    if (!isToken(spec.id)) return this.#refuse(spec, describeInvalidId(spec.id))
     if (this.#cells.has(spec.id))
       return this.#refuse(spec, `${node.name} already has an actor with the id ${spec.id}`)
     if (spec.behaviour?.logic === undefined)
@@ -150,7 +149,7 @@ export class Registry {
       }
     } else if (!ready || stop.descending) return
     stop.descending = true
-    this.#stopChildren(cell, stop, stopOrder(cell.children))
+    this.#stopChildren(cell, stop, groupsToStop(cell))
   }
 
   /**
@@ -172,7 +171,7 @@ export class Registry {
         }
       } else if (cell.children.size > 0) {
         // Started while the others were being stopped.
-        left = stopOrder(cell.children)
+        left = groupsToStop(cell)
       } else {
         cell.terminate(stop.reason)
         this.bury(cell, stop.reason)
@@ -214,17 +213,6 @@ export class Registry {
   }
 }
 
-/** The children in the order of starting. Peers that follow each other form one entry, and stop together. */
-function stopOrder(children: ReadonlySet<Cell>): Cell[][] {
-  const labelOf = ({ spec }: Cell) => spec.behaviour.label
-  const counts = new Map<string, number>()
-  for (const child of children) counts.set(labelOf(child), (counts.get(labelOf(child)) ?? 0) + 1)
-  const isPeer = (child: Cell) => (counts.get(labelOf(child)) ?? 0) >= PEERS_MIN
-  const order: Cell[][] = []
-  for (const child of children) {
-    const last = order.at(-1)
-    if (last !== undefined && isPeer(child) && isPeer(last[0] as Cell)) last.push(child)
-    else order.push([child])
-  }
-  return order
+function groupsToStop({ children }: Cell): Cell[][] {
+  return children.size === 0 ? [] : stopOrder([...children], ({ spec }) => spec.behaviour.label)
 }
