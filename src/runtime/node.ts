@@ -34,7 +34,7 @@ import { SteadyClock } from './steady-clock.ts'
 
 export type { Interceptor }
 
-/** Mailboxes get an eighth of the process's memory, because garbage and waiting frames take as much again and more. */
+/** Mailboxes can always use an eighth of the process's memory, up to this. They borrow the rest. */
 const MAILBOX_MEMORY_MAX = 128 * 2 ** 20
 
 /**
@@ -127,7 +127,7 @@ export class Node {
   #failed = false
 
   readonly deadLetters: DeadLetters
-  /** Bytes for all mailboxes, except below an actor that has its own `mailboxMemory`. */
+  /** The budget in bytes of all mailboxes, except below an actor that has its own `mailboxMemory`. */
   readonly mailboxMemory: number
 
   constructor(options: NodeOptions, connections: Connections) {
@@ -212,6 +212,7 @@ export class Node {
     const root = this.#root
     if (root !== undefined)
       await new Promise<void>((resolve) => this.registry.stop(root, SHUTDOWN, false, resolve))
+    this.deadLetters.flush()
     this.#end()
     await this.connections.close()
   }

@@ -337,6 +337,11 @@ export interface Host {
   cpus(): number
   /** Bytes of memory that the process may use. */
   memory(): number
+  /**
+   * Bytes by which the process can still grow without risk; zero or less if it is at risk. If absent,
+   * mailboxes assume that they may borrow a quarter of `memory`.
+   */
+  spareMemory?(): number
   /** The node's process, if it has one of the system. */
   ownProcess?(): { readonly pid: number; readonly residentBytes: number }
   /** Changes at each boot of the machine. */
@@ -371,6 +376,18 @@ export interface Helper {
   stop(): Promise<void>
 }
 
+/**
+ * A note of what the process is running. It outlasts the process, but not the host, so the next
+ * process can tell what has ended this one.
+ */
+export interface CrashNote {
+  /** What the last process was running when it ended, and whether it was killed for hanging there. */
+  readonly previous: { readonly text: string; readonly hasHung: boolean } | undefined
+  /** Notes one line of text while the function runs. With an empty text, nothing is to blame. */
+  during<T>(text: string, run: () => T): T
+  close(): void
+}
+
 /** What a node gets at its start. */
 export interface Ports {
   readonly clock: Clock
@@ -384,6 +401,8 @@ export interface Ports {
   readonly log: Log
   /** Absent if the host cannot run them. */
   readonly startHelper?: (file: string) => Helper
+  /** Opens the note in this file. Absent if the node has no process of its own. */
+  readonly openCrashNote?: (path: string) => CrashNote
   /** Absent: first in, first out. */
   readonly decider?: Decider
 }

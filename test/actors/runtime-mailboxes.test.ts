@@ -32,9 +32,10 @@ const behaviour = table({
 const quiet = child({ id: 'quiet', behaviour, args: undefined })
 const stalled = (id: string, more = {}) => ({ ...quiet, id, fence: 'stalled', ...more })
 
-/** A node with 8 MiB for its mailboxes. Its stalled actors take no turns. */
+/** A node with a budget of 8 MiB for its mailboxes, and no memory to spare. Its stalled actors take no turns. */
 async function small(children: ChildSpec[]): Promise<[Node, Probe]> {
   const node = await w.start('n', { children, host: { memory: 64 * MIB } })
+  node.ports.host.spareMemory = () => 0
   const probe = await w.probe(node)
   await probe.turn((cx) => cx.fence('stalled', 0, { pauses: true }))
   return [node, probe]
@@ -55,7 +56,7 @@ const bodies = {
 
 for (const [kind, body] of Object.entries(bodies))
   for (const origin of ['this', 'another'])
-    test(`a flood of ${kind} from ${origin} node gets half of the memory`, async () => {
+    test(`a flood of ${kind} from ${origin} node gets half of the budget`, async () => {
       const [node, own] = await small([stalled('a')])
       const sender = origin === 'this' ? own : await w.probe(await w.start('other'))
       await flood(sender, ['a'], 100, body)
@@ -78,6 +79,32 @@ test('an actor with memory of its own takes none from the others', async () => {
   const [node, probe] = await small([stalled('a', { mailboxMemory: 32 * MIB }), stalled('b')])
   await flood(probe, ['a', 'b'], 200, bodies.text)
   assert.equal([node.cell('a')?.mailbox.size, node.cell('b')?.mailbox.size], [128, 32])
+})
+
+test('a burst beyond the budget is kept for as long as the process can spare memory', async () => {
+  const [node, probe] = await small([stalled('a'), stalled('b')])
+  node.ports.host.spareMemory = () => 20 * MIB
+  await flood(probe, ['a'], 200, bodies.text)
+  assert.is(node.backlog, 200)
+  node.ports.host.spareMemory = () => 0
+  await flood(probe, ['a', 'b'], 100, bodies.text)
+  assert.equal([node.cell('a')?.mailbox.size, node.cell('b')?.mailbox.size], [200, 16])
+  await probe.turn((cx) => cx.fence('stalled', Number.POSITIVE_INFINITY))
+  assert.equal({ ...node.cell('a')?.mailbox.memory }, { free: 8 * MIB, borrowed: 0 })
+})
+
+test('a host that cannot measure lends a quarter of its memory, but none beyond a mailboxMemory', async () => {
+  const [node, probe] = await small([stalled('a'), stalled('b', { mailboxMemory: 8 * MIB })])
+  node.ports.host.spareMemory = undefined
+  await flood(probe, ['a', 'b'], 200, bodies.text)
+  assert.equal([node.cell('a')?.mailbox.size, node.cell('b')?.mailbox.size], [32 + 127, 32])
+})
+
+test('the log of a node that stops counts every dropped message', async () => {
+  const [node, probe] = await small([stalled('a', { mailboxMax: 1 })])
+  await flood(probe, ['a'], 101, {})
+  await node.stop()
+  assert.match(w.troubles('n').at(-1)?.message, 'dropped 99 messages')
 })
 
 test('the log tells of the first dropped message at once, and of the rest together', async () => {

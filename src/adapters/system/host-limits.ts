@@ -3,8 +3,9 @@
  * is less than the machine has.
  */
 import { readFileSync } from 'node:fs'
-import { availableParallelism, totalmem } from 'node:os'
+import { availableParallelism, freemem, totalmem } from 'node:os'
 import { dirname } from 'node:path'
+import { getHeapStatistics } from 'node:v8'
 import { attempt } from '../../base/attempt.ts'
 import { ownCgroups } from '../../runtime/cgroup-folders.ts'
 
@@ -12,6 +13,22 @@ import { ownCgroups } from '../../runtime/cgroup-folders.ts'
 export function usableMemory(): number {
   const limit = process.constrainedMemory()
   return limit > 0 ? Math.min(limit, totalmem()) : totalmem()
+}
+
+/** The share of a limit that the process may fill. Garbage needs the rest until it is collected. */
+const SAFE_SHARE = 0.75
+/** What the machine's other processes keep, bytes. */
+const MACHINE_RESERVE = 256 * 2 ** 20
+
+/** Bytes until the process comes near its own limit, that of V8's heap, or the end of the machine's memory. */
+export function spareMemory(): number {
+  const heap = getHeapStatistics()
+  return Math.min(
+    SAFE_SHARE * usableMemory() - process.memoryUsage.rss(),
+    SAFE_SHARE * heap.heap_size_limit - heap.used_heap_size,
+    // Only Linux counts caches as free.
+    process.platform === 'linux' ? freemem() - MACHINE_RESERVE : Number.POSITIVE_INFINITY,
+  )
 }
 
 /** Number of processors; a limit of CPU time may make it a fraction. */

@@ -5,7 +5,7 @@ import { hostname, networkInterfaces } from 'node:os'
 import { promisify } from 'node:util'
 import type { Host } from '../../runtime/ports.ts'
 import { hostOf, splitAddresses } from '../nats/address.ts'
-import { usableCpus, usableMemory } from './host-limits.ts'
+import { spareMemory, usableCpus, usableMemory } from './host-limits.ts'
 import { addressAmong } from './own-addresses.ts'
 import { findGroupName, findUser, ownUser } from './users.ts'
 
@@ -32,6 +32,7 @@ export const systemHost: Host = {
     addressAmong(splitAddresses(process.env.MESETA_NATS_URL ?? '').map(hostOf), present),
   cpus: () => usableCpus(),
   memory: usableMemory,
+  spareMemory,
   ownProcess: () => ({ pid: process.pid, residentBytes: process.memoryUsage.rss() }),
   bootId,
   user(name) {

@@ -15,6 +15,7 @@ import { EffectRecorder } from './effects.ts'
 import { call, type Envelope, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 import { Mailbox } from './mailbox.ts'
+import { MailboxMemory } from './mailbox-memory.ts'
 
 const MAILBOX_MAX = 100_000
 
@@ -102,8 +103,8 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     this.restarts = restarts
     const memory =
       spec.mailboxMemory === undefined
-        ? (parent?.mailbox.memory ?? { free: node.mailboxMemory })
-        : { free: spec.mailboxMemory }
+        ? (parent?.mailbox.memory ?? new MailboxMemory(node.mailboxMemory, node.ports))
+        : new MailboxMemory(spec.mailboxMemory)
     this.mailbox = new Mailbox(spec.mailboxMax ?? MAILBOX_MAX, memory)
     this.fencedBy = spec.fence ?? parent?.fencedBy
     if (spec.steadyClock !== undefined) node.steadyClock.advanceTo(spec.steadyClock.notBeforeMs)

@@ -97,7 +97,10 @@ export interface Context {
   /** After it returns the timer does not fire, even if it was already due. */
   cancel(id: string): void
 
-  /** Starts a child that is linked to this actor and dies with it. The pid is valid immediately. */
+  /**
+   * Starts a child that is linked to this actor and dies with it. The pid is valid immediately.
+   * @throws TypeError for an invalid id, unless this actor handles `exited`, which then reports the child
+   */
   spawn<A>(spec: ChildSpec<A>): Pid
   /** Stops this actor, after all other effects of the turn, or a child: children first, last started first. */
   stop(target?: Pid, reason?: ExitReason): void
@@ -212,7 +215,7 @@ export interface ChildSpec<A = unknown> {
    */
   readonly mailboxMax?: number
   /**
-   * Bytes of memory for the mailboxes of this actor and all below it, of which one can take half. Default: they
+   * A fixed limit in bytes for the mailboxes of this actor and all below it, of which one can take half. Default: they
    * share their parent's.
    */
   readonly mailboxMemory?: number

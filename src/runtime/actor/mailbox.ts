@@ -3,17 +3,13 @@
  * that its statechart has deferred.
  */
 import type { Envelope } from './envelope.ts'
+import type { MailboxMemory } from './mailbox-memory.ts'
 import { Ring } from './ring.ts'
 
 /** The memory of an envelope, besides its body. */
 const ENVELOPE_BYTES = 100
 /** An empty mailbox always takes such a message, so that a flood does not cut off the node's other actors. */
 const SMALL_BYTES = 1024
-
-/** The memory that several mailboxes share, bytes. */
-export interface MailboxMemory {
-  free: number
-}
 
 export class Mailbox {
   readonly max: number
@@ -25,7 +21,9 @@ export class Mailbox {
   /** Index of the deferred message that is served next; -1 if all must wait. */
   #due = -1
   #size = 0
-  #bytes = 0
+  /** The bytes that it holds of the budget, and beyond it. */
+  #budgeted = 0
+  #borrowed = 0
 
   constructor(max: number, memory: MailboxMemory) {
     this.max = max
@@ -41,17 +39,18 @@ export class Mailbox {
   }
 
   /**
-   * Whether it has room for a user's message with a body of this size. A mailbox may hold only as much as is still
-   * free. So one that is flooded gets half of the memory, and several leave some for the rest.
+   * Whether it has room for a user's message with a body of this size. A mailbox may take only as much of the
+   * budget as is still free. So a flooded one takes half, borrows the rest, and leaves room for the others.
    */
   fits(size: number): boolean {
     if (this.#size >= this.max) return false
-    return this.#bytes < this.memory.free || (this.#size === 0 && size <= SMALL_BYTES)
+    if (this.#budgeted < this.memory.free) return true
+    return (this.#size === 0 && size <= SMALL_BYTES) || this.memory.borrow(ENVELOPE_BYTES + size)
   }
 
   /** Why a message does not fit. */
   describeFull(id: string): string {
-    const size = `${this.#size} messages, ${(this.#bytes / 2 ** 20).toFixed(1)} MiB`
+    const size = `${this.#size} messages, ${((this.#budgeted + this.#borrowed) / 2 ** 20).toFixed(1)} MiB`
     return this.#size >= this.max
       ? `the mailbox of ${id} is full (${this.max} messages)`
       : `the mailbox of ${id} is full (${size}; the node has no more memory for it)`
@@ -63,7 +62,7 @@ export class Mailbox {
   }
 
   push(envelope: Envelope): void {
-    this.#count(envelope, 1)
+    this.#add(envelope)
     if (envelope.urgent) {
       this.#urgent ??= new Ring()
       this.#urgent.push(envelope)
@@ -72,13 +71,13 @@ export class Mailbox {
 
   /** Puts a message before all others that are not urgent. */
   unshift(envelope: Envelope): void {
-    this.#count(envelope, 1)
+    this.#add(envelope)
     this.#others.unshift(envelope)
   }
 
   /** Keeps a message until `resume` chooses it. */
   defer(envelope: Envelope): void {
-    this.#count(envelope, 1)
+    this.#add(envelope)
     this.#deferred ??= []
     this.#deferred.push(envelope)
   }
@@ -91,25 +90,39 @@ export class Mailbox {
 
   /** Takes the next message of one queue. */
   shift(urgent: boolean): Envelope | undefined {
-    if (urgent) return this.#count(this.#urgent?.shift(), -1)
-    if (this.#due < 0) return this.#count(this.#others.shift(), -1)
+    if (urgent) return this.#remove(this.#urgent?.shift())
+    if (this.#due < 0) return this.#remove(this.#others.shift())
     const [due] = this.#deferred?.splice(this.#due, 1) ?? []
     this.#due = -1
-    return this.#count(due, -1)
+    return this.#remove(due)
   }
 
   /** Takes the next message of any kind. */
   take(): Envelope | undefined {
     this.#due = -1
-    return this.#count(this.#urgent?.shift() ?? this.#deferred?.shift() ?? this.#others.shift(), -1)
+    return this.#remove(this.#urgent?.shift() ?? this.#deferred?.shift() ?? this.#others.shift())
   }
 
-  #count(envelope: Envelope | undefined, by: 1 | -1): Envelope | undefined {
+  #add({ size }: Envelope): void {
+    this.#size++
+    if (this.#budgeted < this.memory.free) this.#charge(ENVELOPE_BYTES + size, 0)
+    else this.#charge(0, ENVELOPE_BYTES + size)
+  }
+
+  /** Returns borrowed memory first. */
+  #remove(envelope: Envelope | undefined): Envelope | undefined {
     if (envelope === undefined) return undefined
-    const bytes = by * (ENVELOPE_BYTES + envelope.size)
-    this.#size += by
-    this.#bytes += bytes
-    this.memory.free -= bytes
+    const bytes = ENVELOPE_BYTES + envelope.size
+    const returned = Math.min(bytes, this.#borrowed)
+    this.#size--
+    this.#charge(returned - bytes, 0 - returned)
     return envelope
+  }
+
+  #charge(budgeted: number, borrowed: number): void {
+    this.#budgeted += budgeted
+    this.#borrowed += borrowed
+    this.memory.free -= budgeted
+    this.memory.borrowed += borrowed
   }
 }

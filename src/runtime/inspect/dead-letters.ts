@@ -61,12 +61,16 @@ export class DeadLetters {
 
   /** Logs what was dropped since the last warning, unless that is too recent. */
   warn(): void {
+    if (this.#unreported === 0) return
+    if (this.#ports.clock.monotonic() - this.#warnedMs >= QUIET_MS) this.flush()
+  }
+
+  /** Logs it now, so that the log of a node that ends has the full number. */
+  flush(): void {
     const count = this.#unreported
     if (count === 0) return
-    const nowMs = this.#ports.clock.monotonic()
-    if (nowMs - this.#warnedMs < QUIET_MS) return
     this.#unreported = 0
-    this.#warnedMs = nowMs
+    this.#warnedMs = this.#ports.clock.monotonic()
     const what = count === 1 ? 'a message,' : `${count} messages, most recently`
     this.#ports.log.write('warn', `dropped ${what} ${this.#latest}`, { count })
   }
