@@ -14979,6 +14979,12 @@ components:
           maximum: 4294967295
         scaling_problem:
           type: "string"
+        problems:
+          type: "object"
+          additionalProperties:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:

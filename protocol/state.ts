@@ -129,6 +129,8 @@ export const LocateState = message(
     name: Type.Optional(Type.String()),
     /** This node still reads the log, and would serve a request only after that. */
     is_behind: Type.Optional(Type.Boolean()),
+    /** Only from a node that reads along: the number of variables, as a fraction of their limit. */
+    usage: Type.Optional(Type.Number()),
   }),
 )
 
@@ -146,3 +148,5 @@ export const stateMessages = [
 /** Variables of an instance with `state_replicas`: the nodes that should have a replica, and all that may have one. */
 export const STATE_REPLICAS = 'MESETA_STATE_REPLICAS'
 export const STATE_NODES = 'MESETA_STATE_NODES'
+/** The size of the volume of such an instance. */
+export const STATE_STORAGE_MB = 'MESETA_STATE_STORAGE_MB'

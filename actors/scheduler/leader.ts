@@ -49,6 +49,7 @@ import { Adoption } from './restore/adoption.ts'
 import { loadWhenComplete, restoreIn } from './restore/loading.ts'
 import { serveKeyReplacement } from './secrets/replacement.ts'
 import { serviceContext } from './services/context.ts'
+import { watchNodeProblems } from './services/node-problems.ts'
 import { startAutoscaler } from './services/scaling/autoscaler.ts'
 import { hasStorage, type Service } from './services/service.ts'
 import { beginUpdates } from './services/updates/secrets.ts'
@@ -256,6 +257,7 @@ function subscribe(
     serveCalls(state, loaded, args.reservedPorts)
     state.exclusive.check()
     startAutoscaler(state)
+    watchNodeProblems(state.services)
     expireJobs(state)
   }
   const steadyClock = { notBeforeMs: latestTimeIn(loaded) }

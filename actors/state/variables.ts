@@ -49,8 +49,11 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
     ...queries,
     ...changes,
 
-    LOCATE_STATE({ replica, follows, hasCaughtUp }, _body, cx) {
-      cx.reply({ log: parsePid(replica).id, ...(follows && !hasCaughtUp && { is_behind: true }) })
+    LOCATE_STATE({ replica, follows, hasCaughtUp, catalog, variablesMax }, _body, cx) {
+      const progress = hasCaughtUp
+        ? { usage: catalog.variables.size / Math.max(1, variablesMax) }
+        : { is_behind: true }
+      cx.reply({ log: parsePid(replica).id, ...(follows && progress) })
     },
 
     DEMOTED(state, { epoch, reason }, cx) {

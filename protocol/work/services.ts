@@ -9,6 +9,7 @@ import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
 import { identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
+import { NodeProblems } from './problems.ts'
 import { failureFields, reasons } from './reasons.ts'
 
 const deployment = Type.Object({
@@ -59,6 +60,8 @@ const serviceState = Type.Object({
   demand: Type.Optional(Uint32),
   /** Why `scale.demand` or `scale.retire` fails. */
   scaling_problem: Type.Optional(Type.String()),
+  /** What its nodes report: a percentage or a count for each code. Absent: none. */
+  problems: Type.Optional(NodeProblems),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */

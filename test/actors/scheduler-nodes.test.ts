@@ -101,6 +101,33 @@ test('nodes with storage keep their names, and know who may have data', async ()
   assert.is(nodes()[0]?.env.MESETA_STATE_NODES, 'shop-0,shop-1,shop-2')
 })
 
+test('a node is told the size of its volume, which a new document does not change', async () => {
+  await run(stateful(1, 1))
+  assert.is(nodes()[0]?.env.MESETA_STATE_STORAGE_MB, '10')
+  await run({ ...stateful(1, 1), storage: 20 })
+  assert.is(nodes()[0]?.env.MESETA_STATE_STORAGE_MB, '10')
+})
+
+test('a service has the totals of the problems that its nodes report', async () => {
+  await run(stateful(3, 3))
+  const problemsAfter = async (...reports: string[]) => {
+    for (const { disk, processes } of agents.map(w.world.ports))
+      for (const { env } of processes.running().map(({ options }) => options)) {
+        const report = Buffer.from(reports[Number(env.MESETA_INDEX)] ?? '')
+        await w.world.run(disk.writeFile(`${env.MESOS_SANDBOX}/.problems`, report))
+      }
+    await w.world.advance(11_000)
+    return (await w.service('shop')).problems
+  }
+  const totals = await problemsAfter(
+    '{"state-nearly-full":81,"entities-unreadable":2}',
+    '{"state-nearly-full":85,"entities-unreadable":4}',
+    '{"of-a-later-release":1}',
+  )
+  assert.equal(totals, { 'state-nearly-full': 85, 'entities-unreadable': 6 })
+  assert.is(await problemsAfter('{}', '{"entities-failing":"many"}', 'no JSON'), undefined)
+})
+
 test('the count cannot fall below the instances that hold the state', async () => {
   assert.match(await refusalOf(stateful(3, 1)), /has 3 state_replicas, so its count cannot be 1/)
   await run(stateful(3, 4))

@@ -1,7 +1,13 @@
 /** The state that the nodes of a service keep, with the variables that the scheduler gives them. */
-import { replicatedState } from '../../actors/state/index.ts'
+import { replicatedState, reportProblems } from '../../actors/state/index.ts'
 import { ChangeMembers, Positions } from '../../protocol/log.ts'
-import { FetchVariable, STATE_NODES, STATE_REPLICAS, StoreVariable } from '../../protocol/state.ts'
+import {
+  FetchVariable,
+  STATE_NODES,
+  STATE_REPLICAS,
+  STATE_STORAGE_MB,
+  StoreVariable,
+} from '../../protocol/state.ts'
 import { type ChildSpec, type Node, pid } from '../../src/runtime/index.ts'
 import { type Fault, memoryPorts, type Probe, type World, world } from '../../src/testing/index.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -243,6 +249,31 @@ test('an empty first node starts no state beside the data of another, and says w
   for (const index of [0, 1]) await byHand(index, [1, 0])
   await allReady()
   assert.is(await read(0), 11)
+})
+
+test('a node reports a state that is nearly full, beside the problems of its other actors', async () => {
+  const env = { MESOS_SANDBOX: '/box', [STATE_STORAGE_MB]: '1' }
+  await boot(0, replicatedState({ path: '/box/state', variablesMax: 5 }), env)
+  const { disk } = disks.get(0)!
+  await w.run(disk.makeDirectory('/box/state'))
+  const reportWith = async (kibibytes: number) => {
+    await w.run(disk.writeFile('/box/state/table', new Uint8Array(kibibytes * 1024)))
+    await w.advance(7000)
+    return JSON.parse(new TextDecoder().decode(await w.run(disk.readFile('/box/.problems'))))
+  }
+  assert.equal(await reportWith(770), {})
+  assert.equal(await reportWith(922), { 'storage-nearly-full': 90 })
+  assert.equal(await reportWith(770), { 'storage-nearly-full': 75 })
+
+  const local = await w.probe(nodes.get(0)!)
+  for (const name of 'abcd')
+    await local.ask(pid('state', 's-0'), StoreVariable, {
+      name,
+      value: Uint8Array.of(1),
+      version: '',
+    })
+  await local.turn((cx) => reportProblems(cx, { 'entities-failing': 2, 'entities-old-mail': 0 }))
+  assert.equal(await reportWith(0), { 'state-nearly-full': 80, 'entities-failing': 2 })
 })
 
 test.run()

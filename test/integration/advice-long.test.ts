@@ -2,6 +2,7 @@
  * Each kind of problem is caused on a real cluster, and goes away when the operator follows its
  * advice. The cluster grows and shrinks from stage to stage. Its first server has a directory of its own.
  */
+import { nodeProblemCodes } from '../../protocol/work/problems.ts'
 import { type Code, type Problem, severities } from '../../src/cluster/health/index.ts'
 import { Advised, commandIn, patiently } from '../support/advised.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
@@ -446,8 +447,8 @@ async function memberIsTold(): Promise<void> {
   })
 }
 
-test('each kind of problem has a row', () => {
-  const codes = stages.flatMap(({ rows }) => Object.keys(rows))
+test('each kind of problem has a row, unless the nodes of a service report it', () => {
+  const codes = [...stages.flatMap(({ rows }) => Object.keys(rows)), ...nodeProblemCodes]
   assert.equal([...new Set(codes)].sort(), Object.keys(severities).sort())
 })
 

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import type { FailedCheck } from '../../protocol/host-checks.ts'
 import type { AgedReport, AgentHealth, ServerView } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
+import { nodeProblems } from '../../protocol/work/problems.ts'
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
 import { CommandError } from '../../src/base/command-error.ts'
 import { allCommands, buildProgram } from '../../src/cli/program.ts'
@@ -76,6 +77,10 @@ const service = (code: ReasonCode, available = 0): Facts => {
   const state = { name: 'db', count: 2, running: available, available, version: 1, reasons }
   return { ...facts(), services: [{ ...state, state: 'starting' }] }
 }
+const reporting = (problems: Record<string, number>): Facts => {
+  const state = { name: 'shop', count: 3, running: 3, available: 3, version: 1, problems }
+  return { ...facts(), services: [{ ...state, state: 'running' }] }
+}
 const lone = { version: 0, replicas: ['s'], quorum: 1 }
 
 const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
@@ -91,6 +96,13 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'no-proxy': [{ ...facts(), without_proxy: ['web'] }, /routes of web.*init --proxy" on a/],
   'route-down': [service('PORT_UNSERVED', 2), /db has a route that is down.*port 25/],
   'service-down': [service('DATA_LOST'), /db is down: its data is lost \(w\).*service info db/],
+  'state-nearly-full': [reporting({ 'state-nearly-full': 85 }), /85 % .*variablesMax/],
+  'storage-nearly-full': [reporting({ 'storage-nearly-full': 90 }), /90 % of its storage/],
+  'entities-unreadable': [reporting({ 'entities-unreadable': 6 }), /cannot read 6 entities/],
+  'entities-set-aside': [reporting({ 'entities-set-aside': 1 }), /set 1 entity aside/],
+  'entities-failing': [reporting({ 'entities-failing': 2 }), /2 entities with repeated/],
+  'entities-old-mail': [reporting({ 'entities-old-mail': 2 }), /2 entities with overdue/],
+  'entities-given-up': [reporting({ 'entities-given-up': 3 }), /given up 3 messages/],
   'disk-full': [facts(disk(0)), /disk of c is full/],
   'disk-nearly-full': [facts(disk(gb / 2)), /512 MB are free in \/d/],
   'disk-failed': [
@@ -317,7 +329,8 @@ test('a member gets the same verdict, without names of servers, addresses or fil
     assert.equal(new Set(problems.map(({ code }) => code)), new Set(codesOf(given)))
     for (const { code, cause, next } of problems) {
       assert.not.match(cause, new RegExp(`\\b[bc]\\b|^${code}$`))
-      assert.match(next, /^Tell an operator|^See "meseta service info/)
+      // Members look after the states of their own services.
+      if (!(code in nodeProblems)) assert.match(next, /^Tell an operator|^See "meseta service info/)
     }
   }
 })

@@ -2,22 +2,31 @@
  * Keeps the instances that hold a service's replicated state (actors/state/replicated). Pure. A replica leaves
  * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
  */
-import { STATE_NODES, STATE_REPLICAS } from '../../../protocol/state.ts'
+import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
 import { nodeNameOf } from '../../../protocol/work/names.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { setCount } from './scaling/indexes.ts'
 import { isAvailable, type Service, versionOf } from './service.ts'
 
-/** Tells an instance who should have a replica, and who else may have data. */
-export function stateVariables(service: Service, version: number): Record<string, string> {
-  const count = versionOf(service, version)?.template.state_replicas
+/** Tells an instance who should have a replica, who else may have data, and how large its volume is. */
+export function stateVariables(
+  service: Service,
+  version: number,
+  instance: number,
+): Record<string, string> {
+  const { state_replicas: count, storage } = versionOf(service, version)?.template ?? {}
   if (count === undefined) return {}
   const replicas = [...Array(count).keys()]
   const bound = Object.keys(service.homes ?? {}).map(Number)
   const others = bound.filter((index) => index >= count && service.homes?.[index]?.used)
   const names = (indexes: readonly number[]) =>
     indexes.map((index) => nodeNameOf(`${service.name}-${index}`)).join(',')
-  return { [STATE_REPLICAS]: names(replicas), [STATE_NODES]: names([...replicas, ...others]) }
+  return {
+    [STATE_REPLICAS]: names(replicas),
+    [STATE_NODES]: names([...replicas, ...others]),
+    // A volume keeps its size when the document changes.
+    [STATE_STORAGE_MB]: String(service.homes?.[instance]?.volumes.data ?? storage?.data),
+  }
 }
 
 /** Why a service cannot have this count: the end of a sentence. With 0, all data stays as it is. */

@@ -1,7 +1,9 @@
 /** The part that runs services. Each has its own record (service.ts). This is what they share. */
 import type { Route, UnservedPort } from '../../../protocol/routes.ts'
+import type { NodeProblems } from '../../../protocol/work/problems.ts'
 import type { RouteHolders } from '../../../src/workloads/route-claims.ts'
 import type { Core } from '../core/state.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
 import type { PlacementState } from '../placement/state.ts'
 import type { SecretsState } from '../secrets/store.ts'
@@ -20,6 +22,8 @@ export interface ServicesState extends Core {
   /** When any kind of proxy last asked for the routes, or else when this leader began (monotonic). */
   readonly proxies: { heardMs: number }
   readonly silentAgents: SilentAgents
+  /** The last report of each instance that has a replicated state. */
+  readonly nodeProblems: WeakMap<TaskRecord, NodeProblems>
   /** Ids of the agents that are being asked for the images of their instances. */
   readonly inspecting: Set<string>
   /** How many images agents are looking up, by the top of the role. */
@@ -43,6 +47,7 @@ export function createServices(
     ...traffic,
     proxies: { heardMs: core.cx.monotonic() },
     inspecting: new Set(),
+    nodeProblems: new WeakMap(),
     lookups: new Map(),
     silentAgents: new SilentAgents(core),
   }

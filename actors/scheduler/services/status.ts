@@ -29,6 +29,7 @@ import { explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { completedIn, completedInstances } from './completions.ts'
 import { explainHosts, hasNeededInstances, isGlobal, neededCount } from './global.ts'
+import { problemsOf } from './node-problems.ts'
 import { explainPreempted } from './preemption.ts'
 import {
   availableCount,
@@ -93,6 +94,7 @@ export function serviceState(
     ...loginsState(members),
     ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
     ...defined({ demand: demand?.wanted, scaling_problem: demand?.problem }),
+    ...defined({ problems: problemsOf(state, service) }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },

@@ -341,7 +341,7 @@ export class ServiceWorkload implements Workload {
         MESETA_SERVICE: name,
         MESETA_INDEX: String(index),
         MESETA_VERSION: String(version),
-        ...stateVariables(this.document, version),
+        ...stateVariables(this.document, version, index),
       }),
     }
   }

@@ -26,6 +26,7 @@ import {
   type Step,
   votersOf,
 } from './next-step.ts'
+import { ProblemReport, ReportProblems } from './problems.ts'
 import { type ReplicatedStateOptions, type Settings, settingsOf } from './settings.ts'
 
 /** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
@@ -44,6 +45,7 @@ const CHANGE_MS = 20_000
 
 interface Keeper {
   readonly settings: Settings
+  readonly problems: ProblemReport
   /** The supervisor of the replica; undefined while its store is emptied. */
   log: Pid | undefined
   /** The members, as last heard. */
@@ -57,7 +59,7 @@ interface Keeper {
   isBusy: boolean
 }
 
-const messages = [...stateMessages, LocateState] as const
+const messages = [...stateMessages, LocateState, ReportProblems] as const
 const meta = { accepts: messages.map(({ name }) => name) }
 
 const machine = setup({
@@ -69,19 +71,7 @@ const machine = setup({
   actions: { begin: ({ context }) => begin(context.state, context.cx) },
 }).createMachine({
   id: 'replicated-state',
-  context: ({ input: { cx, args } }) => ({
-    cx,
-    state: {
-      settings: settingsOf(args, cx),
-      log: undefined,
-      members: [],
-      server: undefined,
-      attempts: new Set(),
-      belongs: false,
-      why: '',
-      isBusy: false,
-    },
-  }),
+  context: ({ input: { cx, args } }) => ({ cx, state: newKeeper(settingsOf(args, cx), cx) }),
   entry: 'begin',
   initial: 'waiting',
   on: { WAIT: '.waiting', VOTE: '.voting', FORWARD: '.forwarding' },
@@ -100,6 +90,7 @@ const behaviour = statechart<Keeper, typeof messages, ReplicatedStateOptions>({
       ]),
     ),
     LOCATE_STATE: ({ settings }, _body, cx) => cx.reply({ log: LOG_ID, name: settings.name }),
+    REPORT_PROBLEMS: (keeper, { problems }) => keeper.problems.update(problems),
   },
   exited(keeper, { pid: ended, reason }, cx) {
     if (keeper.log === undefined && ended.startsWith(`${LOG_ID}-`)) emptyStore(keeper, cx)
@@ -107,11 +98,26 @@ const behaviour = statechart<Keeper, typeof messages, ReplicatedStateOptions>({
   },
 })
 
+function newKeeper(settings: Settings, cx: Context): Keeper {
+  return {
+    settings,
+    problems: new ProblemReport(settings, cx),
+    log: undefined,
+    members: [],
+    server: undefined,
+    attempts: new Set(),
+    belongs: false,
+    why: '',
+    isBusy: false,
+  }
+}
+
 function begin(keeper: Keeper, cx: Context): void {
   startLog(keeper, cx)
   const { node, variablesMax } = keeper.settings
   cx.spawn(server({ node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax }))
   survey(keeper, cx)
+  keeper.problems.watch()
 }
 
 function startLog(keeper: Keeper, cx: Context): void {
@@ -140,6 +146,8 @@ function survey(keeper: Keeper, cx: Context): void {
     })
     cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
       if (!outcome.ok || outcome.value.is_behind) behind.add(each)
+      else if (each === node && replicas.includes(node))
+        keeper.problems.updateUsage('state-nearly-full', outcome.value.usage ?? 0)
       heard()
     })
   }

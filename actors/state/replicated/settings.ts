@@ -1,6 +1,8 @@
 /** Which nodes hold a replicated state: the ones the scheduler names, or the program's nodes. */
 import { resolve } from 'node:path'
-import { STATE_NODES, STATE_REPLICAS } from '../../../protocol/state.ts'
+import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
+import { PROBLEMS_FILE } from '../../../protocol/work/problems.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 
 export interface ReplicatedStateOptions {
@@ -21,6 +23,10 @@ export interface Settings {
   readonly variablesMax: number | undefined
   readonly node: string
   readonly path: string
+  /** The size of its volume. Infinity if that is unknown. */
+  readonly storageBytes: number
+  /** Where the scheduler looks for its problems. Undefined outside a task. */
+  readonly problemsPath: string | undefined
   /** The nodes that should be members of the log. The first one starts a new log. */
   readonly replicas: readonly string[]
   /** These, and all others that may hold data. */
@@ -40,5 +46,16 @@ export function settingsOf(options: ReplicatedStateOptions, { node, host }: Cont
   const nodes = env[STATE_NODES]?.split(',') ?? replicas
   const { path = 'data/state', variablesMax } = options
   const name = env.MESETA_SERVICE ?? replicas[0]!
-  return { name, variablesMax, node, path: resolve(path), replicas, nodes }
+  const storageBytes = Number(env[STATE_STORAGE_MB]) * mebibyte || Number.POSITIVE_INFINITY
+  const problemsPath = env.MESOS_SANDBOX ? resolve(env.MESOS_SANDBOX, PROBLEMS_FILE) : undefined
+  return {
+    name,
+    variablesMax,
+    node,
+    path: resolve(path),
+    storageBytes,
+    problemsPath,
+    replicas,
+    nodes,
+  }
 }

@@ -3,6 +3,7 @@
  * metrics. A cluster is healthy if it works, and survives as many failures as its size promises.
  */
 import type { Verdict } from '../../../protocol/operator/index.ts'
+import { nodeProblemCodes } from '../../../protocol/work/problems.ts'
 import type { Server } from '../../security/servers/server.ts'
 import { agentProblems } from './agents.ts'
 import { backupProblems } from './backups.ts'
@@ -140,6 +141,7 @@ const ofWork: readonly Code[] = [
   'address-unreachable',
   'route-down',
   'service-down',
+  ...nodeProblemCodes,
 ]
 
 function serverHealth(picture: Picture, server: Server, all: readonly Problem[]): ServerHealth {

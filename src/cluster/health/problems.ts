@@ -1,6 +1,6 @@
 /**
  * What can be wrong with a cluster. docs/operate/troubleshooting.md lists the codes, which never
- * change. test/integration/advice-long.test.ts follows the advice for each.
+ * change. test/integration/advice-long.test.ts follows the advice for those of the cluster itself.
  */
 
 /**
@@ -36,7 +36,14 @@ export const severities = {
   'no-proxy': 'critical',
   'route-down': 'critical',
   'service-down': 'critical',
+  'state-nearly-full': 'warning',
+  'storage-nearly-full': 'warning',
+  'entities-unreadable': 'warning',
+  'entities-set-aside': 'warning',
+  'entities-failing': 'warning',
+  'entities-old-mail': 'warning',
   'backup-overdue': 'warning',
+  'entities-given-up': 'notice',
   'agent-deactivated': 'notice',
   'single-master': 'notice',
   'even-masters': 'notice',

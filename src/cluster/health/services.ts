@@ -4,6 +4,7 @@ import { lacksInstances } from '../../client/service-state.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
+import { reportedProblems } from './reported.ts'
 import { stepsOnAny } from './steps.ts'
 import { tellOperator } from './verdict.ts'
 
@@ -30,6 +31,7 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   })
   yield* about('service-down', down, 'is down', 'are down')
   yield* about('route-down', unserved, 'has a route that is down', 'have routes that are down')
+  yield* services.flatMap(reportedProblems)
   if (without_proxy.length > 0)
     yield problem(
       'no-proxy',

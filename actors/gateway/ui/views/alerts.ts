@@ -1,5 +1,6 @@
 /** Problems that need attention, for the overview. */
 
+import { nodeProblemCodes } from '../../../../protocol/work/problems.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { groupBy } from '../../../../src/base/group-by.ts'
 import { lacksInstances, shownState } from '../../../../src/client/service-state.ts'
@@ -37,6 +38,7 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'no-proxy': '/services',
   'route-down': '/services',
   'service-down': '/services',
+  ...Object.fromEntries(nodeProblemCodes.map((code) => [code, '/services'])),
   'proxy-silent': '/services',
   'bridge-failed': '/agents',
   'names-failed': '/agents',

@@ -12,6 +12,7 @@ import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { shownState } from '../../../client/service-state.ts'
 import { idOf } from '../../../client/task-files.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { reportedProblems } from '../../../cluster/health/reported.ts'
 import { silentAgents } from '../../../cluster/health/work.ts'
 import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
 import { describeService, listInstances, roleSetting } from '../../../submit/client.ts'
@@ -83,6 +84,9 @@ async function renderInfo(
     ['owner', owner ?? '-'],
     ['state', reason === undefined ? state : `${state}: ${reason}`],
     ['instances', `${count} wanted, ${running} running, ${available} available${done}${doubt}`],
+    ...reportedProblems(service).map(
+      ({ cause, next }) => ['problem', `${cause}. ${next}`] as const,
+    ),
     ...scaleFacts(service, described.document as ServiceDocument),
     [
       'version',

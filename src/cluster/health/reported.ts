@@ -1,0 +1,49 @@
+/** Puts into words the problems that the nodes of a service report (protocol/work/problems.ts). */
+import type { ServiceState } from '../../../protocol/work/index.ts'
+import { type NodeProblemCode, nodeProblemCodes } from '../../../protocol/work/problems.ts'
+import { counted } from '../../base/counted.ts'
+import { type Problem, problem } from './problems.ts'
+
+interface Wording {
+  /** Follows "the service NAME". */
+  readonly cause: (value: number) => string
+  readonly next: (service: string) => string
+}
+
+const entities = (count: number) => (count === 1 ? '1 entity' : `${count} entities`)
+const seeEntities = (service: string) => `See "meseta service logs ${service}".`
+
+const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
+  'state-nearly-full': {
+    cause: (percent) => `uses ${percent} % of the variables that its state allows`,
+    next: () =>
+      'Remove entities or variables. Or raise variablesMax in its module, and give its nodes more memory.',
+  },
+  'storage-nearly-full': {
+    cause: (percent) => `uses ${percent} % of its storage for its state`,
+    next: (service) =>
+      `Remove entities or variables. Or apply a larger storage, and then run "meseta service move ${service}".`,
+  },
+  'entities-unreadable': { cause: (count) => `cannot read ${entities(count)}`, next: seeEntities },
+  'entities-set-aside': { cause: (count) => `has set ${entities(count)} aside`, next: seeEntities },
+  'entities-failing': {
+    cause: (count) => `has ${entities(count)} with repeated failures`,
+    next: seeEntities,
+  },
+  'entities-old-mail': {
+    cause: (count) => `has ${entities(count)} with overdue messages`,
+    next: seeEntities,
+  },
+  'entities-given-up': {
+    cause: (count) => `has given up ${counted(count, 'message')} to its entities`,
+    next: seeEntities,
+  },
+}
+
+export function reportedProblems({ name, problems = {} }: ServiceState): Problem[] {
+  return nodeProblemCodes.flatMap((code) => {
+    const value = problems[code]
+    const { cause, next } = wordings[code]
+    return value ? problem(code, name, `the service ${name} ${cause(value)}`, next(name)) : []
+  })
+}
