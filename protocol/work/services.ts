@@ -322,7 +322,7 @@ export const GetRoutes = list(
   {
     /** Of the proxy's host, which may then reach private ports. Ignored if the caller is a user. */
     addresses: Type.Optional(Type.Array(Type.String(), { maxItems: PROXY_ADDRESSES_MAX })),
-    /** The caller serves the routes, or reads them for a program that does. Implied on `workRoutes`. */
+    /** Whether the caller serves the routes, or reads them for a program that does. If absent, it may. Implied on `workRoutes`. */
     for_proxy: Type.Optional(Type.Boolean()),
     /** The proxy's node, and the ports that it could not open. Ignored if the caller is a user. */
     proxy: Type.Optional(

@@ -44,7 +44,7 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
 function addProxy(picture: Picture): string {
   const any = stepsOnAny(picture)
   const add = any ? `${any.onHost('init --proxy')} on ${any.name}` : '"meseta start proxy"'
-  return `Start the host of the proxy. If there is none, run ${add}.`
+  return `Start the host of the proxy. If there is none, run ${add}. A proxy of your own must read the routes every 30 seconds.`
 }
 
 function* about(
