@@ -290,6 +290,8 @@ export interface Store {
    * not be retried.
    */
   commit(operations: readonly StoreOperation[]): Promise<void>
+  /** Tells the store that all keys with `from <= key < to` are deleted for good, so that it frees their space soon. */
+  reclaim?(from: string, to: string): void
   close(): Promise<void>
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../src/adapters/storage/checksummed-store.ts'
 import type { Context, StoreOperation } from '../../../src/runtime/index.ts'
 import { isAlone } from '../members/members.ts'
-import { corruptMarker, removal, takeOperations } from './records.ts'
+import { corruptMarker, reclaimBefore, removal, takeOperations } from './records.ts'
 import { membersOf, type ReplicaState, timing } from './state.ts'
 
 /** Maximum number of truncated records that one commit removes. */
@@ -86,8 +86,9 @@ export function unreadable(state: ReplicaState, cx: Context, cause: Error): void
 
 function flush(state: ReplicaState, cx: Context): void {
   if (state.committing) return
-  const operations = [...takeOperations(state.replica), ...sweep(state)]
-  const { waiting } = state
+  const swept = sweep(state)
+  const operations = [...takeOperations(state.replica), ...swept]
+  const { waiting, first } = state
   state.waiting = []
   if (operations.length === 0) {
     for (const run of waiting) run()
@@ -98,7 +99,10 @@ function flush(state: ReplicaState, cx: Context): void {
   state.marking = false
   cx.cancel('mark')
   cx.job(
-    () => storeOf(state).commit(operations),
+    async () => {
+      await storeOf(state).commit(operations)
+      if (swept.length > 0) reclaimBefore(storeOf(state), first)
+    },
     (outcome) => {
       if (!outcome.ok) {
         const { message } = outcome.error

@@ -11,7 +11,13 @@ import { isAlone } from '../members/members.ts'
 import { endDamaged } from './journal.ts'
 import { waitForForgotten } from './lease-handlers.ts'
 import { PositionChecksums } from './position-checksums.ts'
-import { corruptMarker, identityOf, type Loaded, load as loadStore } from './records.ts'
+import {
+  corruptMarker,
+  identityOf,
+  type Loaded,
+  load as loadStore,
+  reclaimBefore,
+} from './records.ts'
 import { type LogArgs, membersOf, type ReplicaState, timing } from './state.ts'
 
 const REOPEN_ATTEMPTS_MAX = 100
@@ -132,6 +138,8 @@ async function openStore(
     const close = () => void store.close().catch(() => undefined)
     if (signal.aborted) close()
     else signal.addEventListener('abort', close)
+    // An earlier process may have ended before it freed this space.
+    reclaimBefore(store, loaded.value.first)
     return { store, loaded: loaded.value }
   } catch (error) {
     await store.close()

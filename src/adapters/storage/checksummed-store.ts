@@ -149,6 +149,10 @@ export class ChecksummedStore implements Store {
     }
   }
 
+  reclaim(from: string, to: string): void {
+    this.#store.reclaim?.(from, to)
+  }
+
   close(): Promise<void> {
     return this.#store.close()
   }

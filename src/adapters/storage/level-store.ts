@@ -6,6 +6,7 @@ import { type CommitGroup, CommitQueue, reasonOf } from './commit-queue.ts'
 import { diskError, systemDisk } from './disk.ts'
 import { makeDurableDirectory } from './durable-directory.ts'
 import { noteClosed, noteDurable, replaceFiles, requireRoom, requireWhole } from './level-files.ts'
+import { Reclaimer } from './level-reclaimer.ts'
 
 /** How often an open store records how much of it is durable. */
 const noteMs = 1_000
@@ -63,6 +64,8 @@ class LevelStore implements Store {
   readonly #level: Level
   readonly #path: string
   readonly #commits: CommitQueue
+  readonly #reads = new Set<Promise<unknown>>()
+  readonly #reclaimer: Reclaimer
   /** Runs until the next note is due. */
   #noted: NodeJS.Timeout | undefined
   /** Something was written since the last note. */
@@ -71,6 +74,7 @@ class LevelStore implements Store {
   constructor(level: Level, path: string) {
     this.#level = level
     this.#path = path
+    this.#reclaimer = new Reclaimer(level, this.#reads)
     this.#commits = new CommitQueue(path, async (group) => {
       try {
         await write(level, group)
@@ -86,11 +90,15 @@ class LevelStore implements Store {
   }
 
   range(from: string, to: string, limit = -1): Promise<Array<readonly [string, Uint8Array]>> {
-    return this.#read(() => this.#level.iterator({ gte: from, lt: to, limit }).all())
+    return this.#read(async () => this.#level.iterator({ gte: from, lt: to, limit }).all())
   }
 
   commit(operations: readonly StoreOperation[]): Promise<void> {
     return this.#commits.commit(operations)
+  }
+
+  reclaim(from: string, to: string): void {
+    this.#reclaimer.request(from, to)
   }
 
   async close(): Promise<void> {
@@ -116,10 +124,14 @@ class LevelStore implements Store {
 
   async #read<T>(work: () => Promise<T>): Promise<T> {
     this.#commits.requireUsable()
+    const read = work()
+    this.#reads.add(read)
     try {
-      return await work()
+      return await read
     } catch (error) {
       throw levelError(error, this.#path, 'read')
+    } finally {
+      this.#reads.delete(read)
     }
   }
 }
