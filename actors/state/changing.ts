@@ -31,9 +31,9 @@ export function recordOf(
 
 /**
  * Appends a change of variables that have no other one under way, then continues with the requests that wait
- * for them. After a failure, the change may or may not be in the log.
+ * for them. After a failure, the change may or may not be in the log. Returns the size of the entry.
  */
-export function append(state: StateActor, record: Record, cx: Context, then: Operation): void {
+export function append(state: StateActor, record: Record, cx: Context, then: Operation): number {
   const current = inTerm(state)
   const { epoch, writer, changing } = state
   const data = encodeRecord(epoch, record)
@@ -56,4 +56,5 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
     then.run()
     for (const { run } of waiting) run()
   })
+  return data.length
 }

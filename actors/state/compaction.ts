@@ -1,7 +1,7 @@
 /**
  * Keeps the size of the log in proportion to the variables, in positions and in bytes. When most of the log
  * has been overwritten, the variables with the oldest snapshots are written again, and everything before the
- * next oldest one is truncated.
+ * next oldest one is truncated. If requests write faster than that, they are slowed down.
  */
 import { Truncate } from '../../protocol/log.ts'
 import { BATCH_BYTES } from '../../protocol/state.ts'
@@ -10,7 +10,7 @@ import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { APPEND_TIMEOUT_MS, append } from './changing.ts'
 import { pageOf, readValues, sizeOf } from './reading.ts'
-import { inTerm, type Named, type StateActor } from './state.ts'
+import { inTerm, type Named, QUEUE_MAX, type StateActor } from './state.ts'
 
 /** A log is compacted if it has this many positions or bytes, and that many times what its variables need. */
 const LENGTH_MIN = 1_000
@@ -22,10 +22,21 @@ const STEP_LENGTH = 256
 const STEP_BYTES = 4 * mebibyte
 /** One step rewrites at most this many variables, if they can share entries. */
 const STEP_BATCHED = 2_048
+/** Beyond this ratio, requests may write only so many bytes during each step, which moves several times as many. */
+const BEHIND_RATIO = 2.2
+const BEHIND_STEP_BYTES = mebibyte / 2
+
+/** Whether a request must wait for the end of the current step, because compaction is falling behind. */
+export function mustWaitForCompaction({ compacting, catalog }: StateActor): boolean {
+  if (compacting === undefined || compacting.waiting.length >= QUEUE_MAX) return false
+  if (compacting.writtenBytes < BEHIND_STEP_BYTES) return false
+  const isBehind = catalog.bytesBefore(catalog.next) > BYTES_MIN + BEHIND_RATIO * catalog.liveBytes
+  return isBehind || compacting.waiting.length > 0
+}
 
 /** Takes steps of compaction while they are worth it, unless one is under way. */
 export function compactIfNeeded(state: StateActor, cx: Context): void {
-  if (state.isCompacting || state.phase !== 'open') return
+  if (state.compacting || state.phase !== 'open') return
   const { catalog } = state
   const { variables, begin, next } = catalog
   const isLong = next - begin >= Math.max(LENGTH_MIN, LENGTH_RATIO * variables.size)
@@ -40,17 +51,24 @@ export function compactIfNeeded(state: StateActor, cx: Context): void {
   else if (!isWorthIt(needed)) rewriteOldest(state, cx)
 }
 
+/** After a failed step, the next change tries again. */
+function endStep(state: StateActor, outcome: 'done' | 'failed', cx: Context): void {
+  const waiting = state.compacting?.waiting ?? []
+  state.compacting = undefined
+  if (outcome === 'done') compactIfNeeded(state, cx)
+  for (const { run } of waiting) run()
+}
+
 function truncate(state: StateActor, to: number, cx: Context): void {
   const current = inTerm(state)
-  state.isCompacting = true
+  state.compacting = { writtenBytes: 0, waiting: [] }
   const body = { epoch: state.epoch, to }
   cx.ask(state.writer, Truncate, body, { timeoutMs: APPEND_TIMEOUT_MS }, (outcome) => {
     if (!current()) return
-    state.isCompacting = false
     // After a refusal the next change is refused too, and closes the state.
-    if (!outcome.ok) return
+    if (!outcome.ok) return endStep(state, 'failed', cx)
     state.catalog.truncated(to)
-    compactIfNeeded(state, cx)
+    endStep(state, 'done', cx)
   })
 }
 
@@ -63,9 +81,9 @@ function rewriteOldest(state: StateActor, cx: Context): void {
   // The end of that change leads here again.
   if (oldest[0] === undefined || !isUntouched(oldest[0])) return
   const fail = () => {
-    if (current()) state.isCompacting = false
+    if (current()) endStep(state, 'failed', cx)
   }
-  state.isCompacting = true
+  state.compacting = { writtenBytes: 0, waiting: [] }
   readValues(state, oldest, cx, {
     done(values) {
       if (!current()) return
@@ -79,9 +97,7 @@ function rewriteOldest(state: StateActor, cx: Context): void {
         : snapshots.map((snapshot) => ({ type: 'SNAPSHOT', ...snapshot }) as const)
       let left = records.length + 1
       const run = () => {
-        if (--left > 0) return
-        state.isCompacting = false
-        compactIfNeeded(state, cx)
+        if (--left === 0) endStep(state, 'done', cx)
       }
       for (const record of records) append(state, record, cx, { run, fail })
       run()

@@ -2,7 +2,7 @@
 import type { Record } from '../../protocol/state-records.ts'
 import type { Context, ReplyTo } from '../../src/runtime/index.ts'
 import { append } from './changing.ts'
-import { compactIfNeeded } from './compaction.ts'
+import { compactIfNeeded, mustWaitForCompaction } from './compaction.ts'
 import { whenConfirmed } from './confirming.ts'
 import { whenOpen } from './opening.ts'
 import { readValues } from './reading.ts'
@@ -35,6 +35,8 @@ export class Request<Answer> {
     const run = () => {
       const busy = names.find((name) => state.changing.has(name))
       if (busy !== undefined) state.changing.get(busy)?.push({ run, fail: this.fail })
+      else if (mustWaitForCompaction(state))
+        state.compacting?.waiting.push({ run, fail: this.fail })
       else if (cx.monotonic() - state.heardMs <= FRESH_MS) then()
       else {
         const fail = again ? () => this.whenSettled(names, then, false) : this.fail
@@ -70,6 +72,7 @@ export class Request<Answer> {
       this.#cx.answer(this.#held, answer)
       compactIfNeeded(this.#state, this.#cx)
     }
-    append(this.#state, record, this.#cx, { run, fail: this.fail })
+    const bytes = append(this.#state, record, this.#cx, { run, fail: this.fail })
+    if (this.#state.compacting) this.#state.compacting.writtenBytes += bytes
   }
 }

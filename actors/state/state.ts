@@ -46,13 +46,14 @@ export interface StateActor extends StateArgs {
    */
   confirming: Operation[] | undefined
   nextToConfirm: Operation[]
-  isCompacting: boolean
+  /** The step of compaction under way: the bytes that requests have written since it began, and those that wait for its end. */
+  compacting: { writtenBytes: number; readonly waiting: Operation[] } | undefined
   /** Monotonic time at which a quorum last confirmed that no other node writes. */
   heardMs: number
 }
 
 /** Maximum number of waiting requests. */
-const QUEUE_MAX = 10_000
+export const QUEUE_MAX = 10_000
 
 export function newState(args: StateArgs): StateActor {
   return {
@@ -69,7 +70,7 @@ export function newState(args: StateArgs): StateActor {
     queue: [],
     confirming: undefined,
     nextToConfirm: [],
-    isCompacting: false,
+    compacting: undefined,
     heardMs: 0,
   }
 }
@@ -99,11 +100,17 @@ export function inTerm(state: StateActor): () => boolean {
 export function close(state: StateActor, error: Failure, cx: Context): void {
   const waiting = [...state.queue, ...(state.confirming ?? []), ...state.nextToConfirm]
   for (const operations of new Set(state.changing.values())) waiting.push(...operations)
+  waiting.push(...(state.compacting?.waiting ?? []))
   state.term++
   state.phase = 'idle'
   for (const each of [state.changing, state.readers, state.snapshots]) each.clear()
   if (!state.follows) state.catalog = new Catalog()
-  Object.assign(state, { queue: [], confirming: undefined, nextToConfirm: [], isCompacting: false })
+  Object.assign(state, {
+    queue: [],
+    confirming: undefined,
+    nextToConfirm: [],
+    compacting: undefined,
+  })
   for (const { fail } of waiting) fail(error)
   cx.log('info', 'closed the state', { why: error.message })
 }

@@ -1,6 +1,6 @@
 /** Requests to a state for several variables at once, their compaction, and a state that reads along. */
 import { state } from '../../actors/state/index.ts'
-import { Read } from '../../protocol/log.ts'
+import { Positions, Read } from '../../protocol/log.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import {
   CommitVariables,
@@ -11,7 +11,7 @@ import {
 } from '../../protocol/state.ts'
 import { decodeRecord } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
-import { pid } from '../../src/runtime/index.ts'
+import { type Context, pid } from '../../src/runtime/index.ts'
 import { bytes, type Cluster, cluster, numbered, text } from '../support/log-cluster.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -207,6 +207,29 @@ test('compaction keeps the values and versions of batches, and what they have re
   const { begin, end } = await c.positions('a')
   assert.ok(begin > written && end - begin < 50, `from ${begin} to ${end}`)
   assert.equal(await (await restart(c)).ask(FetchVariables, { names }), before)
+  await c.w.stop()
+})
+
+test('the log stays in proportion to the variables while many requests overwrite a few of them', async () => {
+  const c = await states(1)
+  const a = await client(c)
+  const value = new Uint8Array(mebibyte / 2)
+  for (const name of numbered(32)) await a.set([name], value)
+  const probe = await c.probe('a')
+  let longest = 0
+  let finished = 0
+  const overwrite = (name: string, times: number, cx: Context) =>
+    cx.ask(pid('state', 'a'), CommitVariables, { store: [{ name, value }] }, {}, (stored) =>
+      cx.ask(pid('log', 'a'), Positions, {}, {}, (log) => {
+        assert.ok(stored.ok && log.ok)
+        longest = Math.max(longest, log.value.end - log.value.begin)
+        if (times > 1) overwrite(name, times - 1, cx)
+        else finished++
+      }),
+    )
+  await probe.turn((cx) => numbered(12).map((name) => overwrite(name, 14, cx)))
+  await c.w.until(() => finished === 12)
+  assert.ok(longest < 4 * 32, `${longest} entries`)
   await c.w.stop()
 })
 
