@@ -37,14 +37,14 @@ export { type LogOptions, logOptions, logSettings } from './settings.ts'
  * @throws MesetaError USAGE if the replicas or the quorum are wrong
  */
 export function log(options: LogOptions): ChildSpec {
-  const { path, node, id = 'log', autoInitialize = true, leaseMs = 0 } = options
+  const { path, node, id = 'log', autoInitialize = true, leaseMs = 0, lingerMs = 0 } = options
   const configured = options.join ? noMembers : ensembleOf(options.replicas, options.quorum)
   if (!options.join && !configured.replicas.includes(node)) {
     const names = configured.replicas.join(', ')
     const problem = `log: replicas: this node, ${node}, is not in the list ${names}`
     throw new MesetaError('USAGE', { problem })
   }
-  const args: LogArgs = { id, node, path, configured, autoInitialize, leaseMs }
+  const args: LogArgs = { id, node, path, configured, autoInitialize, leaseMs, lingerMs }
   const parts = supervisor(`${id}-supervisor`, [replica(args), writer(args)], {
     // Neither needs the other's state, because a writer notices the loss of its replica by missing
     // answers.

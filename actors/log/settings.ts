@@ -64,4 +64,6 @@ export interface LogOptions {
    * becomes the writer.
    */
   readonly leaseMs?: number
+  /** How long the writer may delay messages that no append waits for, in order to send several together. Default 0. */
+  readonly lingerMs?: number
 }

@@ -58,6 +58,7 @@ export interface LogArgs {
   readonly autoInitialize: boolean
   /** The longest lease that is granted, ms; 0 = no leases. */
   readonly leaseMs: number
+  readonly lingerMs: number
 }
 
 /** A request that waits until all positions up to `to` are learned. */

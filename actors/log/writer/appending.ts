@@ -57,7 +57,7 @@ function pump(state: WriterState, cx: Context): void {
 }
 
 export function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
-  const { coordinator, args } = state
+  const { coordinator, args, outbox } = state
   const { proposal, ensemble } = coordinator
   const { tally } = batch
   // Frozen, so that the same value goes to all replicas without a copy.
@@ -70,6 +70,7 @@ export function send(state: WriterState, cx: Context, batch: coordinators.Batch)
   cx.after(deadlineOf(batch), timing.writeMs, () => {
     if (open() && !batch.chosen) stepDown(state, cx, 'no quorum of replicas answered in time')
   })
+  const accepted: string[] = []
   const write = (node: string) => {
     const options = { timeoutMs: timing.requestMs }
     cx.ask(replicaOf(args, node), WriteRequest, request, options, (outcome) => {
@@ -84,13 +85,22 @@ export function send(state: WriterState, cx: Context, batch: coordinators.Batch)
         })
         return
       }
+      if (vote.type === 'ACCEPT' && accepted.push(node) === ensemble.quorum)
+        state.fastest = [...accepted]
       const progress = coordinators.onWrite(coordinator, batch, node, vote)
       if (progress.type === 'CHOSEN') chosen(state, cx, progress.from, progress.to)
       else if (progress.type === 'LOST') stepDown(state, cx, whyLost(progress.promised))
       if (batch.chosen) cx.cancel(deadlineOf(batch))
     })
   }
-  for (const node of ensemble.replicas) write(node)
+  // While appends come one by one in quick succession, only the fastest quorum gets each at once. If one of those
+  // replicas fails or slows down, another one answers first and takes its place.
+  const isAlone = coordinator.batches.length === 1
+  for (const node of ensemble.replicas) {
+    const mayWait = isAlone && outbox.has(node) && !state.fastest.includes(node)
+    if (mayWait) outbox.soon(node, cx, () => write(node))
+    else outbox.now(node, () => write(node))
+  }
 }
 
 /**
@@ -102,7 +112,8 @@ function chosen(state: WriterState, cx: Context, from: number, to: number): void
   const { proposal, first } = coordinator
   for (const node of coordinator.ensemble.replicas) {
     // Covers everything since the election, which makes up for lost messages.
-    cx.send(replicaOf(args, node), Chosen, { proposal, from: first, to })
+    const announce = () => cx.send(replicaOf(args, node), Chosen, { proposal, from: first, to })
+    state.outbox.soon(node, cx, announce)
   }
   for (let position = from; position <= to; position++) {
     const pending = state.held.get(position)

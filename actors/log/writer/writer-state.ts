@@ -4,6 +4,7 @@ import { type Body, Demoted, type Lease, Release, type Votes } from '../../../pr
 import type { Context, Pid, ReplyTo } from '../../../src/runtime/index.ts'
 import { type LogArgs, replicaOf } from '../replica/state.ts'
 import * as coordinators from './coordinator.ts'
+import { Outbox } from './outbox.ts'
 
 /** A request that waits for an append. */
 interface Pending {
@@ -31,6 +32,9 @@ export interface WriterState {
   /** Requests by the position that they wait for. */
   readonly held: Map<number, Pending>
   pendingBytes: number
+  readonly outbox: Outbox
+  /** The quorum that was first to accept the latest batch. */
+  fastest: readonly string[]
   /** How far the replicas have voted, according to their answers to this writer. */
   votes: Votes
   /** A notification to the replicas is scheduled. */
@@ -53,6 +57,8 @@ export function newWriter(args: LogArgs): WriterState {
     queue: [],
     held: new Map(),
     pendingBytes: 0,
+    outbox: new Outbox(args),
+    fastest: [],
     votes: {},
     telling: false,
     owesLease: false,

@@ -42,6 +42,8 @@ const SURVEY_MS = 1000
 const HURRIED_MS = 250
 const REPORT_MS = 2000
 const CHANGE_MS = 20_000
+/** All requests go to the writer's node, so the other replicas may be this far behind. */
+const LINGER_MS = 20
 
 interface Keeper {
   readonly settings: Settings
@@ -123,7 +125,7 @@ function begin(keeper: Keeper, cx: Context): void {
 function startLog(keeper: Keeper, cx: Context): void {
   const { node, path, replicas } = keeper.settings
   const first = { replicas: [node], join: node !== replicas[0], autoInitialize: false }
-  keeper.log = cx.spawn(log({ id: LOG_ID, node, path, ...first }))
+  keeper.log = cx.spawn(log({ id: LOG_ID, node, path, lingerMs: LINGER_MS, ...first }))
 }
 
 function survey(keeper: Keeper, cx: Context): void {
