@@ -2,6 +2,8 @@
  * Entities with a state of 1 KB that changes whole, on three replicas, with 256 requests in flight.
  *
  *     rates   turns/s of 10,000 entities and of one, beside bare writes to a State of three nodes
+ *     peer    turns/s with 256 requests in flight and with one, beside XState on PostgreSQL if that is installed
+ *     disk    the largest replica while 200 MB of entities are rewritten twenty times, and then only a tenth of them
  *     http    the same behind an HTTP front on each node, beside Restate if RESTATE names a project that has it
  *     scale   memory with 200,000 entities, and the pause after the kill of each node
  *
@@ -10,23 +12,26 @@
  * BASELINE names the `dist/src/cli/main.js` of another release, whose State then takes the bare writes.
  */
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { networkInterfaces } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { connect as connectNats } from 'nats'
 import { DescribeHost } from '../protocol/entities.ts'
 import { LocateState, StoreVariable } from '../protocol/state.ts'
 import { systemPorts } from '../src/adapters/index.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { connectNotes, keepPutting, type Put } from '../src/bench/entities.ts'
 import { entitiesModule } from '../src/bench/hosts.ts'
-import { ownUsage, Processes, usageOf } from '../src/bench/processes.ts'
+import { Processes, usageOf } from '../src/bench/processes.ts'
 import { connectActors } from '../src/framework/asking.ts'
 import { freePort } from '../src/host/up/occupied.ts'
 import { installedFile } from '../src/installed.ts'
 import { pid } from '../src/runtime/index.ts'
+import { postgresPrograms, withPostgres } from './support/postgres.ts'
 import { startRestate } from './support/restate.ts'
 import { inWindows, median, percentile } from './support/statistics.ts'
 
@@ -88,7 +93,7 @@ async function startNodes(processes: Processes, module: string, program: string)
   }
   const running = await Promise.all(names.map((_, index) => start(index)))
   const pids = () => [broker, ...running].map((each) => each.pid)
-  return { url: broker.url, ports, running, start, pids }
+  return { url: broker.url, ports, directories, running, start, pids }
 }
 
 async function connect(url: string) {
@@ -108,23 +113,26 @@ async function measure(
   name: string,
   put: Put,
   entities: number,
-  pids: number[],
-  ready?: () => Promise<unknown>,
+  pids: () => number[],
+  { ready, in_flight = 256 }: { ready?: () => Promise<unknown>; in_flight?: number } = {},
 ) {
-  const load = keepPutting(put, { entities, bytes: 1024, in_flight: 256 }, fail)
+  const load = keepPutting(put, { entities, bytes: 1024, in_flight }, fail)
   await ready?.()
   // The compiler needs many requests. Restate would take minutes for them.
+  const warmUpCount = in_flight === 1 ? 5000 : Math.max(8 * entities, 5000)
   for (
     const untilMs = performance.now() + warmUpMs;
-    load.count() < Math.max(8 * entities, 5000) && performance.now() < untilMs;
+    load.count() < warmUpCount && performance.now() < untilMs;
   )
     await pause(100)
-  const cpuMs = () => pids.reduce((sum, each) => sum + usageOf(each).cpuMs, ownUsage().cpuMs)
-  const [cpuBefore, first] = [cpuMs(), load.count()]
+  const cpuBefore = new Map([process.pid, ...pids()].map((each) => [each, usageOf(each).cpuMs]))
+  const first = load.count()
   load.latenciesMs?.splice(0)
   const perSecond = median(await inWindows(windows, load.count))
   const [p50, p99] = [50, 99].map((percent) => percentile(load.latenciesMs ?? [], percent))
-  const cpuEach = ((cpuMs() - cpuBefore) * 1000) / (load.count() - first)
+  // An idle connection to PostgreSQL may have ended, and its process with it.
+  const cpuMs = [...cpuBefore].reduce((sum, [each, ms]) => sum + (usageOf(each).cpuMs - ms || 0), 0)
+  const cpuEach = (cpuMs * 1000) / (load.count() - first)
   figures[name] = { per_second: perSecond, p50_ms: p50!, p99_ms: p99!, cpu_us_each: cpuEach }
   await load.stop()
 }
@@ -134,8 +142,8 @@ const allHosting = (url: string) => () => Promise.all(names.map((name) => untilH
 async function rates(): Promise<void> {
   await withNodes(entitiesModule, async ({ url, pids }) => {
     const { put, close } = await connectNotes(url)
-    await measure('entities', put, many, pids(), allHosting(url))
-    await measure('one entity', put, 1, pids())
+    await measure('entities', put, many, pids, { ready: allHosting(url) })
+    await measure('one entity', put, 1, pids)
     await close()
   })
   const bare = async ({ url, pids }: { url: string; pids: () => number[] }) => {
@@ -156,10 +164,75 @@ async function rates(): Promise<void> {
       ))
     )
       await pause(200)
-    await measure(BASELINE ? 'bare writes of BASELINE' : 'bare writes', put, many, pids())
+    await measure(BASELINE ? 'bare writes of BASELINE' : 'bare writes', put, many, pids)
     await actors.close()
   }
   await withNodes('state', bare, BASELINE)
+}
+
+async function peer(): Promise<void> {
+  await withNodes(entitiesModule, async ({ url, pids }) => {
+    const { put, close } = await connectNotes(url)
+    await measure('entities, 256 in flight', put, many, pids, { ready: allHosting(url) })
+    await measure('entities, 1 in flight', put, many, pids, { in_flight: 1 })
+    figures['entities, 1 in flight']!.messages_each = await messagesEach(url, put)
+    await close()
+  })
+  const programs = postgresPrograms()
+  if (programs === undefined) return
+  await withPostgres(programs, many, async ({ put, pids }) => {
+    for (const in_flight of [256, 1]) {
+      const name = `PostgreSQL, ${in_flight} in flight`
+      await measure(name, put, many, pids, { in_flight })
+      const ours = figures[`entities, ${in_flight} in flight`]!
+      ours.ratio = ours.per_second! / figures[name]!.per_second!
+    }
+  })
+}
+
+/** How many messages pass the broker for each turn, with one in flight. */
+async function messagesEach(url: string, put: Put): Promise<number> {
+  const turns = quick ? 50 : 1000
+  const connection = await connectNats({ servers: url })
+  const all = connection.subscribe('>', { callback() {} })
+  await connection.flush()
+  for (let id = 0; id < turns; id++) await put(String(id), String(id).padEnd(1024))
+  await connection.flush()
+  await connection.close()
+  return all.getReceived() / turns
+}
+
+async function disk(): Promise<void> {
+  const bytes = 50_000
+  const entities = quick ? 100 : 4000
+  await withNodes(entitiesModule, async ({ url, directories }) => {
+    const { put, close } = await connectNotes(url)
+    const rewrite = async (name: string, changing: number, turns: number) => {
+      const beginMs = performance.now()
+      const load = keepPutting(put, { entities: changing, bytes, in_flight: 64 }, fail)
+      let peak = 0
+      while (load.count() < turns) {
+        await pause(100)
+        peak = Math.max(peak, ...directories.map(directoryBytes))
+      }
+      await load.stop()
+      figures[name] = {
+        data_mb: (entities * bytes) / 1e6,
+        peak_mb: peak / 1e6,
+        ratio: peak / (entities * bytes),
+        seconds: (performance.now() - beginMs) / 1000,
+      }
+    }
+    await rewrite('disk, all entities change', entities, 21 * entities)
+    // Compaction now has to move the other entities.
+    await rewrite('disk, a tenth of them change', entities / 10, 3 * entities)
+    await close()
+  })
+}
+
+function directoryBytes(path: string): number {
+  const sizeOf = (name: string) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0
+  return readdirSync(path).reduce((sum, name) => sum + sizeOf(name), 0)
 }
 
 /** Goes round the fronts, with one connection for each request in flight. */
@@ -185,8 +258,8 @@ async function http(): Promise<void> {
   await withNodes(
     installedFile('benchmarks/support/entities-front'),
     async ({ url, ports, pids }) => {
-      await measure('HTTP', overHttp(ports), many, pids(), allHosting(url))
-      await measure('HTTP, one entity', overHttp(ports), 1, pids())
+      await measure('HTTP', overHttp(ports), many, pids, { ready: allHosting(url) })
+      await measure('HTTP, one entity', overHttp(ports), 1, pids)
     },
   )
   if (RESTATE === undefined) return
@@ -199,8 +272,8 @@ async function http(): Promise<void> {
       () => id++,
       () => pause(200),
     )
-  await measure('Restate', put, many, pids)
-  await measure('Restate, one object', put, 1, pids)
+  await measure('Restate', put, many, () => pids)
+  await measure('Restate, one object', put, 1, () => pids)
   stop()
   await processes.close()
 }
@@ -260,13 +333,14 @@ async function scale(): Promise<void> {
   })
 }
 
-for (const [name, run] of Object.entries({ rates, http, scale }))
+for (const [name, run] of Object.entries({ rates, peer, disk, http, scale }))
   if ((only ?? name) === name) await run()
 
 if (json) process.stdout.write(`${JSON.stringify(figures, null, 2)}\n`)
 else {
   const table = new Table({ style: { head: [], border: [] } })
-  const text = ([unit, value]: [string, number]) => `${unit} ${value.toFixed(value < 100 ? 1 : 0)}`
+  const text = ([unit, value]: [string, number]) =>
+    `${unit} ${value.toFixed(value < 10 ? 2 : value < 100 ? 1 : 0)}`
   for (const [name, own] of Object.entries(figures))
     table.push([name, Object.entries(own).map(text).join(', ')])
   process.stdout.write(`${table}\n`)

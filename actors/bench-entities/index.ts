@@ -12,21 +12,23 @@ export const Put = message(
   Type.Integer(),
 )
 
+export const noteMachine = createMachine({
+  context: { text: '', changes: 0 },
+  on: {
+    PUT: {
+      actions: assign(({ context, event }) => ({
+        text: event.body.text,
+        changes: context.changes + 1,
+      })),
+    },
+  },
+})
+
 export const Note = entity({
   label: 'note',
   messages: [Put],
   answer: ({ context }) => context.changes,
-  machine: createMachine({
-    context: { text: '', changes: 0 },
-    on: {
-      PUT: {
-        actions: assign(({ context, event }) => ({
-          text: event.body.text,
-          changes: context.changes + 1,
-        })),
-      },
-    },
-  }),
+  machine: noteMachine,
 })
 
 export async function connect(ports: Ports) {
