@@ -15,12 +15,12 @@ import { renderSummary } from './report.ts'
 
 const test = suite('campaign')
 
-const options = { minutes: undefined, hours: undefined, calm: false, storm: false }
+const options = { world: 'small' }
 
 test('processes share the seeds, and the summary has the figures', {
   timeoutMs: 120_000,
 }, async () => {
-  const { summary, code } = await campaign({ ...options, from: 3, seeds: 3, until: 30, jobs: 2 })
+  const { summary, code } = await campaign({ ...options, from: 3, seeds: 3, until: 10, jobs: 2 })
   assert.is(code, 0)
   const { runs, failed, events, chaos, ...figures } = summary.toJSON()
   assert.is(runs, 3)
@@ -35,8 +35,7 @@ test('processes share the seeds, and the summary has the figures', {
 test('a campaign ends after the given number of cluster hours', {
   timeoutMs: 120_000,
 }, async () => {
-  // A small cluster, which runs to its end.
-  const one = { ...options, from: 193, seeds: undefined, jobs: 1 }
+  const one = { ...options, from: 3, until: 5, jobs: 1 }
   const { summary } = await campaign({ ...one, hours: 0.001 })
   assert.is(summary.toJSON().runs, 1)
   assert.ok(summary.simulatedHours > 0.001)
@@ -64,7 +63,7 @@ test('an interrupted campaign reports finished work, and does not count the rest
   assert.match(renderSummary(summary), /^interrupted/)
 })
 
-for (const args of [['--calm', '--hours', '100', '--jobs', '2'], ['--mutants']]) {
+for (const args of [['--world', 'calm', '--hours', '100', '--jobs', '2'], ['--mutants']]) {
   for (const signal of interruptions) {
     test(`${signal} ends simulate ${args.join(' ')} with all its processes, and it reports finished work`, {
       timeoutMs: 120_000,
@@ -92,7 +91,7 @@ for (const args of [['--calm', '--hours', '100', '--jobs', '2'], ['--mutants']])
 function simulates(pid: number): boolean {
   // The process may have ended in the meantime.
   const { stdout } = spawnSync('ps', ['-o', 'args=', '-p', String(pid)], { encoding: 'utf8' })
-  return /(runner|hunter)\.m?[jt]s/.test(stdout)
+  return /simulator\.mjs/.test(stdout)
 }
 
 test('memory that a process keeps for each cluster shows in its live heap', () => {

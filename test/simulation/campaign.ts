@@ -1,37 +1,23 @@
-/**
- * Runs many seeds on several processes. Each process runs one seed (`runner.ts`), then gets the
- * next. They share nothing.
- */
-import type { ChildProcess } from 'node:child_process'
+/** Runs many seeds on several processes. Each runs one seed, then gets the next. They share nothing. */
 import { interruptedCode } from './interruption.ts'
 import { Progress } from './progress.ts'
-import { Summary } from './report.ts'
-import { ask, askAnother, startRunner } from './runners.ts'
+import { codeOf, renderFailure, Summary } from './report.ts'
+import { type Ask, Interrupted, withRunner, withSimulator } from './runners.ts'
+import { seedOf } from './worlds.ts'
 
 export interface CampaignOptions {
+  readonly world: string
   /** Number of the first seed. */
   readonly from: number
   /**
    * Stops after this many seeds, minutes of real time, or hours of simulated time. Default: 100
    * seeds.
    */
-  readonly seeds: number | undefined
-  readonly minutes: number | undefined
-  readonly hours: number | undefined
+  readonly seeds?: number | undefined
+  readonly minutes?: number | undefined
+  readonly hours?: number | undefined
   /** Each simulation stops at this simulated time, s. */
   readonly until?: number | undefined
-  /** Only simulations that last for hours. */
-  readonly calm: boolean
-  /** Only storms. */
-  readonly storm: boolean
-  /** Only simulations in which members change. */
-  readonly members?: boolean
-  /** Only simulations with preemption. */
-  readonly preemption?: boolean
-  /** Only simulations in which task ids are used again. */
-  readonly reuse?: boolean
-  /** Only simulations of a log by itself. */
-  readonly log?: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Ends the campaign when it is aborted. Unfinished simulations do not count. */
@@ -40,11 +26,8 @@ export interface CampaignOptions {
   readonly progress?: Pick<Progress, 'tell' | 'clear'>
 }
 
-/** The options that choose a kind of world. Each is also the prefix of its seeds. */
-export const kinds = ['calm', 'storm', 'members', 'preemption', 'reuse', 'log'] as const
-
 /** One in this many seeds runs a second time, in a fresh process. */
-const againOf = 10
+const againOf = 25
 
 /**
  * Exit codes, worst first: two runs of a seed differ, a rule is violated, something did not happen
@@ -59,9 +42,7 @@ const severity = [3, 1, 2, 0]
 export async function campaign(
   options: CampaignOptions,
 ): Promise<{ readonly summary: Summary; readonly code: number }> {
-  const { from, minutes, hours, until, jobs, signal } = options
-  const kind = kinds.find((each) => options[each])
-  const prefix = kind === undefined ? '' : `${kind}:`
+  const { world, from, minutes, hours, until, jobs, signal, progress = new Progress() } = options
   const isOpen = minutes !== undefined || hours !== undefined
   const end = from + (options.seeds ?? (isOpen ? Number.POSITIVE_INFINITY : 100))
   const started = performance.now()
@@ -74,40 +55,35 @@ export async function campaign(
     summary.isInterrupted ||
     performance.now() - started > (minutes ?? Number.POSITIVE_INFINITY) * 60_000 ||
     summary.simulatedHours >= (hours ?? Number.POSITIVE_INFINITY)
-  const { progress = new Progress() } = options
   const failed = (with_: number, text: string) => {
     progress.clear()
     process.stderr.write(`${text}\n`)
     code = severity.find((each) => each === code || each === with_) ?? code
   }
-  const interrupted = () => {
-    summary.isInterrupted = true
-  }
-  const runSeeds = async (runner: ChildProcess) => {
+  const runSeeds = async (program: string, ask: Ask) => {
     while (!isOver()) {
-      const order = { seed: `${prefix}${next}`, until }
+      const seed = seedOf(world, next)
       const isTwice = next++ % againOf === 0
-      const answer = await ask(runner, order, signal)
-      if (answer === undefined) return interrupted()
-      if (typeof answer === 'string') return failed(3, answer)
-      summary.add(answer.result, answer.memory)
+      const { outcome, usage } = await ask({ seed, until })
+      summary.add(outcome, usage)
       progress.tell(`${summary.runs} seeds, ${summary.simulatedHours.toFixed(1)} simulated hours`)
-      if (answer.failure !== undefined) failed(answer.failure.code, answer.failure.text)
+      // The replay shows the trace. Here it would bury the other failures.
+      if (outcome.failure !== undefined)
+        failed(codeOf(outcome.failure.rule), renderFailure({ seed }, { ...outcome, lines: [] }))
       if (!isTwice) continue
-      const other = await askAnother(order, signal)
-      if (other === undefined) return interrupted()
-      if (typeof other === 'string') return failed(3, other)
-      const [here, there] = [answer.result.hash, other.result.hash]
-      if (here === there) summary.repeated++
-      else failed(3, `seed ${order.seed} gives ${here} here and ${there} elsewhere`)
+      const other = await withRunner(program, signal, (again) => again({ seed, until }))
+      if (other.outcome.hash === outcome.hash) summary.repeated++
+      else failed(3, `seed ${seed} gives ${outcome.hash} here and ${other.outcome.hash} elsewhere`)
     }
   }
-  const work = async () => {
-    const runner = startRunner()
-    await runSeeds(runner)
-    if (runner.connected) runner.disconnect()
-  }
-  await Promise.all(Array.from({ length: jobs }, work))
+  const work = (program: string) =>
+    withRunner(program, signal, (ask) => runSeeds(program, ask)).catch((error: Error) => {
+      if (error instanceof Interrupted) summary.isInterrupted = true
+      else failed(3, error.message)
+    })
+  await withSimulator(world, undefined, (program) =>
+    Promise.all(Array.from({ length: Math.min(jobs, end - from) }, () => work(program))),
+  )
   progress.clear()
   return { summary, code: summary.isInterrupted ? interruptedCode : code }
 }

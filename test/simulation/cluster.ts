@@ -18,7 +18,7 @@ import { WholeOffers } from './compact-rules.ts'
 import { type ExecutorManners, type ExecutorOptions, SimulatedExecutor } from './executor.ts'
 import { mannersVariable } from './executors.ts'
 import { History, Violation } from './history.ts'
-import { SimulatedHost } from './host.ts'
+import { type HostOptions, SimulatedHost } from './host.ts'
 import { InstanceHistory } from './instance-rules.ts'
 import { changersHost, MemberChanges } from './member-changes.ts'
 import { News } from './news.ts'
@@ -34,6 +34,11 @@ import { Framework, scriptVariable, taskVariable } from './workload.ts'
 /** The stacks of errors that no fault justifies. */
 const programmingError = /^(Type|Reference|Range)Error/
 
+type OwnOptions = Pick<
+  HostOptions,
+  'program' | 'supervision' | 'connections' | 'offsetMs' | 'speed'
+>
+
 export interface Cluster {
   readonly plan: Plan
   readonly clock: VirtualClock
@@ -41,6 +46,7 @@ export interface Cluster {
   readonly air: Air
   readonly trace: Trace
   readonly history: History
+  readonly offers: WholeOffers
   readonly registers: Registers
   readonly operators: Operators
   readonly members: MemberChanges
@@ -52,6 +58,8 @@ export interface Cluster {
   }>
   /** All hosts by name. */
   readonly hosts: ReadonlyMap<string, SimulatedHost>
+  /** Adds a host that the plan does not name. The caller starts it. */
+  addHost(name: string, options: OwnOptions): SimulatedHost
   /** How often each situation occurred. */
   readonly situations: Map<string, number>
   mark(situation: string): void
@@ -59,6 +67,8 @@ export interface Cluster {
   onLife(begun: (host: SimulatedHost) => void): void
   /** The first violation that was found where nobody could catch it. */
   trouble: Error | undefined
+  /** Runs a function that may find a violation where nobody could catch it. */
+  reporting(run: () => void): void
   /** Starts to disturb messages and disks as the plan's weather says. */
   disturb(): void
   /** Ends all disturbances and partitions. */
@@ -109,13 +119,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
   }
   const frameworks: Array<{ host: SimulatedHost; framework: Framework }> = []
 
-  function addHost(
-    name: string,
-    more: Pick<
-      ConstructorParameters<typeof SimulatedHost>[0],
-      'program' | 'supervision' | 'connections' | 'offsetMs' | 'speed'
-    >,
-  ): SimulatedHost {
+  function addHost(name: string, more: OwnOptions): SimulatedHost {
     const disk = stream(plan.seed, 'disk', name)
     const { program } = more
     const host = new SimulatedHost({
@@ -160,8 +164,8 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     }
   }
 
-  function agentHost({ name, cpus, mem, offsetMs, speed }: AgentPlan): SimulatedHost {
-    const resources = `cpus:${cpus};mem:${mem};disk:10000;ports:[31000-31009]`
+  function agentHost({ name, cpus, mem, gpus, offsetMs, speed }: AgentPlan): SimulatedHost {
+    const resources = `cpus:${cpus};mem:${mem};disk:10000;ports:[31000-31009]${gpus ? `;gpus:${gpus}` : ''}`
     const host = addHost(name, {
       offsetMs,
       speed,
@@ -236,7 +240,6 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
   const report = (error: unknown) => {
     self.trouble ??= error as Error
   }
-  /** Runs a function that may find a violation where nobody could catch it. */
   const reporting = (run: () => void) => {
     try {
       run()
@@ -268,6 +271,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
           ...logs,
           lease_ms: plan.leaseMs,
           allocation_interval_ms: plan.allocationMs,
+          exclusive_offers: plan.exclusiveOffers ?? false,
           ...(plan.preemption && {
             preemption: plan.preemption.mode,
             preemption_grace_ms: plan.preemption.graceMs,
@@ -321,6 +325,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     air,
     trace: happened,
     history,
+    offers,
     registers,
     operators,
     members,
@@ -328,6 +333,8 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
     agents,
     frameworks,
     hosts,
+    addHost,
+    reporting,
     situations,
     mark,
     onLife(begun) {

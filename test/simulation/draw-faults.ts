@@ -73,13 +73,14 @@ export function drawFaults(
   hosts: Hosts,
   victims: readonly string[],
   { chaosMs, pace }: Pick<Plan, 'chaosMs' | 'pace'>,
+  faultMs: readonly number[] = rhythms[pace].meanMs,
 ): Fault[] {
   const offOf = pace === 'storm' ? 10 : 3
   const kinds = [...hostFaults, ...networkFaults].filter(
     (kind) => draw.int(offOf) > 0 || (pace === 'storm' && frequent.has(kind)),
   )
   const rhythm = rhythms[pace]
-  const meanMs = pick(draw, rhythm.meanMs)
+  const meanMs = pick(draw, faultMs)
   const atServers = drawServers(draw, hosts)
   const faults: Fault[] = []
   if (kinds.length === 0) return faults

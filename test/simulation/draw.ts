@@ -26,6 +26,8 @@ import {
  */
 export const calmSeed = 'calm:'
 const calmOf = 50
+/** Seeds with this prefix draw few hosts and frequent faults, because healthy hosts cost the most time. */
+export const smallSeed = 'small:'
 /** Seeds with this prefix draw ten minutes with many more faults and much more work. */
 export const stormSeed = 'storm:'
 /** Seeds with this prefix draw a simulation in which members change. So does one in this many others. */
@@ -43,6 +45,8 @@ interface Kind {
   readonly chaosMs: readonly [least: number, most: number]
   readonly masters: readonly number[]
   readonly changesMembers?: boolean
+  /** Mean times between two faults, ms. Default: those of the pace. */
+  readonly faultMs?: readonly number[]
   /** Minimum, and the range above it. */
   readonly agents: readonly [least: number, more: readonly number[]]
   readonly frameworks: readonly [least: number, more: readonly number[]]
@@ -60,6 +64,14 @@ const brisk: Kind = {
   frameworks: [1, [3, 4, 6]],
   leaseMs: [1000, 2000, 3000],
   allocationMs: [200, 500, 1000],
+}
+const small: Kind = {
+  ...brisk,
+  chaosMs: [60_000, 120_000],
+  faultMs: [1000, 2000, 3000],
+  masters: [1, 3, 3],
+  agents: [1, [2]],
+  frameworks: [1, [2]],
 }
 const storm: Kind = {
   ...brisk,
@@ -102,6 +114,7 @@ const roles = ['*', 'web', 'db']
 /** Draws everything that a seed decides before the run begins. */
 export function drawPlan(seed: string): Plan {
   if (seed.startsWith(calmSeed)) return drawWorld(seed, calm)
+  if (seed.startsWith(smallSeed)) return drawWorld(seed, small)
   if (seed.startsWith(stormSeed)) return drawWorld(seed, storm)
   if (seed.startsWith(membersSeed)) return drawWorld(seed, changing)
   if (seed.startsWith(preemptionSeed)) return withPreemption(drawWorld(seed, contested))
@@ -143,7 +156,7 @@ function drawWorld(seed: string, kind: Kind): Plan {
   const world = { masters, agents, frameworks }
   const members = kind.changesMembers ? drawMembership(seed, masters, chaosMs) : undefined
   const victims = members?.victims ?? drawVictims(stream(seed, 'atlas'), masters)
-  const faults = drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace })
+  const faults = drawFaults(stream(seed, 'faults'), world, victims, { chaosMs, pace }, kind.faultMs)
   return {
     seed,
     pace,
@@ -152,6 +165,7 @@ function drawWorld(seed: string, kind: Kind): Plan {
     leaseMs: pick(draw, kind.leaseMs),
     allocationMs: pick(draw, kind.allocationMs),
     weather: drawWeather(stream(seed, 'weather'), pace),
+    exclusiveOffers: stream(seed, 'exclusive').int(3) === 0,
     lanes: stream(seed, 'lanes').int(2) === 0,
     pendingBytesMax: pick(draw, [2 ** 26, 2 ** 26, 2 ** 20, 2 ** 18]),
     chaosMs,

@@ -19,7 +19,10 @@ const slowTurnMs = 50
 
 /** Starts a fault, and returns the function that ends it. A fault without a target does nothing. */
 export function begin(cluster: Cluster, fault: Fault): () => void {
-  const { broker, air, clock } = cluster
+  const { broker, air, clock, trace, mark } = cluster
+  trace.note('node' in fault ? fault.node : '*', 'fault', JSON.stringify(fault))
+  mark('fault')
+  mark(`fault ${fault.type}`)
   switch (fault.type) {
     case 'broker':
       broker.disconnect()

@@ -9,6 +9,7 @@ import {
   type TaskStatus,
   terminalTaskStates,
 } from '../../protocol/v1/status.ts'
+import type { Failure } from './outcome.ts'
 
 /** A rule was violated. */
 export class Violation extends Error {
@@ -18,6 +19,12 @@ export class Violation extends Error {
     this.name = 'Violation'
     this.rule = rule
   }
+}
+
+/** Any other error than a `Violation` breaks S5. */
+export function failureOf(error: unknown, atMs: number, phase: string): Failure {
+  if (error instanceof Violation) return { rule: error.rule, reason: error.message, atMs, phase }
+  return { rule: 'S5', reason: String((error as Error).stack ?? error), atMs, phase }
 }
 
 /** How a task ended, and why. */

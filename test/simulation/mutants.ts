@@ -1,12 +1,10 @@
 /**
- * Planted bugs (`mutants.json`). Each changes one place of the product while it is compiled.
- * Some are mistakes that somebody could make. Others undo the repair of a real bug,
- * and have the plan that shows it. The product does not know of them. `mutants-found.json` records
- * the last hunt (`hunt.ts`).
+ * Planted bugs: the `mutants.json` beside each simulator. Each changes the product while it is
+ * compiled. Some are mistakes that somebody could make. Others undo the repair of a real bug, and
+ * have the plan that shows it. The product does not know of them.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundle } from '../support/bundle.ts'
 
 /** The original text in one place of the product, and its replacement. */
 export interface Change {
@@ -21,43 +19,38 @@ export interface Mutant extends Change {
   readonly name: string
   /** Other places that the bug changes. */
   readonly also?: readonly Change[]
+  /** The rule that it must break. Default: any. */
+  readonly rule?: string
   /** The kept plan that was reduced with this mutant planted. */
   readonly plan?: string
-  /** The prefix of its seeds, if only one kind of simulation can show it. */
-  readonly worlds?: string
+  /** The seed that showed it last. The hunt tries it first, and then others of its world. */
+  readonly seed?: string
 }
 
-/** How a mutant was found: with its kept plan, or by a seed. */
-export type Finding = PlanFinding | SeedFinding
-interface PlanFinding {
-  readonly plan: string
-  readonly rule: string
+const root = join(import.meta.dirname, '..', '..')
+
+/** The seeds in a list leave out its prefix. */
+const lists = [
+  { folder: '.', prefix: '' },
+  { folder: 'offers', prefix: 'offers:' },
+  { folder: 'workloads', prefix: '' },
+  { folder: 'entities', prefix: 'entities:' },
+].map(({ folder, prefix }) => ({ path: join(import.meta.dirname, folder, 'mutants.json'), prefix }))
+
+function readList(path: string): Mutant[] {
+  return JSON.parse(readFileSync(path, 'utf8'))
 }
-export interface SeedFinding {
-  /** The first seed of the search, and the one that violated a rule. */
-  readonly from: number
-  readonly seed: number
-  /** Number of seeds that were run. */
-  readonly seeds: number
-  readonly rule: string
-}
 
-/** The requirement for mutants without a plan. */
-export const seedsMedianMax = 20
-export const seedsMax = 500
+export type ListedMutant = Mutant & { readonly seed: string }
 
-/** Tells a process that it has a mutant. */
-const mutantVariable = 'MESETA_MUTANT'
-
-const mutantsPath = join(import.meta.dirname, 'mutants.json')
-const findingsPath = join(import.meta.dirname, 'mutants-found.json')
-
-export function readMutants(): readonly Mutant[] {
-  return JSON.parse(readFileSync(mutantsPath, 'utf8')) as Mutant[]
+export function readMutants(): readonly ListedMutant[] {
+  return lists.flatMap(({ path, prefix }) =>
+    readList(path).map((mutant) => ({ ...mutant, seed: prefix + (mutant.seed ?? 1) })),
+  )
 }
 
 /** @throws RangeError for an unknown mutant */
-export function findMutant(name: string): Mutant {
+export function findMutant(name: string): ListedMutant {
   const mutants = readMutants()
   const found = mutants.find((mutant) => mutant.name === name)
   if (found !== undefined) return found
@@ -65,74 +58,28 @@ export function findMutant(name: string): Mutant {
   throw new RangeError(`no mutant is called '${name}'; there are: ${names}`)
 }
 
-/** How to start a program with a mutant. */
-export interface Planted {
-  readonly path: string
-  readonly env: NodeJS.ProcessEnv
-  readonly execArgv: string[]
-}
-
-/**
- * Compiles programs of this folder with a mutant, side by side, for the time of `use`.
- * @param names the program to start, and those that it starts
- */
-export async function withPlanted<T>(
-  mutant: Mutant,
-  names: readonly string[],
-  use: (planted: Planted) => Promise<T>,
-): Promise<T> {
-  const parent = join(import.meta.dirname, '..', '..', 'build', 'mutants')
-  mkdirSync(parent, { recursive: true })
-  const directory = mkdtempSync(join(parent, '/'))
-  const programs = names.map((name) => [`src/${name}`, `test/simulation/${name}.ts`])
-  const edit = (path: string, text: string) =>
-    changesOf(mutant)
-      .filter(({ file }) => file === path)
-      .reduce(changed, text)
-  try {
-    await bundle(Object.fromEntries(programs), directory, edit)
-    return await use({
-      path: join(directory, 'src', `${names[0]}.mjs`),
-      env: { ...process.env, [mutantVariable]: mutant.name },
-      execArgv: ['--max-semi-space-size=32'],
-    })
-  } finally {
-    rmSync(directory, { recursive: true, force: true })
+/** Stores the seed that has shown a mutant, so that the next hunt tries it first. */
+export function recordSeed(name: string, seed: string): void {
+  for (const { path, prefix } of lists) {
+    const mutants = readList(path)
+    const mutant = mutants.find((each) => each.name === name)
+    if (mutant === undefined) continue
+    Object.assign(mutant, { seed: seed.slice(prefix.length) })
+    writeFileSync(path, `${JSON.stringify(mutants, null, 2)}\n`)
   }
 }
 
-function changed(text: string, { file, find, replace }: Change): string {
-  if (!text.includes(find)) throw new Error(`${file} does not hold ${find}`)
-  return text.replace(find, () => replace)
-}
-
-/** Whether this process has a mutant. */
-export function isPlanted(): boolean {
-  return mutantVariable in process.env
-}
-
-export function changesOf(mutant: Mutant): readonly Change[] {
-  return [mutant, ...(mutant.also ?? [])]
-}
-
-/** By name of the mutant. */
-export function readFindings(): Record<string, Finding> {
-  return JSON.parse(readFileSync(findingsPath, 'utf8')) as Record<string, Finding>
-}
-
-/** Records findings, and removes those of mutants that no longer exist. */
-export function recordFindings(found: Readonly<Record<string, Finding>>): void {
-  const all = { ...readFindings(), ...found }
-  const kept = readMutants().flatMap(({ name }) => (all[name] ? [[name, all[name]] as const] : []))
-  writeFileSync(findingsPath, `${JSON.stringify(Object.fromEntries(kept), null, 2)}\n`)
-}
-
-/** After how many seeds the mutants found by seeds were found. */
-export function seedsOf(findings: readonly Finding[]): number[] {
-  return findings.flatMap((finding) => ('seeds' in finding ? [finding.seeds] : []))
-}
-
-export function median(numbers: readonly number[]): number {
-  const sorted = [...numbers].sort((a, b) => a - b)
-  return sorted[Math.floor(sorted.length / 2)] ?? 0
+/**
+ * The texts of the files that a mutant changes, by path.
+ * @throws RangeError if the product has changed in one of its places
+ */
+export function plant(mutant: Mutant): ReadonlyMap<string, string> {
+  const texts = new Map<string, string>()
+  for (const { file, find, replace } of [mutant, ...(mutant.also ?? [])]) {
+    const parts = (texts.get(file) ?? readFileSync(join(root, file), 'utf8')).split(find)
+    if (parts.length !== 2)
+      throw new RangeError(`'${mutant.name}': ${file} has its text ${parts.length - 1} times`)
+    texts.set(file, parts.join(replace))
+  }
+  return texts
 }

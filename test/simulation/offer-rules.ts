@@ -60,6 +60,24 @@ const underWayMs = 5000
 /** An offer to a role, and when it was made, by its master's clock. */
 export interface Offered extends Hand {
   readonly createdMs: number
+  readonly framework_id?: string
+  readonly lent?: boolean
+}
+
+/**
+ * The sets of offers that must fit beside the tasks, by name: all exclusive ones together, and all
+ * of each framework. Only a lent offer may overlap with an offer to another framework.
+ */
+export function usableTogether(offers: readonly Offered[]): Map<string, Offered[]> {
+  const sets = new Map([['', offers.filter(({ lent }) => !lent)]])
+  for (const { lent, framework_id: id = '' } of offers) {
+    if (!lent || sets.has(id)) continue
+    sets.set(
+      id,
+      offers.filter(({ framework_id }) => framework_id === id),
+    )
+  }
+  return sets
 }
 
 type Limits = ReadonlyMap<string, Readonly<Record<string, { readonly value: number }>>>

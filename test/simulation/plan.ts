@@ -54,6 +54,7 @@ export interface AgentPlan {
   readonly name: string
   readonly cpus: number
   readonly mem: number
+  readonly gpus?: number
   /** Offset of its wall clock, ms. */
   readonly offsetMs: number
   /** Speed of its clock, 1 = exact. Within the tolerance of the leases. */
@@ -79,6 +80,17 @@ export interface Weather {
   readonly commitMs: number
   /** Maximum normal duration of a disk call, ms. */
   readonly diskMs: number
+}
+
+export const calmWeather: Weather = {
+  latencyMs: 1,
+  commitMs: 5,
+  diskMs: 5,
+  tail: 0,
+  drop: 0,
+  duplicate: 0,
+  reorder: 0,
+  flip: 0,
 }
 
 /**
@@ -204,6 +216,8 @@ export interface Plan {
   readonly logOnly?: { readonly clients: number; readonly news: NewsPlan }
   readonly leaseMs: number
   readonly allocationMs: number
+  /** Whether the masters never lend an offer, as in Mesos. */
+  readonly exclusiveOffers?: boolean
   /** Absent: it is off. */
   readonly preemption?: {
     readonly mode: 'guarantees' | 'shares'

@@ -14,6 +14,8 @@ import {
   checkReserved,
   type Hand,
   type Offered,
+  RoleLimits,
+  usableTogether,
 } from './offer-rules.ts'
 import { goesByOldCopy } from './old-copies.ts'
 import { checkDecisions, isForgetful } from './operator-rules.ts'
@@ -104,27 +106,36 @@ function checkBooks(cluster: Cluster): void {
       createdMs,
       ...share,
     }))
-    checkHands(info.hostname, total, [...inUse, ...onOffer])
+    for (const set of usableTogether(onOffer).values())
+      checkHands(info.hostname, total, [...inUse, ...set])
     for (const hand of onOffer) checkReserved(info.hostname, hand)
     updates.known(tasks)
     used.push(...inUse)
     offered.push(...onOffer)
   }
+  if (cluster.plan.exclusiveOffers && offered.some(({ lent }) => lent))
+    throw new Violation('A1', `${host.name} lends an offer, although all are exclusive`)
   checkInService(master)
   checkOver(master.frameworks, master.completedFrameworks.keys())
   const limited = [...master.registry.quotas].map(
     ([role, { limits = {} }]) => [role, limits] as const,
   )
-  limits.check({
+  const holdings = {
     leader: master,
     limits: new Map(limited),
     used,
-    offered,
     registrations: [...master.agents.values()]
       .map(({ id, registeredMs, reregisteredMs }) => `${id} ${registeredMs} ${reregisteredMs}`)
       .join(),
     nowMs: host.clock.monotonic(),
-  })
+  }
+  const sets = usableTogether(offered)
+  for (const name of limits.keys()) if (!sets.has(name)) limits.delete(name)
+  for (const [name, set] of sets) {
+    const watched = limits.get(name) ?? new RoleLimits()
+    limits.set(name, watched)
+    watched.check({ ...holdings, offered: set })
+  }
   const known = { admitted: master.agents.keys(), gone: master.registry.gone.keys() }
   reigns.admits(known, isForgetful(master))
 }

@@ -9,7 +9,8 @@ import { type Deadlines, healed } from './deadlines.ts'
 import { Turns } from './fairness.ts'
 import { begin as beginFault } from './faults.ts'
 import { notOffered } from './flow-rules.ts'
-import { Violation } from './history.ts'
+import { failureOf, Violation } from './history.ts'
+import type { Failure, Outcome, RunOptions } from './outcome.ts'
 import { type Pace, settingsOf } from './pace.ts'
 import type { Plan } from './plan.ts'
 import { checkAtRest, checkQuiet } from './rest-rules.ts'
@@ -26,41 +27,18 @@ import {
 } from './views.ts'
 import { watch } from './watchers.ts'
 
-export interface Failure {
-  /** Name of the violated rule, or `L` and what did not happen. */
-  readonly rule: string
-  readonly reason: string
-  /** Simulated time, ms. */
-  readonly atMs: number
-  readonly phase: string
-}
-
-export interface Result {
-  readonly failure: Failure | undefined
-  /** Hash of all events; equal for equal plans. */
-  readonly hash: string
+export interface Result extends Outcome {
   /** Number of fired timers and deferred turns. */
   readonly events: number
-  readonly simulatedMs: number
   readonly cpuMs: number
   /** Cpu time until all programs had started. */
   readonly startMs: number
   readonly pace: Pace
-  readonly faults: number
   /** Number of messages that the weather has lost, duplicated, reordered, held or changed. */
   readonly harmed: number
   /** Number of processes ended by faults. */
   readonly crashes: number
   readonly launches: number
-  readonly situations: ReadonlyMap<string, number>
-  /** The last lines of the trace. */
-  readonly lines: readonly string[]
-}
-
-export interface RunOptions {
-  /** Stops at this simulated time, s. */
-  readonly until?: number | undefined
-  readonly print?: (line: string) => void
 }
 
 /** The run was told to stop here. */
@@ -87,12 +65,13 @@ export async function run(plan: Plan, { until, print }: RunOptions = {}): Promis
   }
   process.on('unhandledRejection', crash)
   process.on('uncaughtException', crash)
-  const progress = { phase: 'boot', faults: 0, crashes: 0, startMs: 0, cpuMs }
+  const progress = { phase: 'boot', crashes: 0, startMs: 0, cpuMs }
   let failure: Failure | undefined
   try {
     await phases(cluster, progress, (until ?? Number.POSITIVE_INFINITY) * 1000)
   } catch (error) {
-    if (!(error instanceof Stop)) failure = failureOf(error, cluster, progress.phase)
+    if (!(error instanceof Stop))
+      failure = failureOf(error, cluster.clock.monotonic(), progress.phase)
   } finally {
     process.off('unhandledRejection', crash)
     process.off('uncaughtException', crash)
@@ -106,7 +85,7 @@ export async function run(plan: Plan, { until, print }: RunOptions = {}): Promis
     cpuMs: cpuMs(),
     startMs: progress.startMs,
     pace: plan.pace,
-    faults: progress.faults,
+    faults: situations.get('fault') ?? 0,
     harmed: cluster.air.harmed,
     crashes: progress.crashes,
     launches: history.tasks.size,
@@ -127,17 +106,9 @@ function cpuClock(): () => number {
 /** Counters during a run. */
 interface Progress {
   phase: string
-  faults: number
   crashes: number
   startMs: number
   readonly cpuMs: () => number
-}
-
-function failureOf(error: unknown, { clock }: Cluster, phase: string): Failure {
-  const rule = error instanceof Violation ? error.rule : 'S5'
-  const reason =
-    error instanceof Violation ? error.message : String((error as Error).stack ?? error)
-  return { rule, reason, atMs: clock.monotonic(), phase }
 }
 
 async function phases(cluster: Cluster, progress: Progress, untilMs: number): Promise<void> {
@@ -201,10 +172,7 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
   for (const fault of plan.faults) {
     clock.setTimeout(() => {
       if (progress.phase !== 'chaos') return
-      progress.faults++
       if (endsProcess.has(fault.type)) progress.crashes++
-      cluster.trace.note('node' in fault ? fault.node : '*', 'fault', JSON.stringify(fault))
-      cluster.mark(`fault ${fault.type}`)
       const undo = beginFault(cluster, fault)
       ends.add(undo)
       clock.setTimeout(() => {
@@ -265,7 +233,9 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
     offersMs + cycles * plan.allocationMs,
   )
   const turns = new Turns(cluster)
-  await until('shares are compared', () => isTidied(cluster) && turns.look(), settledMs)
+  // Lent offers are nobody's share. With them, the world `offers` compares what tasks use.
+  if (plan.exclusiveOffers)
+    await until('shares are compared', () => isTidied(cluster) && turns.look(), settledMs)
 
   progress.phase = 'drain'
   for (const { framework } of frameworks) framework.leave()

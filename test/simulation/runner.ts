@@ -1,50 +1,54 @@
-/** One process of a campaign. It runs the seeds that its parent sends, and ends with it. */
-import { drawPlan } from './draw.ts'
+/** The process of a simulator. It runs the seeds that its parent sends, and ends with it. */
 import { lookEvery, measureLiveBytes } from './growth.ts'
 import { ignoreInterruptions } from './interruption.ts'
-import { codeOf, type Memory, renderFailure } from './report.ts'
-import { type Result, run } from './run.ts'
+import type { Failure, Outcome, RunOptions } from './outcome.ts'
+import type { Plan } from './plan.ts'
 
-/** `until`: it stops at so many simulated seconds. */
 export interface Order {
   readonly seed: string
+  /** A cluster's plan, instead of the one that the seed draws. The seed still decides the timing. */
+  readonly plan?: Plan | undefined
+  /** Stops at this simulated time, s. */
   readonly until?: number | undefined
+  /** Prints the whole trace. */
+  readonly trace?: boolean
+  /** Reduces a cluster's plan that has this failure, and prints the result. */
+  readonly shrink?: Failure
 }
 
-/** The result of a run. */
+/** The process of a run, measured afterwards. */
+export interface Usage {
+  /** Its id. */
+  readonly process: number
+  /** Since its last run, or its start. */
+  readonly cpuMs: number
+  readonly residentBytes: number
+  /** See `measureLiveBytes`; absent if it was not measured. */
+  readonly liveBytes?: number
+}
+
 export interface Answer {
-  readonly result: Result
-  /** Description of a violation, and its exit code. */
-  readonly failure: { readonly text: string; readonly code: number } | undefined
-  readonly memory: Memory
+  readonly outcome: Outcome
+  readonly usage: Usage
 }
 
-/** Number of runs so far. */
-let worlds = 0
-
-ignoreInterruptions()
-process.on('disconnect', () => process.exit())
-process.on('message', (order: Order) => {
-  void answer(order).then((found) => process.send?.(found))
-})
-
-async function answer({ seed, until }: Order): Promise<Answer> {
-  const plan = drawPlan(seed)
-  const result = await run(plan, { until })
-  const memory = measureMemory()
-  const { failure } = result
-  return {
-    result: { ...result, lines: [] },
-    failure: failure && { text: renderFailure(plan, result), code: codeOf(failure.rule) },
-    memory,
-  }
-}
-
-/** Collects the garbage. The process must have been started with `--expose-gc`. */
-function measureMemory(): Memory {
-  const residentBytes = process.memoryUsage.rss()
-  globalThis.gc?.()
-  const isLook = ++worlds % lookEvery === 0
-  const memory = { process: process.pid, residentBytes }
-  return isLook ? { ...memory, liveBytes: measureLiveBytes() } : memory
+export function serve(simulate: (order: Order, options: RunOptions) => Promise<Outcome>): void {
+  let runs = 0
+  let countedMs = 0
+  ignoreInterruptions()
+  process.on('disconnect', () => process.exit())
+  process.on('message', async (order: Order) => {
+    const print = order.trace ? console.log : undefined
+    const outcome = await simulate(order, { until: order.until, print })
+    const { user, system } = process.cpuUsage()
+    const usage: Usage = {
+      process: process.pid,
+      cpuMs: (user + system) / 1000 - countedMs,
+      residentBytes: process.memoryUsage.rss(),
+      ...(++runs % lookEvery === 0 && { liveBytes: measureLiveBytes() }),
+    }
+    countedMs += usage.cpuMs
+    // The parent prints to the same output, so the trace must be out first.
+    process.stdout.write('', () => process.send?.({ outcome, usage } satisfies Answer))
+  })
 }

@@ -1,67 +1,79 @@
-/** The processes of a campaign (`runner.ts`), from the parent's side. */
+/** Compiles a simulator into one file, and runs it in processes of its own (`runner.ts`). */
 import { type ChildProcess, fork } from 'node:child_process'
-import { dirname, join } from 'node:path'
-import { programArgs } from '../support/program.ts'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { bundle } from '../support/bundle.ts'
 import { interruptions } from './interruption.ts'
-import { isPlanted } from './mutants.ts'
+import { type Mutant, plant } from './mutants.ts'
 import type { Answer, Order } from './runner.ts'
+import { simulatorOf } from './worlds.ts'
 
-/** The result of a run, the reason for the end of the process, or nothing after an interruption. */
-export type Outcome = Answer | string | undefined
+const bundles = join(import.meta.dirname, '..', '..', 'build', 'simulators')
 
-/** A different heap size from that of the first run. */
-const otherHeap = ['--max-semi-space-size=1', '--max-old-space-size=200']
+const nodeFlags = ['--expose-gc', '--max-semi-space-size=32']
+/** A process that spends this long on one seed, in real time, hangs. */
+const hangMs = 1_800_000
 
-/** Ends when its parent disconnects or ends. */
-export function startRunner(flags: readonly string[] = []): ChildProcess {
-  const args = runnerArgs()
-  return fork(args.at(-1) as string, {
-    serialization: 'advanced',
-    execArgv: [...args.slice(0, -1), ...flags, '--expose-gc'],
-  })
+/** The user has ended the work. */
+export class Interrupted extends Error {}
+
+/** Compiles the simulator of a world for the time of `use`, which gets the program's path. */
+export async function withSimulator<T>(
+  world: string,
+  mutant: Mutant | undefined,
+  use: (program: string) => Promise<T>,
+): Promise<T> {
+  const programs = { 'src/simulator': `test/simulation/${simulatorOf(world)}` }
+  const planted = mutant && plant(mutant)
+  mkdirSync(bundles, { recursive: true })
+  const directory = mkdtempSync(join(bundles, '/'))
+  try {
+    await bundle(programs, directory, (path, text) => planted?.get(path) ?? text)
+    return await use(join(directory, 'src', 'simulator.mjs'))
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
 }
 
-/** A runner is compiled as this process is, so that it has the same mutant. */
-function runnerArgs(): readonly string[] {
-  const { execArgv, argv } = process
-  if (isPlanted()) return [...execArgv, join(dirname(argv[1] as string), 'runner.mjs')]
-  const path = join(import.meta.dirname, 'runner.ts')
-  return execArgv.includes('tsx') ? [...execArgv, path] : programArgs(path)
+/** Runs one seed. Rejects if the process ends, or with `Interrupted`. */
+export type Ask = (order: Order) => Promise<Answer>
+
+/** Keeps one process of a simulator for the time of `use`, or until `signal` is aborted. */
+export async function withRunner<T>(
+  program: string,
+  signal: AbortSignal | undefined,
+  use: (ask: Ask) => Promise<T>,
+): Promise<T> {
+  if (signal?.aborted) throw new Interrupted()
+  const child = fork(program, { serialization: 'advanced', execArgv: nodeFlags })
+  const kill = () => child.kill('SIGKILL')
+  signal?.addEventListener('abort', kill)
+  try {
+    return await use((order) => ask(child, order, signal))
+  } finally {
+    signal?.removeEventListener('abort', kill)
+    kill()
+  }
 }
 
-/** Runs a seed. An abort ends the process. */
-export function ask(runner: ChildProcess, order: Order, signal?: AbortSignal): Promise<Outcome> {
-  return new Promise((resolve) => {
-    const settle = (outcome: Outcome) => {
-      runner.off('message', heard)
-      runner.off('exit', ended)
-      signal?.removeEventListener('abort', abandon)
-      resolve(outcome)
-    }
-    const heard = (answer: unknown) => settle(answer as Answer)
-    const ended = (exit: number | null, by: NodeJS.Signals | null) => {
+function ask(child: ChildProcess, order: Order, signal?: AbortSignal): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const hang = setTimeout(() => reject(new Error(`seed ${order.seed} hangs`)), hangMs)
+    const ended = (code: number | null, by: NodeJS.Signals | null) => {
+      clearTimeout(hang)
       // Ctrl-C ends a process that is still loading.
-      const isInterrupted = signal?.aborted || interruptions.some((each) => each === by)
-      settle(
-        isInterrupted ? undefined : `the process of seed ${order.seed} ended with ${by ?? exit}`,
-      )
+      if (signal?.aborted || interruptions.some((each) => each === by)) reject(new Interrupted())
+      else reject(new Error(`the process of seed ${order.seed} ended with ${by ?? code}`))
     }
-    const abandon = () => runner.kill('SIGKILL')
-    runner.once('message', heard)
-    runner.once('exit', ended)
-    signal?.addEventListener('abort', abandon)
-    const { exitCode, signalCode } = runner
+    child.once('exit', ended)
+    child.once('message', (answer) => {
+      clearTimeout(hang)
+      child.off('exit', ended)
+      resolve(answer as Answer)
+    })
+    const { exitCode, signalCode } = child
     if (exitCode !== null || signalCode !== null) ended(exitCode, signalCode)
-    else if (signal?.aborted) abandon()
     // The end of the process explains well enough why an order does not reach it.
-    else runner.send(order, () => undefined)
+    else child.send(order, () => undefined)
   })
-}
-
-/** Runs a seed in a fresh process with another heap size. The hash must be the same. */
-export async function askAnother(order: Order, signal?: AbortSignal): Promise<Outcome> {
-  const runner = startRunner(otherHeap)
-  const outcome = await ask(runner, order, signal)
-  if (runner.connected) runner.disconnect()
-  return outcome
 }

@@ -3,8 +3,10 @@
  * delta debugging (Zeller and Hildebrandt, TSE 2002) on the time and the faults, then on hosts,
  * tasks, clocks and the weather.
  */
+
+import type { Failure } from './outcome.ts'
 import type { Plan, Weather } from './plan.ts'
-import { type Failure, run } from './run.ts'
+import { run } from './run.ts'
 
 export interface Shrunken {
   readonly plan: Plan

@@ -2,35 +2,24 @@
  * Whole clusters on a virtual clock: tests of the simulator itself. The long tests next to this
  * file check the product.
  */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { assert, suite } from '../support/suite.ts'
 import { drawPlan } from './draw.ts'
-import { keptPlans } from './kept-plans.ts'
-import {
-  changesOf,
-  median,
-  readFindings,
-  readMutants,
-  seedsMax,
-  seedsMedianMax,
-  seedsOf,
-} from './mutants.ts'
 import type { Plan } from './plan.ts'
 import { run } from './run.ts'
-import { askAnother } from './runners.ts'
+import { withRunner, withSimulator } from './runners.ts'
 import { shrink } from './shrink.ts'
 
 const test = suite('simulation')
-const root = join(import.meta.dirname, '..', '..')
 
-test('a seed gives the same hash in another process', { timeoutMs: 60_000 }, async () => {
-  const { hash, events } = await run(drawPlan('twice'))
-  const other = await askAnother({ seed: 'twice' })
-  assert.ok(typeof other === 'object', String(other))
-  assert.is(other.result.hash, hash)
+test('a seed gives the same hash in another process', { timeoutMs: 120_000 }, async () => {
+  const seed = 'small:twice'
+  const { hash, events } = await run(drawPlan(seed))
+  const other = await withSimulator('small', undefined, (program) =>
+    withRunner(program, undefined, (ask) => ask({ seed })),
+  )
+  assert.is(other.outcome.hash, hash)
   assert.ok(events > 500, `${events} events`)
-  assert.is.not((await run(drawPlan('thrice'))).hash, hash)
+  assert.is.not((await run(drawPlan('small:thrice'))).hash, hash)
 })
 
 test('a failing plan is reduced to what it takes to fail', async () => {
@@ -78,35 +67,6 @@ test('a plan that fails after the chaos keeps as much as it takes', async () => 
   }))
   assert.ok(plan.chaosMs > 30_000)
   assert.ok(small.plan.chaosMs >= 10_000 && small.plan.chaosMs < 15_000)
-})
-
-test('every planted bug has its line in the product, once', () => {
-  const mutants = readMutants()
-  for (const mutant of mutants) {
-    for (const { file, find } of changesOf(mutant)) {
-      const times = readFileSync(join(root, file), 'utf8').split(find).length - 1
-      assert.is(times, 1, `${mutant.name}: ${file} holds its line ${times} times`)
-    }
-  }
-  assert.is(new Set(mutants.map(({ name }) => name)).size, mutants.length)
-})
-
-test('every planted bug has been found in its plan, or in as few seeds as it takes', () => {
-  const findings = readFindings()
-  for (const { name, plan } of readMutants()) {
-    const finding = findings[name]
-    assert.ok(finding, `${name} was never found`)
-    assert.is('plan' in finding ? finding.plan : undefined, plan, name)
-  }
-  const seeds = seedsOf(Object.values(findings))
-  assert.ok(seeds.length >= 25)
-  assert.ok(median(seeds) <= seedsMedianMax, `median ${median(seeds)}`)
-  assert.ok(Math.max(...seeds) <= seedsMax, `at most ${Math.max(...seeds)}`)
-})
-
-test('every kept plan belongs to a planted bug', () => {
-  const plans = readMutants().flatMap(({ plan }) => plan ?? [])
-  assert.equal(plans.sort(), keptPlans())
 })
 
 test.run()

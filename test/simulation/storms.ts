@@ -1,5 +1,4 @@
 /** The contents of storms, and the minimum for each. */
-import { median } from './mutants.ts'
 import type { Result } from './run.ts'
 
 /** Minimum for each storm. */
@@ -26,6 +25,10 @@ export function figuresOf(
     leader_changes: Math.max(0, (situations.get('leads') ?? 0) - 1),
     launches,
   }
+}
+
+function median(numbers: readonly number[]): number {
+  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0
 }
 
 /** The figures of all storms in a campaign. */

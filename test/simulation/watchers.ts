@@ -20,7 +20,7 @@ import type { SimulatedHost } from './host.ts'
 import { logWatchers } from './log-watchers.ts'
 import { memberWatchers } from './member-rules.ts'
 import { MessageLog, type Watcher } from './message-log.ts'
-import { RoleLimits } from './offer-rules.ts'
+import type { RoleLimits } from './offer-rules.ts'
 import { type Settings, settingsOf } from './pace.ts'
 import { preemptionWatchers } from './preemption-rules.ts'
 import { RegistryHistory } from './registry-rules.ts'
@@ -37,7 +37,8 @@ export interface Watched {
   readonly registry: RegistryHistory
   readonly updates: UpdateHistory
   readonly reigns: ReignHistory
-  readonly limits: RoleLimits
+  /** For each set of `usableTogether`. */
+  readonly limits: Map<string, RoleLimits>
   readonly staging: StagingHistory
   /** Ids of the tasks that were healthy, and then failed a check. */
   readonly turnedUnhealthy: ReadonlySet<string>
@@ -56,7 +57,7 @@ export function watch(cluster: Cluster): Watched {
     registry: new RegistryHistory(),
     updates: new UpdateHistory(),
     reigns: new ReignHistory(),
-    limits: new RoleLimits(),
+    limits: new Map<string, RoleLimits>(),
     staging: new StagingHistory(),
     turnedUnhealthy: new Set<string>(),
   }

@@ -15,7 +15,7 @@ const steps = (data: Dataset, ...types: Array<DataAction['type']>): DataAction[]
 for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
   test(`the data of seed ${seed} breaks no rule`, slow, async () => {
     const { failure } = await runData(drawDataPlan(seed))
-    assert.is(failure, undefined, `${failure}\nnpm run simulate:work -- --data --seed ${seed}`)
+    assert.is(failure, undefined, `npm run simulate -- --seed data:${seed}`)
   })
 }
 
@@ -57,7 +57,7 @@ for (const { rule, name, plan, owner, without } of guards) {
     const guard = Object.fromEntries(Object.keys(without).map((key) => [key, owner[key]]))
     Object.assign(owner, without)
     const { failure } = await runData(plan).finally(() => Object.assign(owner, guard))
-    assert.match(failure ?? 'none', rule)
+    assert.match(`${failure?.rule}: ${failure?.reason}`, rule)
   })
 }
 

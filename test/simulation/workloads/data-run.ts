@@ -1,6 +1,8 @@
 /** One run of an operator's plan for some data, on a whole cluster in memory. */
 import { start } from '../../support/restore-world.ts'
-import { Violation } from '../history.ts'
+import { failureOf, Violation } from '../history.ts'
+import type { Failure, Outcome, RunOptions } from '../outcome.ts'
+import { trace } from '../trace.ts'
 import { type DataAction, type Dataset, datasets } from './data-plan.ts'
 import { copier, filesIn, hostPath, Writers } from './data-writers.ts'
 
@@ -8,9 +10,7 @@ import { copier, filesIn, hostPath, Writers } from './data-writers.ts'
 type Answer = any
 type Cluster = Awaited<ReturnType<typeof start>>
 
-export interface DataResult {
-  /** The broken rule, and why. */
-  readonly failure: string | undefined
+export interface DataResult extends Outcome {
   /** The types of the actions that took effect. */
   readonly done: ReadonlySet<string>
 }
@@ -28,7 +28,7 @@ const settledMs = 300_000
 
 export async function runData(
   plan: readonly DataAction[],
-  print?: (line: string) => void,
+  { until = Number.POSITIVE_INFINITY, print }: RunOptions = {},
 ): Promise<DataResult> {
   const cluster = await start()
   const operator = new Operator(cluster)
@@ -36,19 +36,32 @@ export async function runData(
   const check = () => {
     if (operator.writers.trouble !== undefined) throw operator.writers.trouble
   }
+  const happened = trace(() => world.clock.monotonic(), print)
+  let faults = 0
+  const result = (failure?: Failure): DataResult => ({
+    failure,
+    hash: happened.hash,
+    simulatedMs: world.clock.monotonic(),
+    faults,
+    situations: new Map([...operator.done].map((type) => [`a run with ${type}`, 1])),
+    lines: happened.lines,
+    done: operator.done,
+  })
   try {
     await operator.begin()
     for (const action of plan) {
-      print?.(`${world.clock.monotonic() / 1000} s: ${JSON.stringify(action)}`)
+      if (world.clock.monotonic() >= until * 1000) return result()
+      happened.note('operator', 'does', JSON.stringify(action))
+      if (/^(crash|restore)/.test(action.type)) faults++
       await operator.act(action)
       await world.advance(action.pauseMs)
+      for (const { taskId, data } of operator.writers.running) happened.note(taskId, 'writes', data)
       check()
     }
     await operator.finish().finally(check)
-    return { failure: undefined, done: operator.done }
+    return result()
   } catch (error) {
-    if (!(error instanceof Violation)) throw error
-    return { failure: `${error.rule}: ${error.message}`, done: operator.done }
+    return result(failureOf(error, world.clock.monotonic(), 'run'))
   } finally {
     // Their timers would outlast the run.
     for (const agent of agents) world.ports(agent).processes.crash()

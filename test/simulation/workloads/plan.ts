@@ -4,7 +4,7 @@ import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
 import { drawPlan } from '../draw.ts'
 import { drawFaults } from '../draw-faults.ts'
-import type { Plan, Weather } from '../plan.ts'
+import { calmWeather, type Plan } from '../plan.ts'
 import { type Quality, qualities } from './programs.ts'
 
 export const serviceNames = ['store', 'api', 'web'] as const
@@ -39,11 +39,6 @@ const faultTypes: ReadonlySet<string> = new Set([
   ...['kill', 'crash', 'loop', 'pause', 'slow', 'isolate', 'clog', 'disconnect', 'stall', 'signal'],
   ...['cut', 'jam', 'broker', 'freeze', 'route', 'server'],
 ])
-
-const calmWeather: Weather = {
-  ...{ latencyMs: 1, commitMs: 5, diskMs: 5 },
-  ...{ tail: 0, drop: 0, duplicate: 0, reorder: 0, flip: 0 },
-}
 
 export function drawWorkPlan(seed: string): WorkPlan {
   const draw = stream(seed, 'work')

@@ -5,62 +5,25 @@
 import Value from 'typebox/value'
 import schedulerModule from '../../../actors/scheduler/index.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
-import { forgetPids } from '../../../src/runtime/pid.ts'
 import { operatorsHost } from '../air.ts'
-import { buildCluster, type Cluster } from '../cluster.ts'
+import type { Cluster } from '../cluster.ts'
 import { begin } from '../faults.ts'
 import { Violation } from '../history.ts'
 import { SimulatedHost } from '../host.ts'
-import { checkStep, scan } from '../rules.ts'
+import type { Outcome, RunOptions } from '../outcome.ts'
+import { runStory } from '../story.ts'
 import { watch } from '../watchers.ts'
 import { serviceNames, type WorkPlan } from './plan.ts'
 import { Programs } from './programs.ts'
 import { checkBudget, checkRevertTarget, checkStart, type KnownVersion } from './rules.ts'
 import { jobs, User } from './user.ts'
 
-export interface WorkResult {
-  /** The broken rule, and why. */
-  readonly failure: string | undefined
-  /** Equal for equal plans. */
-  readonly hash: string
-  /** How often the situations that the rules are about came up. */
-  readonly situations: ReadonlyMap<string, number>
-}
-
 /** For anything that must happen without faults. It exceeds the longest back-off. */
 const settledMs = 600_000
 const lookMs = 2000
 
-export async function runWork(plan: WorkPlan, print?: (line: string) => void): Promise<WorkResult> {
-  forgetPids()
-  const cluster = buildCluster(plan.cluster, print)
-  const { clock, trace, situations } = cluster
-  watch(cluster)
-  let isOver = false
-  new WorkRun(plan, cluster).phases().then(
-    () => {
-      isOver = true
-    },
-    (error) => {
-      cluster.trouble ??= error
-    },
-  )
-  let nextScanMs = 0
-  try {
-    await clock.advanceUntil(() => {
-      if (cluster.trouble !== undefined) throw cluster.trouble
-      checkStep(cluster)
-      if (clock.monotonic() < nextScanMs) return isOver
-      nextScanMs = clock.monotonic() + lookMs
-      scan(cluster)
-      return isOver
-    }, 10 * settledMs)
-  } catch (error) {
-    const what =
-      error instanceof Violation ? `${error.rule}: ${error.message}` : (error as Error).stack
-    return { failure: `at ${clock.monotonic() / 1000} s, ${what}`, hash: trace.hash, situations }
-  }
-  return { failure: undefined, hash: trace.hash, situations }
+export function runWork(plan: WorkPlan, options: RunOptions = {}): Promise<Outcome> {
+  return runStory(plan.cluster, options, (cluster) => new WorkRun(plan, cluster).phases())
 }
 
 class WorkRun {
@@ -89,18 +52,11 @@ class WorkRun {
         mark(`an available instance of ${instance.service} is stopped`)
         const budget = plan.budgets[instance.service as keyof WorkPlan['budgets']]
         const now = { nowMs: clock.monotonic(), isCalm: plan.isCalm }
-        this.#reporting(() => checkBudget(instance, this.#programs.instances, budget, now))
+        cluster.reporting(() => checkBudget(instance, this.#programs.instances, budget, now))
       },
-      starting: (key, element, earlier) => this.#reporting(() => checkStart(key, element, earlier)),
+      starting: (key, element, earlier) =>
+        cluster.reporting(() => checkStart(key, element, earlier)),
     })
-  }
-
-  #reporting(check: () => void): void {
-    try {
-      check()
-    } catch (error) {
-      this.#cluster.trouble ??= error as Error
-    }
   }
 
   #schedulerHost(name: string): SimulatedHost {
@@ -162,7 +118,6 @@ class WorkRun {
     cluster.disturb()
     for (const fault of plan.faults) {
       clock.setTimeout(() => {
-        trace.note('*', 'fault', JSON.stringify(fault))
         const end = begin({ ...cluster, hosts: this.#hosts }, fault)
         ends.add(end)
         clock.setTimeout(() => ends.delete(end) && end(), fault.forMs)

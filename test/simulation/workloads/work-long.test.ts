@@ -10,7 +10,7 @@ const slow = { timeoutMs: 400_000 }
 for (const seed of [`calm:${testSeed}`, `${testSeed}.1`]) {
   test(`the services and jobs of seed ${seed} break no rule`, slow, async () => {
     const { failure } = await runWork(drawWorkPlan(seed))
-    assert.is(failure, undefined, `${failure}\nnpm run simulate:work -- --seed ${seed} --trace`)
+    assert.is(failure, undefined, `npm run simulate -- --seed work:${seed}`)
   })
 }
 

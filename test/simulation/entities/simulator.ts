@@ -1,0 +1,21 @@
+/** The simulator of entities. */
+import { serve } from '../runner.ts'
+import { drawPlan } from './plan.ts'
+import { runEntities } from './run.ts'
+
+serve(async ({ seed }, { print, until }) => {
+  const result = await runEntities(drawPlan(seed.slice('entities:'.length)), print, until)
+  const { findings, hash, faults, simulatedMs } = result
+  const [failure, ...others] = findings.map(([rule, reason]) => ({
+    rule,
+    reason,
+    atMs: simulatedMs,
+    phase: 'final check',
+  }))
+  const situations = new Map([
+    ['a request is sent', result.requests],
+    ['a request is answered', result.answered],
+    ['the log is compacted', Number(result.isCompacted)],
+  ])
+  return { failure, others, hash, faults, simulatedMs, situations, lines: [] }
+})

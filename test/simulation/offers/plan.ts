@@ -1,0 +1,128 @@
+/** Turns a seed into a small cluster whose frameworks get in each other's way. */
+import { stream } from '../../../src/adapters/index.ts'
+import type { Random } from '../../../src/runtime/ports.ts'
+import { pick } from '../chance.ts'
+import { calmWeather, type Fault, type Plan } from '../plan.ts'
+
+/**
+ * - `working` launches each task as soon as an offer has room for it.
+ * - `gathering` keeps its offers until all tasks of a gang fit.
+ * - `flooding` always has more short tasks than the cluster has room for.
+ * - `holding` never answers an offer.
+ * - `declining` declines every offer, and never suppresses.
+ */
+export type Habit = 'working' | 'gathering' | 'flooding' | 'holding' | 'declining'
+
+export interface Size {
+  readonly cpus: number
+  readonly mem: number
+  readonly gpus: number
+  /** The task needs exactly this port. */
+  readonly port?: number
+}
+
+export interface FrameworkPlan {
+  readonly name: string
+  readonly habit: Habit
+  readonly role: string
+  /** Whether it tells the master its needs. Otherwise it only revives. */
+  readonly hasNeeds: boolean
+  /** How long it looks at an offer before it answers. */
+  readonly thinkMs: number
+  readonly refuseSeconds: number
+  /** Whether it launches on offers that were rescinded while it was thinking. */
+  readonly ignoresRescinds: boolean
+  readonly offerCacheSize: number
+  readonly startMs: number
+  /** Each job has tasks of one of these sizes. */
+  readonly sizes: readonly Size[]
+}
+
+export interface OffersPlan {
+  /** Its faults freeze frameworks. */
+  readonly cluster: Plan
+  readonly frameworks: readonly FrameworkPlan[]
+  /** Guaranteed cpus by role. The limit of such a role is twice its guarantee. */
+  readonly guarantees: ReadonlyMap<string, number>
+}
+
+const small: Size = { cpus: 1, mem: 128, gpus: 0 }
+const mixed: readonly Size[] = [
+  small,
+  { ...small, cpus: 2 },
+  { ...small, mem: 1024 },
+  { ...small, gpus: 1 },
+  { ...small, port: 31_000 },
+]
+const roles = ['web', 'db', 'batch']
+/** New jobs arrive for this long. */
+const workMs = 40_000
+
+export function drawOffersPlan(seed: string): OffersPlan {
+  const draw = stream(seed, 'offers')
+  const isFlooded = draw.int(4) === 0
+  const agents = Array.from({ length: isFlooded ? 2 : 1 + draw.int(4) }, (_, index) => ({
+    name: `agent-${index + 1}`,
+    cpus: pick(draw, isFlooded ? [4, 6] : [4, 4, 8]),
+    mem: 2048,
+    gpus: index === 0 ? 1 + draw.int(2) : 0,
+    offsetMs: 0,
+    speed: 1,
+  }))
+  const times = (habit: Habit, counts: number[]) => Array<Habit>(pick(draw, counts)).fill(habit)
+  const habits = [
+    ...times('working', isFlooded ? [1] : [1, 2, 3]),
+    ...times('gathering', [0, 1]),
+    ...times('flooding', isFlooded ? [1, 2] : [0]),
+    ...times('holding', [0, 1, 1, 2]),
+    ...times('declining', [0, 0, 0, 1, 2, 8]),
+  ]
+  // Without preemption, a flood of small tasks may keep a larger one waiting for ever.
+  const sizes = isFlooded ? [small] : mixed
+  const frameworks = habits.map((habit, index) => drawFramework(draw, habit, index, sizes))
+  const faults = frameworks
+    .filter(({ habit }) => habit !== 'holding' && draw.int(6) === 0)
+    .map(({ name, startMs }): Fault => {
+      const at = startMs + 1000 + draw.int(workMs / 2)
+      return { type: 'pause', node: name, at, forMs: pick(draw, [2000, 10_000, 60_000]) }
+    })
+  const cluster: Plan = {
+    seed,
+    // The master's defaults: no time-out returns an offer before a rule is broken.
+    pace: 'real',
+    masters: ['master-1'],
+    leaseMs: 30_000,
+    allocationMs: 1000,
+    agents,
+    frameworks: [],
+    weather: { ...calmWeather, latencyMs: pick(draw, [0.2, 2, 10]) },
+    pendingBytesMax: 2 ** 26,
+    chaosMs: workMs,
+    faults,
+    orders: [],
+    lost: [],
+  }
+  const guaranteed = roles.slice(0, pick(draw, [0, 0, 1, 2]))
+  return { cluster, frameworks, guarantees: new Map(guaranteed.map((role) => [role, 2])) }
+}
+
+function drawFramework(
+  draw: Random,
+  habit: Habit,
+  index: number,
+  sizes: readonly Size[],
+): FrameworkPlan {
+  const hasJobs = habit === 'working' || habit === 'gathering'
+  return {
+    name: `${habit}-${index + 1}`,
+    habit,
+    role: habit === 'flooding' ? `flood-${index + 1}` : pick(draw, roles),
+    hasNeeds: draw.int(hasJobs || habit === 'flooding' ? 2 : 4) === 0,
+    thinkMs: hasJobs ? pick(draw, [0, 0, 0, 300, 3000, 10_000]) : 0,
+    refuseSeconds: pick(draw, [0, 1, 5, 5]),
+    ignoresRescinds: habit === 'working' && draw.int(3) === 0,
+    offerCacheSize: pick(draw, [0, 1000]),
+    startMs: draw.int(hasJobs ? 6000 : 2000),
+    sizes: habit === 'gathering' ? [small] : sizes,
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * No framework can hold up another. These rules know only which processes run and what frameworks
+ * want, so they do not depend on how the allocator keeps its books.
+ */
+import { Violation } from '../history.ts'
+import type { AgentPlan } from '../plan.ts'
+import type { FrameworkPlan, OffersPlan, Size } from './plan.ts'
+
+export interface Task {
+  readonly id: string
+  readonly framework: FrameworkPlan
+  readonly agent: string
+  readonly size: Size
+}
+
+/** One task, or the tasks of a gang. */
+export interface Waiting {
+  /** Changes whenever a task of the framework starts. */
+  readonly id: string
+  readonly framework: FrameworkPlan
+  readonly size: Size
+  readonly count: number
+}
+
+export const floodRunMsMax = 8000
+/** The longest wait of a framework that answers at once, while no slow one and no gang waits. */
+const quickMs = 5000
+/** The longest wait otherwise: this, and so many times the thinking of all frameworks. */
+const contestedMs = 30_000
+const attemptsMax = 4
+
+const scalars = ['cpus', 'mem', 'gpus'] as const
+
+/** O1, O2: a task that fits and is within its share starts in bounded time. */
+export class Waits {
+  /** Whether a job had a right to start at the last look. A flood never ends, so it does not count. */
+  isAnyDue = false
+  readonly #plan: OffersPlan
+  /** Since when each rule has applied to each waiting task without a break. */
+  #sinceMs = new Map<string, number>()
+
+  constructor(plan: OffersPlan) {
+    this.#plan = plan
+  }
+
+  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+    const plan = this.#plan
+    const before = this.#sinceMs
+    this.#sinceMs = new Map()
+    this.isAnyDue = false
+    const expect = (rule: string, { id, framework, size, count }: Waiting, limitMs: number) => {
+      const sinceMs = before.get(`${rule} ${id}`) ?? nowMs
+      this.#sinceMs.set(`${rule} ${id}`, sinceMs)
+      this.isAnyDue ||= framework.habit !== 'flooding'
+      if (nowMs - sinceMs <= limitMs) return
+      const what = `${count} × ${JSON.stringify(size)}`
+      throw new Violation(rule, `${framework.name} waits for over ${limitMs} ms, and ${what} fits`)
+    }
+    const thinkMs = sum(plan.frameworks, (each) => each.thinkMs)
+    for (const each of waiting) {
+      const isEntitled = isWithinShare(plan, each, running)
+      if (isFlood(each) && !isEntitled) continue
+      // A flood's tasks end within seconds, and their room belongs to those below their share.
+      const lasting = isEntitled ? running.filter((task) => !isFlood(task)) : running
+      if (fits(plan, each, lasting)) expect('O1', each, contestedMs + attemptsMax * thinkMs)
+      const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
+      if (isEntitled && areAllQuick && fits(plan, each, running)) expect('O2', each, quickMs)
+    }
+  }
+}
+
+/** O7: of two floods that both wait, neither stays more than two tasks ahead of the other. */
+export class Shares {
+  #fairMs = 0
+
+  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+    const cpus = waiting.filter(isFlood).map(({ framework }) => cpusOf(framework.role, running))
+    if (Math.max(...cpus) - Math.min(...cpus) <= 2) this.#fairMs = nowMs
+    else if (nowMs - this.#fairMs > 3 * floodRunMsMax)
+      throw new Violation('O7', `two equal roles keep using ${cpus.join(' and ')} cpus`)
+  }
+}
+
+function isFlood({ framework }: Task | Waiting): boolean {
+  return framework.habit === 'flooding'
+}
+
+function isQuick({ habit, thinkMs }: FrameworkPlan): boolean {
+  return thinkMs === 0 && habit !== 'gathering'
+}
+
+/** Whether its role would still have at most an equal part of the cpus that are not guaranteed. */
+function isWithinShare(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
+  const { framework, size, count } = waiting
+  const busy = plan.frameworks.filter(({ habit }) => habit !== 'holding' && habit !== 'declining')
+  const share = spareCpus(plan, []) / new Set(busy.map(({ role }) => role)).size
+  const guarantee = plan.guarantees.get(framework.role) ?? 0
+  return cpusOf(framework.role, running) + count * size.cpus <= Math.max(share, guarantee)
+}
+
+/** Whether the agents and the quotas have room for it beside these tasks. */
+function fits(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
+  const { id, framework, size, count } = waiting
+  const tasks = [...running]
+  for (let placed = 0; placed < count; placed++) {
+    const on = ({ name }: AgentPlan): Task => ({ id, framework, size, agent: name })
+    const agent = plan.cluster.agents.find((each) => !overused(each, [...tasks, on(each)]))
+    if (agent === undefined) return false
+    tasks.push(on(agent))
+  }
+  return brokenQuota(plan, tasks) === undefined
+}
+
+/** O3: nothing is given to two tasks. O4: tasks stay within limits, and leave room for guarantees. */
+export function checkRunning(plan: OffersPlan, running: readonly Task[]): void {
+  const fail = (rule: string, what: string) =>
+    new Violation(
+      rule,
+      `${what}: ${running.map(({ id, agent }) => `${id} on ${agent}`).join(', ')}`,
+    )
+  for (const agent of plan.cluster.agents) {
+    const name = overused(agent, running)
+    if (name !== undefined) throw fail('O3', `${name} of ${agent.name} are given twice`)
+  }
+  const broken = brokenQuota(plan, running)
+  if (broken !== undefined) throw fail('O4', broken)
+}
+
+/** The name of a resource of which the tasks on an agent use more than there is. */
+function overused(agent: AgentPlan, tasks: readonly Task[]): string | undefined {
+  const sizes = tasks.filter((task) => task.agent === agent.name).map(({ size }) => size)
+  const ports = sizes.map(({ port }) => port).filter((port) => port !== undefined)
+  if (new Set(ports).size < ports.length) return 'ports'
+  return scalars.find((name) => sum(sizes, (size) => size[name]) > (agent[name] ?? 0))
+}
+
+function brokenQuota(plan: OffersPlan, tasks: readonly Task[]): string | undefined {
+  for (const [role, guarantee] of plan.guarantees)
+    if (cpusOf(role, tasks) > 2 * guarantee) return `${role} is above its limit`
+  return spareCpus(plan, tasks) < 0 ? 'the guarantees have no room' : undefined
+}
+
+/** Cpus that are neither used nor kept for a guarantee. */
+function spareCpus({ cluster, guarantees }: OffersPlan, tasks: readonly Task[]): number {
+  const kept = sum([...guarantees], ([role, cpus]) => Math.max(0, cpus - cpusOf(role, tasks)))
+  return sum(cluster.agents, ({ cpus }) => cpus) - sum(tasks, ({ size }) => size.cpus) - kept
+}
+
+function cpusOf(role: string, tasks: readonly Task[]): number {
+  return sum(tasks, ({ framework, size }) => (framework.role === role ? size.cpus : 0))
+}
+
+/**
+ * O5: an idle cluster does not spin. It rescinds nothing, and offers each agent to a framework about
+ * once in an allocation interval at most.
+ */
+export function checkIdle(
+  { cluster }: OffersPlan,
+  name: string,
+  { offers, rescinds }: { readonly offers: number; readonly rescinds: number },
+  forMs: number,
+): void {
+  const offersMax = 2 * cluster.agents.length * (forMs / cluster.allocationMs)
+  if (offers <= offersMax && rescinds === 0) return
+  throw new Violation('O5', `${name} gets ${offers} offers and ${rescinds} rescinds in ${forMs} ms`)
+}
+
+function sum<Each>(all: readonly Each[], amount: (each: Each) => number): number {
+  return all.reduce((total, each) => total + amount(each), 0)
+}

@@ -1,0 +1,6 @@
+/** The simulator of frameworks that compete for offers. */
+import { serve } from '../runner.ts'
+import { drawOffersPlan } from './plan.ts'
+import { runOffers } from './run.ts'
+
+serve(({ seed }, options) => runOffers(drawOffersPlan(seed), options))
