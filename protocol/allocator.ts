@@ -21,6 +21,12 @@ import { QuotaConfig } from './v1/quota.ts'
 import { Attribute, Resource } from './v1/resources.ts'
 import { Metric } from './v1/state.ts'
 
+/** How long an offer is exclusive at least. A framework that takes longer to answer is slow. */
+export const EXCLUSIVE_MS = 500
+
+/** Bounds the memory of lent offers, since every slow framework can have one for every agent. */
+export const LENT_OFFERS_MAX = 200_000
+
 /** Resources of one agent that one framework holds under one role. */
 export const Share = Type.Object({
   framework_id: Type.String(),
@@ -29,6 +35,10 @@ export const Share = Type.Object({
   /** The `slot` with which the agent was added. It only speeds up the search for `agent_id`. */
   agent_slot: Type.Optional(Type.Integer()),
   resources: Type.Array(Resource),
+  /** Its offer is not exclusive: the allocator counts the resources as free. */
+  lent: Type.Optional(Type.Boolean()),
+  /** Its offer must not be lent before it has this age. */
+  exclusive_ms: Type.Optional(Type.Number()),
 })
 export type Share = Static<typeof Share>
 
@@ -205,13 +215,41 @@ export const RecoverResources = message(
     refuse_seconds: Type.Optional(Type.Number()),
     /** Whether tasks used them. False: they were only part of an offer. */
     used: Type.Boolean(),
+    /** The framework has answered their offers, the oldest of which had this age. */
+    answer_ms: Type.Optional(Type.Number()),
+    /** They are the rest of offers with which the framework has launched tasks. */
+    launched: Type.Optional(Type.Boolean()),
   }),
 )
 
 export const UseResources = message(
   'USE_RESOURCES',
   'Offered resources that tasks or executors now use.',
+  Type.Object({
+    shares: Type.Array(Share),
+    /** The age of the oldest accepted offer. */
+    answer_ms: Type.Optional(Type.Number()),
+  }),
+)
+
+export const LendResources = message(
+  'LEND_RESOURCES',
+  'Offers that were not answered in time. They stay valid, but others may be offered their resources.',
   Type.Object({ shares: Type.Array(Share) }),
+)
+
+/** Acquired resources count as an exclusive offer, which the master must then use or recover. */
+export const AcquireResources = message(
+  'ACQUIRE_RESOURCES',
+  'Asks for the part of lent offers that an ACCEPT needs.',
+  Type.Object({
+    share: Share,
+    /** How long to wait for other offers of these resources to end. */
+    wait_ms: Type.Number(),
+    /** The age of the oldest accepted offer. */
+    answer_ms: Type.Number(),
+  }),
+  Type.Object({ acquired: Type.Boolean() }),
 )
 
 /** One exchange made by an operation: `consumed` is replaced by `converted`. */
@@ -380,6 +418,22 @@ export const InverseAllocation = message(
   }),
 )
 
+export const EndProtection = message(
+  'END_PROTECTION',
+  'The offers of a framework in one role are to be lent now, whatever their exclusive_ms.',
+  Type.Object({ framework_id: Type.String(), role: Type.String() }),
+)
+
+export const RescindLent = message(
+  'RESCIND_LENT',
+  'Lent offers that the quotas no longer have room for.',
+  Type.Object({
+    framework_id: Type.String(),
+    role: Type.String(),
+    agent_ids: Type.Array(Type.String()),
+  }),
+)
+
 /** A command task, or an executor with all of its tasks: what a preemption ends as a whole. */
 export const ListedOccupant = Type.Object({
   framework_id: Type.String(),
@@ -474,7 +528,16 @@ export const masterToAllocator = [
   Explain,
   Measure,
   ExpectAgents,
+  LendResources,
+  AcquireResources,
 ] as const
 
 /** Messages that a master accepts from its allocator. */
-export const allocatorToMaster = [Allocation, InverseAllocation, ListOccupants, Preempt] as const
+export const allocatorToMaster = [
+  Allocation,
+  InverseAllocation,
+  ListOccupants,
+  Preempt,
+  EndProtection,
+  RescindLent,
+] as const

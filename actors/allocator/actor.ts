@@ -5,26 +5,20 @@
  */
 import { failure } from '../../protocol/errors.ts'
 import { type Handlers, statechart } from '../../src/runtime/index.ts'
-import {
-  addAgent,
-  recoverShares,
-  removeAgent,
-  setAgentActive,
-  setWhitelist,
-  updateAgent,
-  useShare,
-} from './agents.ts'
+import { addAgent, removeAgent, setAgentActive, setWhitelist, updateAgent } from './agents.ts'
 import { convertAvailable, convertHolding } from './conversions.ts'
 import { explain } from './explain.ts'
 import * as frameworks from './frameworks.ts'
+import { acquire, retryAcquisitions } from './lending/acquisitions.ts'
 import { lifecycle, messages } from './machine.ts'
 import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { setQuotas } from './quota-accounts.ts'
 import { countAgents, expectAgents, recover } from './recovery.ts'
 import { shortageOf } from './reservations.ts'
+import { lendShare, recoverShares, useShare } from './shares.ts'
 import type { AllocatorArgs, AllocatorState } from './state.ts'
-import { beginRun, trigger } from './triggers.ts'
+import { beginRun, offerFreed, serveWaiting, trigger } from './triggers.ts'
 import { unsatisfiable } from './unsatisfiable.ts'
 
 const handlers: Handlers<AllocatorState, typeof messages> = {
@@ -32,18 +26,20 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     frameworks.addFramework(state.cluster, framework, active, used)
     if (active) trigger(state, 'all', cx)
   },
-  UPDATE_FRAMEWORK_OPTIONS(state, { framework }) {
-    frameworks.updateFramework(state.cluster, framework)
+  UPDATE_FRAMEWORK_OPTIONS(state, { framework }, cx) {
+    frameworks.updateFramework(state.cluster, framework, cx.monotonic())
   },
-  REMOVE_FRAMEWORK(state, { framework_id }) {
+  REMOVE_FRAMEWORK(state, { framework_id }, cx) {
     frameworks.removeFramework(state.cluster, framework_id)
+    offerFreed(state, 'all', cx)
   },
   ACTIVATE_FRAMEWORK(state, { framework_id }, cx) {
-    frameworks.activateFramework(state.cluster, framework_id)
-    trigger(state, 'all', cx)
+    frameworks.activateFramework(state.cluster, framework_id, cx.monotonic())
+    serveWaiting(state, cx)
   },
-  DEACTIVATE_FRAMEWORK(state, { framework_id }) {
+  DEACTIVATE_FRAMEWORK(state, { framework_id }, cx) {
     frameworks.deactivateFramework(state.cluster, framework_id)
+    offerFreed(state, 'all', cx)
   },
   ADD_AGENTS(state, { agents }, cx) {
     const added = agents.map((agent) => addAgent(state.cluster, agent))
@@ -78,14 +74,22 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   UPDATE_WHITELIST(state, { hostnames }) {
     setWhitelist(state.cluster, hostnames)
   },
-  // This does not trigger a run. Otherwise a framework that declines at once would be offered the
-  // same resources at once.
-  RECOVER_RESOURCES(state, { shares, refuse_seconds, used }, cx) {
-    recoverShares(state.cluster, shares, refuse_seconds, cx.monotonic(), used)
+  RECOVER_RESOURCES(state, recovery, cx) {
+    const wanted = recoverShares(state.cluster, recovery, cx.monotonic())
+    retryAcquisitions(state.cluster)
+    if (wanted.length > 0) offerFreed(state, wanted, cx)
   },
   // Shares include offered resources as well as resources in use.
-  USE_RESOURCES(state, { shares }) {
-    for (const share of shares) useShare(state.cluster, share)
+  USE_RESOURCES(state, { shares, answer_ms }, cx) {
+    for (const share of shares) useShare(state.cluster, share, cx.monotonic(), answer_ms)
+  },
+  LEND_RESOURCES(state, { shares }, cx) {
+    for (const share of shares) lendShare(state.cluster, share, cx.monotonic())
+    retryAcquisitions(state.cluster)
+    offerFreed(state, 'all', cx)
+  },
+  ACQUIRE_RESOURCES(state, acquisition, cx) {
+    acquire(state.cluster, acquisition, cx)
   },
   UPDATE_ALLOCATION(state, update) {
     convertHolding(state.cluster, update)
@@ -109,16 +113,19 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     frameworks.suppressOffers(state.cluster, framework_id, roles)
   },
   REVIVE_OFFERS(state, { framework_id, roles }, cx) {
-    frameworks.reviveOffers(state.cluster, framework_id, roles)
-    trigger(state, 'all', cx)
+    frameworks.reviveOffers(state.cluster, framework_id, roles, cx.monotonic())
+    serveWaiting(state, cx)
   },
   REQUEST_RESOURCES(state, { framework_id, requests, dry_run, waiting }, cx) {
     const hopeless = unsatisfiable(state.cluster, framework_id, requests)
     const waits = waiting === false ? [] : requests
     if (waiting === true || !dry_run)
       frameworks.setWaiting(state.cluster, framework_id, waits, hopeless)
-    if (!dry_run && frameworks.requestResources(state.cluster, framework_id, requests))
-      trigger(state, 'all', cx)
+    if (
+      !dry_run &&
+      frameworks.requestResources(state.cluster, framework_id, requests, cx.monotonic())
+    )
+      serveWaiting(state, cx)
     cx.reply({ unsatisfiable: hopeless })
   },
   UPDATE_WEIGHTS(state, { weights }) {

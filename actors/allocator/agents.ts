@@ -1,31 +1,20 @@
-/** The agents in the allocator's model: totals, properties, allocations and recovered resources. */
-import {
-  type AddAgents,
-  agentOfShare,
-  type Share,
-  type UpdateAgent,
-} from '../../protocol/allocator.ts'
+/** The agents in the allocator's model: totals, properties, and whether they are offered. */
+import type { AddAgents, UpdateAgent } from '../../protocol/allocator.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
-import {
-  equalAttributes,
-  equals,
-  merge,
-  type Resources,
-  resources,
-} from '../../src/resources/index.ts'
+import { equalAttributes, equals, resources } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { type Cluster, touch } from './cluster.ts'
 import { profileOf } from './eligibility.ts'
-import { refusalMs, refuse } from './filters.ts'
 import { refresh, requireClient, requireFramework } from './frameworks.ts'
-import { hold, release, releaseAll, use } from './ledger.ts'
+import { hold, releaseAll } from './ledger.ts'
+import { setLent } from './lending/lent.ts'
 import { planMaintenance } from './maintenance.ts'
 import { type Agent, NEVER } from './model.ts'
-import { forgetOffers, noteReturn, noteUse } from './preemption/demand.ts'
+import { forgetOffers } from './preemption/demand.ts'
 import { countTotal, setInService } from './quota-accounts.ts'
-import { clearOffered, removeOffered } from './requests.ts'
+import { clearOffered } from './requests.ts'
 
 export type NewAgent = Payload<typeof AddAgents>['agents'][number]
 
@@ -56,6 +45,9 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     passedBy: NEVER,
     passedByUntilMs: 0,
     run: 0,
+    freedMs: Number.NEGATIVE_INFINITY,
+    declinedBy: undefined,
+    lenders: 0,
     maintenance: undefined,
   }
   cluster.agents.set(agent.id, agent)
@@ -89,6 +81,12 @@ export function removeAgent(cluster: Cluster, id: string): void {
     forgetOffers(cluster, client, agent)
     refresh(cluster, client)
   }
+  for (const client of agent.lenders > 0 ? cluster.clients : []) {
+    if (!client?.lent.has(agent)) continue
+    setLent(cluster, client, agent, EMPTY)
+    clearOffered(cluster, client, agent)
+  }
+  cluster.lending.agents.delete(agent)
   forgetFilters(cluster, agent)
   planMaintenance(cluster, agent, undefined)
   countTotal(cluster, agent, agent.total, -1)
@@ -139,56 +137,6 @@ export function setWhitelist(cluster: Cluster, hostnames: readonly string[] | un
   cluster.whitelist = hostnames && new Set(hostnames.map((name) => name.toLowerCase()))
   for (const agent of cluster.agents.values()) {
     setInService(cluster, agent, { listed: isListed(cluster, agent.hostname) })
-  }
-}
-
-/** Marks an offered share as in use. */
-export function useShare(cluster: Cluster, share: Share): void {
-  const agent = cluster.agents.get(share.agent_id)
-  const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
-  if (agent === undefined || client === undefined) return
-  use(agent, client)
-  removeOffered(cluster, client, agent, share.resources)
-  noteUse(cluster, client, agent, share.resources)
-}
-
-/**
- * Frees shares, which were `used` or only offered. Ignores shares whose agent, framework or holding
- * no longer exists, because they were freed with it. With `refuseSeconds`, an active framework gets
- * a filter for each.
- */
-export function recoverShares(
-  cluster: Cluster,
-  shares: readonly Share[],
-  refuseSeconds: number | undefined,
-  nowMs: number,
-  used = false,
-): void {
-  const durationMs = refuseSeconds === undefined ? 0 : refusalMs(refuseSeconds)
-  const untilMs = nowMs + Math.max(durationMs, cluster.settings.allocationIntervalMs)
-  // The shares of one client usually come in a row.
-  for (let at = 0, end = 0; at < shares.length; at = end) {
-    const { framework_id, role } = shares[at]!
-    do end++
-    while (shares[end]?.framework_id === framework_id && shares[end]!.role === role)
-    const client = cluster.frameworks.get(framework_id)?.clients.get(role)
-    if (client === undefined) continue
-    const isRefusing = durationMs > 0 && client.subscribed && client.framework.active
-    for (; at < end; at++) {
-      const agent = agentOfShare(cluster, shares[at]!)
-      if (agent === undefined) continue
-      const { resources } = shares[at]!
-      const held = release(cluster, agent, client, resources)
-      if (!used) {
-        removeOffered(cluster, client, agent, resources)
-        noteReturn(cluster, client, agent, resources, nowMs)
-      }
-      if (!isRefusing || held === EMPTY) continue
-      const isWhole = equals(held.resources, resources as readonly Resource[] as Resources)
-      const refused = isWhole ? held : bundleOf(merge(resources), cluster.names)
-      if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })
-    }
-    if (client.agents.size === 0) refresh(cluster, client)
   }
 }
 

@@ -1,4 +1,4 @@
-/** Reduces bundles to what quotas allow. */
+/** Reduces bundles to what a client may have. */
 import type { Resource } from '../../protocol/v1/resources.ts'
 import {
   fromMillis,
@@ -41,4 +41,18 @@ export function chop(
     }
   }
   return bundleOf(merge(parts.filter((part) => part !== undefined)), names)
+}
+
+/** The resources with only their first `count` ports. */
+export function firstPorts(resources: readonly Resource[], count: number): Resource[] {
+  let left = Math.ceil(count)
+  return resources.flatMap((resource) => {
+    if (resource.name !== 'ports') return [resource]
+    const range = (resource.ranges?.range ?? []).flatMap(({ begin, end }) => {
+      const taken = Math.min(left, end - begin + 1)
+      left -= taken
+      return taken > 0 ? [{ begin, end: begin + taken - 1 }] : []
+    })
+    return range.length > 0 ? [{ ...resource, ranges: { range } }] : []
+  })
 }

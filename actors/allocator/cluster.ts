@@ -6,6 +6,7 @@
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
+import { type Lending, newLending } from './lending/state.ts'
 import { type Agent, type Client, type Framework, NEVER, type Settings } from './model.ts'
 import { newPreemption, type Preemption } from './preemption/state.ts'
 import { Quotas } from './quota.ts'
@@ -40,6 +41,15 @@ export interface Cluster {
   ownMinimums: number
   /** Number of runs so far. */
   runs: number
+  /** Number of the last periodic run. */
+  periodicRun: number
+  /** Number of the run that began the round in which idle clients take turns. */
+  roundRun: number
+  /** Number of accepts that have launched tasks. */
+  launches: number
+  /** The clients that take offers and are not idle. */
+  readonly waiting: Set<Client>
+  readonly lending: Lending
 }
 
 /** `names` must be the object with which the minimums of the settings were created. */
@@ -66,6 +76,11 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     openedToAll: 0,
     ownMinimums: 0,
     runs: 0,
+    periodicRun: 0,
+    roundRun: 0,
+    launches: 0,
+    waiting: new Set(),
+    lending: newLending(),
   }
 }
 

@@ -11,6 +11,14 @@ export function shuffle<T>(list: T[], random: Random): void {
   }
 }
 
+/** One step of a shuffle: swaps the item at `at` with a random one from there up to `end`. */
+export function drawNext<T>(list: T[], at: number, end: number, random: Random): void {
+  const other = at + random.int(end - at)
+  const item = list[at]!
+  list[at] = list[other]!
+  list[other] = item
+}
+
 /**
  * Draws indices of weights without replacement. Each index has a probability proportional to its
  * weight among the remaining ones. A draw takes logarithmic time.

@@ -153,6 +153,11 @@ function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number):
   if (own !== undefined) {
     return { reason: 'HELD', message: `the framework was offered ${amounts(own.latest)}` }
   }
+  const lent = client.lent.get(agent)
+  if (lent !== undefined) {
+    const message = `the framework was offered ${amounts(lent)}; it is slow to answer, so others may use them`
+    return { reason: 'HELD', message }
+  }
   const free = availableOf(cluster, agent)
   const obstacle = obstacleOf(cluster, client, agent, free, nowMs)
   if (obstacle === undefined) {

@@ -57,8 +57,8 @@ export function refusedUntil(
 }
 
 /** Whether `outer` contains everything in `inner`. */
-function covers(outer: Bundle, inner: Bundle): boolean {
-  if (outer === inner) return true
+export function covers(outer: Bundle, inner: Bundle): boolean {
+  if (outer.resources === inner.resources) return true
   for (let i = 0; i < inner.millis.length; i++) {
     if (inner.millis[i]! > (outer.millis[i] ?? 0)) return false
   }

@@ -9,8 +9,10 @@ import { type Cluster, open } from './cluster.ts'
 import { admissionOf } from './constraints.ts'
 import { capabilityMask, minimumsOf } from './eligibility.ts'
 import { hold, holdingOf, releaseAll } from './ledger.ts'
+import { forgetClient, markPrompt, setGang } from './lending/pace.ts'
 import { forgetInverseOffers, forgetInverseRefusals } from './maintenance.ts'
-import type { Client, Framework } from './model.ts'
+import { type Client, type Framework, NEVER, takesOffers } from './model.ts'
+import { noteDemand, noteSubscription, updateWaiting } from './precedence.ts'
 import { forgetOffers, setDemands } from './preemption/demand.ts'
 import { setRequests } from './requests.ts'
 import { NOWHERE } from './share-tree.ts'
@@ -40,7 +42,7 @@ export function addFramework(
 }
 
 /** New roles start without filters. Removed roles lose their filters and keep their holdings. */
-export function updateFramework(cluster: Cluster, options: FrameworkOptions): void {
+export function updateFramework(cluster: Cluster, options: FrameworkOptions, nowMs = 0): void {
   const framework = cluster.frameworks.get(options.framework_id)
   if (!framework?.known) return
   framework.capabilities = capabilityMask(options.capabilities)
@@ -56,6 +58,7 @@ export function updateFramework(cluster: Cluster, options: FrameworkOptions): vo
     setMinimums(cluster, client, minimumsOf(options.offer_filters?.[role], cluster.names))
     client.admits = admissionOf(options.offer_constraints, role)
     if (revived || !client.subscribed) client.filters.clear()
+    if (revived) noteDemand(cluster, client, nowMs)
     refresh(cluster, client)
     open(cluster, client)
   }
@@ -78,9 +81,12 @@ export function removeFramework(cluster: Cluster, id: string): void {
   cluster.frameworks.delete(id)
 }
 
-/** Suppressed roles stay suppressed. */
-export function activateFramework(cluster: Cluster, id: string): void {
-  setActive(cluster, id, true)
+/** Suppressed roles stay suppressed. A new scheduler is not judged by the pace of the last one. */
+export function activateFramework(cluster: Cluster, id: string, nowMs = 0): void {
+  for (const client of setActive(cluster, id, true)) {
+    markPrompt(cluster, client)
+    noteSubscription(cluster, client, nowMs)
+  }
 }
 
 /** The framework keeps its holdings and loses its filters. */
@@ -99,7 +105,12 @@ export function suppressOffers(cluster: Cluster, id: string, roles: readonly str
 }
 
 /** An empty list means all roles. Removes their filters, and the refusals of all inverse offers. */
-export function reviveOffers(cluster: Cluster, id: string, roles: readonly string[]): void {
+export function reviveOffers(
+  cluster: Cluster,
+  id: string,
+  roles: readonly string[],
+  nowMs = 0,
+): void {
   const framework = cluster.frameworks.get(id)
   if (framework !== undefined) forgetInverseRefusals(cluster, framework)
   for (const client of clientsOf(cluster, id, roles)) {
@@ -107,6 +118,7 @@ export function reviveOffers(cluster: Cluster, id: string, roles: readonly strin
     client.filters.clear()
     refresh(cluster, client)
     open(cluster, client)
+    noteDemand(cluster, client, nowMs)
   }
 }
 
@@ -118,25 +130,34 @@ export function requestResources(
   cluster: Cluster,
   id: string,
   requests: readonly Request[],
+  nowMs = 0,
 ): boolean {
   let isMore = false
   for (const client of clientsOf(cluster, id, [])) {
-    if (setRequests(cluster, client, requestsOf(client, requests))) isMore = true
+    if (!setRequests(cluster, client, requestsOf(client, requests)) || !takesOffers(client))
+      continue
+    noteDemand(cluster, client, nowMs)
+    isMore = true
   }
   return isMore
 }
 
-/** Replaces the tasks for which others may be preempted, in all roles. */
+/** Replaces the waiting tasks of all roles, for which others may be preempted and offers protected. */
 export function setWaiting(
   cluster: Cluster,
   id: string,
   requests: readonly Request[],
   unsatisfiable: ReadonlyArray<{ readonly index: number }> = [],
 ): void {
-  if (cluster.preemption === undefined) return
   const hopeless = new Set(unsatisfiable.flatMap(({ index }) => requests[index] ?? []))
   for (const client of clientsOf(cluster, id, [])) {
-    setDemands(cluster, client, requestsOf(client, requests), hopeless)
+    const own = requestsOf(client, requests)
+    setDemands(cluster, client, own, hopeless)
+    setGang(
+      cluster,
+      client,
+      own.find((each) => each.together && !hopeless.has(each)),
+    )
   }
 }
 
@@ -157,6 +178,8 @@ export function requireFramework(cluster: Cluster, id: string): Framework {
     active: false,
     capabilities: 0,
     clients: new Map(),
+    launches: 0,
+    lentAgents: 0,
   }
   cluster.frameworks.set(id, framework)
   return framework
@@ -178,6 +201,19 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     requests: undefined,
     filters: new Map(),
     agents: new Chain(),
+    declinesLeft: 1,
+    askedRun: NEVER,
+    servedRun: NEVER,
+    restsUntilMs: Number.NEGATIVE_INFINITY,
+    waitingSinceMs: Number.POSITIVE_INFINITY,
+    nextInterruptMs: 0,
+    isSlow: false,
+    answerMs: 0,
+    lateMs: 0,
+    lent: new Map(),
+    lentPlain: [],
+    gang: undefined,
+    protection: undefined,
   }
   framework.clients.set(role, client)
   return client
@@ -200,10 +236,12 @@ export function refresh(cluster: Cluster, client: Client): void {
     }
   }
   if (client.leaf !== NOWHERE) {
-    if (!client.subscribed || !framework.active || client.suppressed) tree.deactivate(client.leaf)
+    if (!takesOffers(client)) tree.deactivate(client.leaf)
     else if (tree.activate(client.leaf)) open(cluster, client)
   }
+  updateWaiting(cluster, client)
   if (needed) return
+  forgetClient(cluster, client)
   if (client.leaf !== NOWHERE) {
     clients[client.leaf] = undefined
     roles.leave(role, client.leaf)

@@ -27,6 +27,8 @@ export interface Settings {
    * REGION_AWARE.
    */
   readonly region: string | undefined
+  /** As in Mesos: no precedence, and what is freed or declined waits for the next run. */
+  readonly exclusiveOffers: boolean
   /** Absent: it is off. */
   readonly preemption?: PreemptionSettings
 }
@@ -77,6 +79,12 @@ export interface Agent {
   passedByUntilMs: number
   /** Number of the last run that found free resources. */
   run: number
+  /** Monotonic ms at which a task last ended here, or an offer was lent. */
+  freedMs: number
+  /** The waiting clients that have declined the agent since then, and the number of the run before. */
+  declinedBy: Map<Client, number> | undefined
+  /** Number of clients with lent offers of the agent. */
+  lenders: number
   maintenance: Maintenance | undefined
 }
 
@@ -104,6 +112,10 @@ export interface Framework {
   capabilities: number
   /** By role: the subscribed roles, and the roles in which it still holds resources. */
   readonly clients: Map<string, Client>
+  /** Number of its accepts that have launched tasks. */
+  launches: number
+  /** The sum of `lent.size` over its clients. */
+  lentAgents: number
 }
 
 /** A framework in one of its roles. */
@@ -128,6 +140,74 @@ export interface Client {
   readonly filters: Map<Agent, Filter[]>
   /** The agents on which it holds resources. */
   readonly agents: Chain<Agent>
+
+  // The following fields belong to precedence.ts. Times are monotonic.
+
+  /** Number of offers that it may decline before it counts as idle. */
+  declinesLeft: number
+  /** Number of the first run after it last asked for offers. */
+  askedRun: number
+  /** Number of the run that made its first offer of a round. */
+  servedRun: number
+  /** Until then it gets no freed resources ahead of waiting clients. */
+  restsUntilMs: number
+  /** Since when it has asked for offers without a launch. Infinity: it has not. */
+  waitingSinceMs: number
+  /** Until then its waiting does not end the protection of others. */
+  nextInterruptMs: number
+
+  // The following fields belong to lending/.
+
+  /** It gets only lent and protected offers. */
+  isSlow: boolean
+  /** How long its last answer took. */
+  answerMs: number
+  /** When it was last late with an answer. */
+  lateMs: number
+  /** The sum of its lent offers on each agent. */
+  readonly lent: Map<Agent, Bundle>
+  /** The plain resources of all its lent offers. */
+  readonly lentPlain: number[]
+  /** The resources of the gang that it waits for. */
+  gang: number[] | undefined
+  /** Undefined: it has never been slow. */
+  protection: Protection | undefined
+}
+
+export function takesOffers({ subscribed, suppressed, framework }: Client): boolean {
+  return subscribed && framework.active && !suppressed
+}
+
+/** The protection of a slow client. Resources are thousandths, indexed by the number of the name. */
+export interface Protection {
+  period: Period | undefined
+  /** Number of trials of which it has used less than half. */
+  unusedTrials: number
+  nextTrialMs: number
+  /** Launches of other frameworks until its last period began. Without new ones it needs no other. */
+  rivalLaunches: number
+  /** The resources in its protected offers. */
+  held: number[]
+  /** The resources that it has launched since its last period began. */
+  used: number[]
+  /** Since then it has asked for offers, or lost a launch to a conflict. */
+  hasAsked: boolean
+  /** Since then it has requested a gang. */
+  hasGang: boolean
+  /** The resources of the launch that it lost last. */
+  conflicted: number[]
+  /** How long it takes to accept an offer. */
+  acceptMs: number
+}
+
+export interface Period {
+  readonly isTrial: boolean
+  readonly isGang: boolean
+  /** The client gets protected offers until they reach this dominant share. */
+  readonly share: number
+  readonly durationMs: number
+  /** Undefined until its first offer. */
+  endMs: number | undefined
 }
 
 /** The properties that determine which frameworks an agent suits. */

@@ -36,6 +36,8 @@ export interface AllocationOptions {
    * REGION_AWARE.
    */
   readonly region?: string
+  /** Allocates as Mesos does, for a master that lends no offers. Default false. */
+  readonly exclusiveOffers?: boolean
   /** For which waiting roles tasks of others are killed. Default `off`. */
   readonly preemption?: 'off' | 'guarantees' | 'shares'
   /** Time that frameworks have to give resources back. Default 30 s. */
@@ -59,6 +61,7 @@ export function settingsOf(options: AllocationOptions): (names: ResourceNames) =
     filterGpuResources: options.filterGpuResources ?? true,
     fairSharingExcluded: options.fairSharingExcludedResourceNames ?? [],
     region: options.region,
+    exclusiveOffers: options.exclusiveOffers ?? false,
     ...(mode !== 'off' && { preemption: { mode, graceMs, cost: policy.preemptionCost } }),
   })
 }

@@ -158,6 +158,15 @@ export class Quotas {
     return all ? ALL : some ? SOME : NOTHING
   }
 
+  /** How much more of a resource a role may have, within its limit and beside other guarantees. */
+  room(quota: Quota | undefined, name: number): number {
+    const consumed = quota?.consumed[name] ?? 0
+    const withinLimit = Math.max(0, (quota?.limits[name] ?? Number.POSITIVE_INFINITY) - consumed)
+    if (this.required(name) === 0) return withinLimit
+    const owed = Math.max(0, (quota?.guarantees[name] ?? 0) - consumed)
+    return Math.min(withinLimit, owed + Math.max(0, this.surplus(name)))
+  }
+
   /** The amount that unmet guarantees still require. */
   required(name: number): number {
     return this.#required[name] ?? 0

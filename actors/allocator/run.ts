@@ -17,7 +17,13 @@ import {
 } from './eligibility.ts'
 import { refusedUntil } from './filters.ts'
 import { availableOf, enter } from './ledger.ts'
-import { type Agent, type Client, NEVER } from './model.ts'
+import { besideLent } from './lending/lent.ts'
+import { makeLentOffer } from './lending/lent-offers.ts'
+import { protectedPart } from './lending/protected-offers.ts'
+import { beginPeriod, isProtected } from './lending/protection.ts'
+import { addMillis } from './lending/state.ts'
+import { type Agent, type Client, NEVER, takesOffers } from './model.ts'
+import { isDemandMet, isWanted, noteOffer, type Occasion, Tier, tierOf } from './precedence.ts'
 import { changeOffers } from './preemption/demand.ts'
 import { unclaimed } from './preemption/rooms.ts'
 import { ALL, helpsGuarantee, NOTHING, type Quota } from './quota.ts'
@@ -26,10 +32,18 @@ import { addOffered, requestedOf } from './requests.ts'
 import type { Role } from './roles.ts'
 import { END, LEAVE, NEXT, type Verdict, type Visitor } from './share-tree.ts'
 
-export class Run implements Visitor {
+export interface Stage {
+  /** Returns false if it has skipped the agent. */
+  serve(agent: Agent): boolean
+  /** Whether the remaining agents can be left out. */
+  readonly isComplete?: (() => boolean) | undefined
+}
+
+export class Run implements Visitor, Occasion {
+  readonly queuedMs: number
+  readonly number: number
+  readonly isGeneral: boolean
   readonly #cluster: Cluster
-  readonly #queuedMs: number
-  readonly #number: number
   /** The value of `Cluster.openings` at the start. */
   readonly #openings: number
   #shares: Share[] = []
@@ -41,6 +55,10 @@ export class Run implements Visitor {
   // State of the walk for the current agent.
   #agent: Agent | undefined
   #toGuarantee = false
+  /** The tier that is being served. 0: there are no tiers. */
+  #tier = 0
+  /** The other tiers in which the walk has met clients. */
+  #otherTiers = 0
   /** The remaining free resources of the agent. */
   #left: Bundle = EMPTY
   #role: Role | undefined
@@ -67,10 +85,11 @@ export class Run implements Visitor {
   readonly #taken: Bundle[] = []
 
   /** `queuedMs`: when the run was requested. Filters that had not ended by then still apply. */
-  constructor(cluster: Cluster, queuedMs: number) {
+  constructor(cluster: Cluster, queuedMs: number, isGeneral = true) {
+    this.isGeneral = isGeneral
     this.#cluster = cluster
-    this.#queuedMs = queuedMs
-    this.#number = ++cluster.runs
+    this.queuedMs = queuedMs
+    this.number = ++cluster.runs
     this.#openings = cluster.openings
   }
 
@@ -86,67 +105,108 @@ export class Run implements Visitor {
     return this.#shares.length
   }
 
-  /** Whether there are unmet guarantees, which come first. */
-  get guarantees(): boolean {
-    return this.#cluster.quotas.pending
+  /** The stages of this run, in order. */
+  stages(coversAll: boolean): Stage[] {
+    const cluster = this.#cluster
+    const { quotas, lending } = cluster
+    const isComplete = coversAll && !this.isGeneral ? () => isDemandMet(cluster) : undefined
+    const stages: Stage[] = [{ serve: (agent) => this.allocate(agent), isComplete }]
+    if (quotas.pending) stages.unshift({ serve: (agent) => this.guarantee(agent), isComplete })
+    // Lent offers take nothing from others, so they come first. But protected offers are better.
+    for (const client of lending.slow) {
+      if (!takesOffers(client) || !(this.isGeneral || client.askedRun === this.number)) continue
+      const stage = { serve: (agent: Agent) => this.#offerLent(agent, client) }
+      if (isProtected(cluster, client)) stages.push(stage)
+      else stages.unshift(stage)
+    }
+    return stages
   }
 
-  /** Before both stages: gives a client the room that a preemption has made for it. */
-  grant(agent: Agent, client: Client, bundle: Bundle): void {
-    agent.run = this.#number
+  /** Before all stages: gives a client the room that a preemption has made for it. */
+  grant(agent: Agent, client: Client, bundle: Bundle, exclusiveMs?: number): void {
+    agent.run = this.number
     charge(this.#cluster, agent, client, bundle, 1)
-    this.#allot(agent, client, bundle)
+    if (client.isSlow) addMillis(client.protection!.held, bundle.millis, 1)
+    this.#allot(agent, client, bundle, exclusiveMs)
   }
 
   /**
    * Whether the agent has nothing to offer in this run. That is true of most agents of a busy
    * cluster, so it reads little of each.
    */
-  skips(agent: Agent): boolean {
+  #skips(agent: Agent): boolean {
     const { tree, openings } = this.#cluster
     if (tree.idle || agent.available === EMPTY) return true
     if (!agent.active || !agent.listed || agent.gone) return true
-    return agent.passedBy === openings && this.#queuedMs <= agent.passedByUntilMs
+    return agent.passedBy === openings && this.queuedMs <= agent.passedByUntilMs
   }
 
   /** The first stage: gives the free resources of one agent to clients with unmet guarantees. */
-  guarantee(agent: Agent): void {
-    if (this.#cluster.quotas.pending) this.#walk(agent, true)
+  guarantee(agent: Agent): boolean {
+    if (!this.#cluster.quotas.pending || this.#skips(agent)) return false
+    this.#walk(agent, true)
+    return true
   }
 
   /** The second stage: gives the free resources of one agent to the next client. */
-  allocate(agent: Agent): void {
+  allocate(agent: Agent): boolean {
+    if (this.#skips(agent)) return false
     this.#walk(agent, false)
+    return true
+  }
+
+  #offerLent(agent: Agent, client: Client): boolean {
+    if (!agent.active || !agent.listed || agent.gone || agent.available === EMPTY) return false
+    const offer = makeLentOffer(this.#cluster, client, agent, this.queuedMs)
+    if (offer !== EMPTY) this.#shares.push({ ...shareOf(agent, client, offer), lent: true })
+    return true
   }
 
   #walk(agent: Agent, toGuarantee: boolean): void {
     const cluster = this.#cluster
-    if (this.skips(agent)) return
-    const lasts = agent.passedBy !== NEVER && this.#queuedMs <= agent.passedByUntilMs
+    const lasts = agent.passedBy !== NEVER && this.queuedMs <= agent.passedByUntilMs
     const isClaimed = cluster.preemption?.rooms.has(agent) === true
     const free = isClaimed ? unclaimed(cluster, agent) : availableOf(cluster, agent)
     const shared = this.#offeredShared.get(agent)
     const available =
       shared === undefined ? free : bundleOf(subtract(free.resources, shared), cluster.names)
     if (available === EMPTY) return
-    agent.run = this.#number
+    agent.run = this.number
     this.#agent = agent
     this.#toGuarantee = toGuarantee
     this.#left = available
     this.#passedBy = lasts && cluster.openedToAll <= agent.passedBy ? agent.passedBy : NEVER
     this.#untilMs = this.#passedBy === NEVER ? Number.POSITIVE_INFINITY : agent.passedByUntilMs
-    if (toGuarantee || !this.#heldBack()) cluster.tree.walk(this)
+    this.#otherTiers = 0
+    if (toGuarantee || !this.#heldBack()) this.#walkTiers(agent)
     if (toGuarantee && this.#untilMs < Number.POSITIVE_INFINITY) {
       this.#guaranteeUntilMs.set(agent, this.#untilMs)
     }
     if (this.#takers.length > 0) this.#book(agent, isClaimed)
-    else if (!toGuarantee && shared === undefined && !isClaimed) {
+    else if (!toGuarantee && shared === undefined && !isClaimed && this.#hasAskedAll) {
       agent.passedBy = this.#openings
       agent.passedByUntilMs = Math.min(
         this.#untilMs,
         this.#guaranteeUntilMs.get(agent) ?? Number.POSITIVE_INFINITY,
       )
     }
+  }
+
+  #walkTiers(agent: Agent): void {
+    const cluster = this.#cluster
+    if (cluster.settings.exclusiveOffers) this.#tier = 0
+    else this.#tier = isWanted(cluster, agent, this.queuedMs) ? Tier.WAITING : Tier.UNSERVED
+    cluster.tree.walk(this)
+    while (this.#left !== EMPTY && this.#tier > 0 && this.#tier < Tier.LAST) {
+      this.#tier <<= 1
+      if ((this.#otherTiers & this.#tier) !== 0) cluster.tree.walk(this)
+    }
+  }
+
+  /** Whether no client was left out for its tier. The stage of guarantees may have left some out. */
+  get #hasAskedAll(): boolean {
+    if (this.isGeneral) return true
+    return (this.#otherTiers & Tier.NONE) === 0 && !this.#cluster.quotas.pending
   }
 
   /**
@@ -202,8 +262,15 @@ export class Run implements Visitor {
   visit(leaf: number): Verdict {
     const client = this.#cluster.clients[leaf]!
     if (client.opened <= this.#passedBy) return NEXT
+    if (client.isSlow && !isProtected(this.#cluster, client)) return NEXT
+    const tier = this.#tier && tierOf(this.#cluster, client, this.#agent!, this)
+    if (tier !== this.#tier) {
+      this.#otherTiers |= tier
+      return NEXT
+    }
     const offer = this.#offerFor(client)
     if (offer === undefined) return NEXT
+    if (client.isSlow) addMillis(client.protection!.held, offer.millis, 1)
     // Charged at once, because it limits the next clients of this walk.
     charge(this.#cluster, this.#agent!, client, offer, 1)
     this.#takers.push(client)
@@ -224,7 +291,7 @@ export class Run implements Visitor {
     if (!suits(agent, client)) return undefined
     if (minimums === undefined && !this.#worthwhile) return undefined
     if (client.admits !== undefined && !client.admits(agent)) return undefined
-    const portion = this.#choppedPortion()
+    const portion = this.#portionFor(client)
     const shown = stripIncapableResources(client, portion, this.#cluster.names)
     const alreadyChecked = minimums === undefined && shown === this.#portion
     if (!alreadyChecked && !isAllocatable(shown, minimums ?? minAllocatable)) return undefined
@@ -232,7 +299,7 @@ export class Run implements Visitor {
     const offer = requests ? requestedOf(requests, agent, shown, this.#cluster.names) : shown
     if (offer === EMPTY) return undefined
     if (this.#toGuarantee && !helpsGuarantee(client.quota!, offer.plain)) return undefined
-    const untilMs = refusedUntil(client.filters, agent, offer, this.#queuedMs)
+    const untilMs = refusedUntil(client.filters, agent, offer, this.queuedMs)
     if (untilMs === undefined) return offer
     if (untilMs < this.#untilMs) this.#untilMs = untilMs
     return undefined
@@ -278,6 +345,12 @@ export class Run implements Visitor {
     this.#reach = new Float64Array(2 * size)
   }
 
+  #portionFor(client: Client): Bundle {
+    if (!client.isSlow && client.framework.lentAgents === 0) return this.#choppedPortion()
+    const free = besideLent(this.#cluster, client, this.#agent!, this.#portion)
+    return client.isSlow ? protectedPart(this.#cluster, client, this.#agent!, free) : free
+  }
+
   #choppedPortion(): Bundle {
     if (!this.#limited) return this.#portion
     const { names, random } = this.#cluster
@@ -288,7 +361,14 @@ export class Run implements Visitor {
   #book(agent: Agent, isClaimed: boolean): void {
     const takers = this.#takers
     const { passedBy } = agent
-    for (let i = 0; i < takers.length; i++) this.#allot(agent, takers[i]!, this.#taken[i]!)
+    for (let i = 0; i < takers.length; i++) {
+      const client = takers[i]!
+      const exclusiveMs = client.isSlow
+        ? beginPeriod(this.#cluster, client, this.queuedMs)
+        : undefined
+      noteOffer(this.#cluster, client, agent, this)
+      this.#allot(agent, client, this.#taken[i]!, exclusiveMs)
+    }
     // No need to recompute this, except for shared volumes, which stay available.
     if (this.#left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {
       agent.available = EMPTY
@@ -299,25 +379,30 @@ export class Run implements Visitor {
     while (takers.pop() !== undefined) this.#taken.pop()
   }
 
-  #allot(agent: Agent, client: Client, bundle: Bundle): void {
+  #allot(agent: Agent, client: Client, bundle: Bundle, exclusiveMs: number | undefined): void {
     const { preemption } = this.#cluster
-    enter(this.#cluster, agent, client, bundle, this.#number)
+    enter(this.#cluster, agent, client, bundle, this.number)
     addOffered(client, agent, bundle)
     if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
     if ((bundle.traits & Trait.SHARED) !== 0) this.#addOfferedShared(agent, bundle)
-    this.#shares.push({
-      framework_id: client.framework.id,
-      role: client.role,
-      agent_id: agent.id,
-      agent_slot: agent.slot,
-      // Frozen, so messages carry it without a copy.
-      resources: bundle.resources as Resources & Share['resources'],
-    })
+    const share = shareOf(agent, client, bundle)
+    this.#shares.push(exclusiveMs === undefined ? share : { ...share, exclusive_ms: exclusiveMs })
   }
 
   #addOfferedShared(agent: Agent, { resources }: Bundle): void {
     const before = this.#offeredShared.get(agent) ?? none
     this.#offeredShared.set(agent, add(before, filter(resources, isShared)))
+  }
+}
+
+function shareOf(agent: Agent, client: Client, bundle: Bundle): Share {
+  return {
+    framework_id: client.framework.id,
+    role: client.role,
+    agent_id: agent.id,
+    agent_slot: agent.slot,
+    // Frozen, so messages carry it without a copy.
+    resources: bundle.resources as Resources & Share['resources'],
   }
 }
 

@@ -194,6 +194,52 @@ export class ShareTree {
     return share
   }
 
+  /** The largest fraction of any resource that these thousandths amount to. */
+  shareOf(millis: readonly number[]): number {
+    let share = 0
+    for (let i = 0; i < millis.length; i++) {
+      const total = this.#totals[i] ?? 0
+      if (total > 0) share = Math.max(share, millis[i]! / total)
+    }
+    return share
+  }
+
+  /** The share that the weights give a leaf beside the nodes that hold resources. */
+  fairShare(leaf: number): number {
+    let share = 1
+    for (const node of this.#pathTo(leaf)) {
+      const parent = this.#parent[node]!
+      let weights = 0
+      for (const sibling of this.#children[parent]!.subarray(0, this.#childCount[parent])) {
+        if (sibling === node || this.dominantShare(sibling) > 0) weights += this.#weight[sibling]!
+      }
+      share *= this.#weight[node]! / weights
+    }
+    return share
+  }
+
+  /** Whether the policy ranks one leaf strictly before another. Random draws go by weighted share. */
+  precedes(leaf: number, other: number): boolean {
+    const policy = this.#policy
+    const path = this.#pathTo(leaf)
+    const otherPath = this.#pathTo(other)
+    const depth = path.findIndex((node, at) => node !== otherPath[at])
+    const keysOf = (node: number) => {
+      const share = this.dominantShare(node)
+      const weight = this.#weight[node]!
+      if (policy.order === 'drawn') return { rank: share / weight, tie: 0 }
+      return { rank: policy.rank(share, weight), tie: policy.tie?.(share, weight) ?? 0 }
+    }
+    const own = keysOf(path[depth]!)
+    const others = keysOf(otherPath[depth]!)
+    return (own.rank - others.rank || own.tie - others.tie) < 0
+  }
+
+  /** The nodes from below the root down to this one. */
+  #pathTo(node: number): number[] {
+    return node === ROOT ? [] : [...this.#pathTo(this.#parent[node]!), node]
+  }
+
   /** Thousandths of one resource, by its number: in the cluster, and in the subtree. */
   amounts(node: number, name: number): { readonly total: number; readonly held: number } {
     this.#widen()

@@ -5,7 +5,7 @@ import { ResourceNames } from './bundle.ts'
 import { type Cluster, newCluster } from './cluster.ts'
 import type { Timings } from './metrics.ts'
 import type { Agent, Settings } from './model.ts'
-import type { Run } from './run.ts'
+import type { Run, Stage } from './run.ts'
 
 export interface AllocatorArgs {
   readonly settings: (names: ResourceNames) => Settings
@@ -39,6 +39,10 @@ export interface AllocatorState {
   candidates: Set<Agent> | 'all'
   /** Monotonic ms at which the next run was requested; undefined if none is. */
   queuedMs: number | undefined
+  /** The next run also serves idle clients. */
+  isGeneral: boolean
+  /** A run is planned for the waiting clients that quotas may have held back. */
+  isQuotaRunPlanned: boolean
   /** The next run is the periodic one over all agents. */
   intervalDue: boolean
   /** Monotonic ms at which the periodic run is or was due. */
@@ -50,8 +54,10 @@ export interface AllocatorState {
 export interface RunUnderWay {
   readonly run: Run
   readonly agents: Agent[]
-  /** Guarantees are satisfied on all agents before the second stage starts. */
-  stage: 'guarantees' | 'shares'
+  /** Number of agents at the start of the list that are visited in random order. */
+  readonly shuffled: number
+  /** The remaining stages. Each covers all agents before the next one starts. */
+  readonly stages: Stage[]
   /** Number of agents that this stage has processed. */
   done: number
   /** Working time so far. */
@@ -74,6 +80,8 @@ export function newState(
     awaited: undefined,
     candidates: new Set(),
     queuedMs: undefined,
+    isGeneral: false,
+    isQuotaRunPlanned: false,
     intervalDue: false,
     dueMs: cx.monotonic(),
     current: undefined,

@@ -8,9 +8,12 @@ import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { shuffle } from './draw.ts'
+import type { Cluster } from './cluster.ts'
+import { drawNext } from './draw.ts'
+import { reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
+import { advanceRound } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
 import { grantRooms } from './preemption/rooms.ts'
 import { Run } from './run.ts'
@@ -34,8 +37,39 @@ const SHARES_PER_SLICE = 8000
 const SHARES_PER_EVENT = 80
 const GATHER_MS = 30
 
-/** Requests a run over these agents. Ignored during the pause after a failover. */
+/** A run for quotas covers all agents, so it waits this long for each of them to bound its cost. */
+const QUOTA_RUN_MS_PER_AGENT = 0.05
+
+/** Requests a general run over these agents, which serves all clients. */
 export function trigger(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
+  state.isGeneral = true
+  requestRun(state, agents, cx)
+}
+
+/** Requests a run over all agents for the clients that wait. */
+export function serveWaiting(state: AllocatorState, cx: Context): void {
+  state.isGeneral ||= state.cluster.settings.exclusiveOffers
+  requestRun(state, 'all', cx)
+}
+
+/** Requests a run that passes freed or declined resources on to the clients that wait. */
+export function offerFreed(state: AllocatorState, agents: Agent[] | 'all', cx: Context): void {
+  const { cluster } = state
+  const { settings, tree, quotas, waiting } = cluster
+  if (settings.exclusiveOffers || tree.idle) return
+  requestRun(state, agents, cx)
+  // What is freed on one agent makes room in the quotas for offers of all others.
+  if (agents === 'all' || quotas.size === 0 || state.isQuotaRunPlanned) return
+  if (![...waiting].some(({ quota }) => quotas.pending || quota !== undefined)) return
+  state.isQuotaRunPlanned = true
+  cx.after('quota run', QUOTA_RUN_MS_PER_AGENT * cluster.agents.size, () => {
+    state.isQuotaRunPlanned = false
+    serveWaiting(state, cx)
+  })
+}
+
+/** Ignored during the pause after a failover. */
+function requestRun(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
   if (state.awaited !== undefined) return
   if (agents === 'all') state.candidates = 'all'
   else if (state.candidates !== 'all') for (const agent of agents) state.candidates.add(agent)
@@ -64,18 +98,38 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   const { queuedMs, candidates, cluster } = state
   const beganMs = cx.monotonic()
   if (queuedMs === undefined || state.current !== undefined) return
-  const agents = [...(candidates === 'all' ? cluster.agents.values() : candidates)]
-  shuffle(agents, cx.random)
-  const run = new Run(cluster, queuedMs)
+  const { isGeneral, intervalDue: ofInterval } = state
+  if (ofInterval) {
+    advanceRound(cluster)
+    reviewLending(cluster, state.master, cx)
+  }
+  const run = new Run(cluster, queuedMs, isGeneral)
   if (cluster.preemption !== undefined)
     grantRooms(cluster, cluster.preemption, beganMs, run.grant.bind(run))
-  const stage = run.guarantees ? 'guarantees' : 'shares'
-  state.current = { run, agents, stage, done: 0, ms: 0, sentMs: 0, ofInterval: state.intervalDue }
+  const { agents, shuffled } = orderOf(cluster, candidates)
+  const stages = run.stages(candidates === 'all')
+  state.current = { run, agents, shuffled, stages, done: 0, ms: 0, sentMs: 0, ofInterval }
   state.timings.latency.add(beganMs - queuedMs)
   state.candidates = new Set()
   state.queuedMs = undefined
+  state.isGeneral = false
   state.intervalDue = false
   runSlice(state, beganMs, cx)
+}
+
+/**
+ * Agents with lent offers come last, and always in the same order. Borrowers then fill the same few
+ * agents, and most lent offers stay whole.
+ */
+function orderOf(
+  { agents, lending }: Cluster,
+  candidates: AllocatorState['candidates'],
+): Pick<RunUnderWay, 'agents' | 'shuffled'> {
+  const all = [...(candidates === 'all' ? agents.values() : candidates)]
+  if (candidates !== 'all' || lending.size === 0) return { agents: all, shuffled: all.length }
+  const free = all.filter(({ lenders }) => lenders === 0)
+  const lent = [...lending.agents].filter(({ lenders }) => lenders > 0)
+  return { agents: free.concat(lent.reverse()), shuffled: free.length }
 }
 
 function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
@@ -103,21 +157,20 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
 
 /** Continues until the deadline. Returns whether the run is complete. */
 function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolean {
-  const { run, agents } = current
-  for (let walked = 0; ; ) {
+  const { run, agents, shuffled, stages } = current
+  for (let walked = 0; stages.length > 0; stages.shift()) {
+    const stage = stages[0]!
     while (current.done < agents.length) {
-      const agent = agents[current.done++]!
-      if (run.skips(agent)) continue
-      if (current.stage === 'guarantees') run.guarantee(agent)
-      else run.allocate(agent)
+      // The order is drawn step by step, because a run for waiting clients usually ends early.
+      if (current.done < shuffled) drawNext(agents, current.done, shuffled, cx.random)
+      if (!stage.serve(agents[current.done++]!)) continue
+      if (stage.isComplete?.()) break
       if (++walked % AGENTS_PER_LOOK > 0) continue
       if (run.made >= SHARES_PER_SLICE || cx.monotonic() >= deadlineMs) return false
     }
-    if (current.stage === 'shares') return true
-    current.stage = 'shares'
     current.done = 0
-    shuffle(agents, cx.random)
   }
+  return true
 }
 
 function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void {

@@ -119,10 +119,34 @@ function serveFramework(
   if (!framework.ok) return answer(framework)
   const principalError = refusalFor(framework.value)
   if (principalError !== undefined) return answer(err(principalError))
-  if (call.value.type === 'REQUEST') {
-    return requestResources(state, framework.value, call.value, answer, cx)
+  serveInOrder(state, framework.value, call.value, answer, cx)
+}
+
+/**
+ * A call waits behind an ACCEPT of lent offers, so that a KILL cannot overtake its launch.
+ * @param arrivedMs when the call began to wait, on the monotonic clock
+ */
+function serveInOrder(
+  state: MasterState,
+  framework: Framework,
+  call: Exclude<Call, { type: 'SUBSCRIBE' }>,
+  answer: Answer,
+  cx: Context,
+  arrivedMs?: number,
+): undefined {
+  if (framework.acquiring !== undefined) {
+    const nowMs = cx.monotonic()
+    const stream_id = framework.streamId
+    framework.acquiring.calls.push(() => {
+      const current = frameworkOf(state, { ...call, stream_id })
+      if (current.ok) serveInOrder(state, current.value, call, answer, cx, nowMs)
+      else answer(current)
+    })
+    return
   }
-  const refusal = dispatch(state, framework.value, call.value, cx)
+  if (call.type === 'REQUEST') return requestResources(state, framework, call, answer, cx)
+  if (call.type === 'ACCEPT') return accept(state, framework, call, answer, cx, arrivedMs)
+  const refusal = dispatch(state, framework, call, cx)
   return answer(refusal === undefined ? ok({}) : err(refusal))
 }
 
@@ -159,12 +183,10 @@ function frameworkOf(
 function dispatch(
   state: MasterState,
   framework: Framework,
-  call: Exclude<Call, { type: 'SUBSCRIBE' | 'REQUEST' }>,
+  call: Exclude<Call, { type: 'SUBSCRIBE' | 'REQUEST' | 'ACCEPT' }>,
   cx: Context,
 ): Failure | undefined {
   switch (call.type) {
-    case 'ACCEPT':
-      return accept(state, framework, call, cx)
     case 'DECLINE':
       return decline(state, framework, call, cx)
     case 'ACKNOWLEDGE':

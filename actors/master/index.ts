@@ -48,6 +48,7 @@ import { CONTROL, isIntake } from './intake/intake.ts'
 import { readRateLimits } from './intake/rate-limits.ts'
 import { lifecycle, whileLeading } from './machine.ts'
 import { makeInverseOffers } from './offers/inverse-offers.ts'
+import { endProtection, rescindLent } from './offers/lending.ts'
 import { makeOffers } from './offers/making.ts'
 import { listOccupants, preempt } from './offers/preemption.ts'
 import { settleDrains } from './operator/drain.ts'
@@ -115,6 +116,8 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     INVERSE_ALLOCATION: makeInverseOffers,
     LIST_OCCUPANTS: listOccupants,
     PREEMPT: preempt,
+    END_PROTECTION: endProtection,
+    RESCIND_LENT: rescindLent,
     CALLS(state, { calls }, cx) {
       for (const call of calls) serveCall(state, call, cx)
       cx.reply({})
@@ -167,6 +170,7 @@ export default nodeModule({
       fairSharingExcludedResourceNames: options.fair_sharing_excluded_resource_names,
       recoveryFactor: options.allocator_agent_recovery_factor,
       recoveryTimeoutMs: options.allocator_recovery_timeout_ms,
+      exclusiveOffers: options.exclusive_offers ?? false,
       preemption: options.preemption ?? 'off',
       preemptionGraceMs: options.preemption_grace_ms ?? defaultGraceMs,
       ...defined({ region: domainOf(options)?.fault_domain?.region.name }),

@@ -1,4 +1,4 @@
-/** Options of a master. The defaults match Mesos. */
+/** Options of a master. The defaults match Mesos, except that offers are lent. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
 import { preemptionSettings } from '../../protocol/preemption.ts'
@@ -113,6 +113,13 @@ export const MasterOptions = Type.Object({
     default: 0,
     minimum: 0,
   }),
+  exclusive_offers: Type.Optional(
+    Type.Boolean({
+      description:
+        'allocate as Mesos does: an offer blocks its resources until it is answered, idle frameworks keep their place, and freed resources wait for the next cycle',
+      default: false,
+    }),
+  ),
   rate_limits: Type.String({
     description:
       "calls per second allowed for frameworks, by principal: Mesos' JSON document, or the path of a file with it; default: no limits",

@@ -47,6 +47,27 @@ const frameworkState = Type.Object({
   offer_constraints: Type.Optional(OfferConstraints),
   /** Meseta only: the offers that it has not answered in time, and the age of the oldest. */
   held_offers: Type.Optional(Type.Object({ count: Type.Integer(), seconds: Double })),
+  /** Meseta only: what others may use, or have used, of its offers because it was slow to answer. */
+  lending: Type.Optional(
+    Type.Object({
+      /** Number of its outstanding offers whose resources others may use. */
+      offers_lent: Type.Integer(),
+      /** Number of its offers that this leader has rescinded because others used them. */
+      offers_taken: Type.Integer(),
+      /** The last ten of those, oldest first. */
+      taken: Type.Array(
+        Type.Object({
+          agent_id: AgentId,
+          hostname: Type.String(),
+          role: Type.String(),
+          resources: Type.Array(Resource),
+          time: TimeInfo,
+          /** Absent: the caller may not see that framework, or a quota was used up. */
+          by: Type.Optional(Type.Object({ framework_id: FrameworkId, name: Type.String() })),
+        }),
+      ),
+    }),
+  ),
 })
 /** A framework as the master sees it. */
 export interface FrameworkState extends Static<typeof frameworkState> {}

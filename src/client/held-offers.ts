@@ -1,10 +1,15 @@
-/** Frameworks that hold offers, so that nobody else can use those resources. */
+/** Frameworks that leave offers unanswered. */
 import type { FrameworkState } from '../../protocol/v1/index.ts'
 
 /** Most offers first. */
 export function holdersAmong(frameworks: readonly FrameworkState[]): FrameworkState[] {
   const countOf = ({ held_offers }: FrameworkState) => held_offers?.count ?? 0
   return frameworks.filter((each) => countOf(each) > 0).sort((a, b) => countOf(b) - countOf(a))
+}
+
+/** Whether it keeps others from resources. Lent offers do not. */
+export function blocksOthers({ held_offers, lending }: FrameworkState): boolean {
+  return (held_offers?.count ?? 0) > (lending?.offers_lent ?? 0)
 }
 
 /** It has no duration, because commands print a reason again whenever it changes. */

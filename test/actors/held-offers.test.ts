@@ -8,8 +8,8 @@ const test = suite('a framework that holds the offers')
 const holds = 'the framework hoarder (f1) holds 2 offers without answering'
 
 /** The framework `hoarder` has both agents on offer, and never answers. */
-async function cluster(rules: object = {}) {
-  const w = await WorkWorld.start({ master: rules, agent: rules })
+async function cluster(rules: object = {}, exclusive_offers = true) {
+  const w = await WorkWorld.start({ master: { ...rules, exclusive_offers }, agent: rules })
   const { world } = w
   await world.advance(5000)
   const connection = await world.run(world.broker.transport('f', 'f1').connect({ name: 'f' }))
@@ -42,7 +42,16 @@ async function cluster(rules: object = {}) {
   return { w, doctor, submit, reasons }
 }
 
-test('the reasons of waiting work and the doctor name it, once it is late', async () => {
+test('services and jobs start beside it, and the doctor names it', async () => {
+  const { w, doctor, submit } = await cluster({}, false)
+  await submit()
+  assert.equal((await w.call({ type: 'GET_QUEUE' })).get_queue.queue, [])
+  assert.is((await w.service('web')).reason, undefined)
+  assert.match((await doctor()).join(), 'the framework hoarder (f1) holds')
+  await w.stop()
+})
+
+test('with exclusive offers, the reasons of waiting work and the doctor name it, once it is late', async () => {
   const { w, doctor, submit, reasons } = await cluster()
   assert.equal(await doctor(), [])
   await submit()

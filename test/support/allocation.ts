@@ -3,12 +3,7 @@
  * tests.
  */
 
-import {
-  addAgent,
-  type NewAgent,
-  recoverShares,
-  removeAgent,
-} from '../../actors/allocator/agents.ts'
+import { addAgent, type NewAgent, removeAgent } from '../../actors/allocator/agents.ts'
 import { ResourceNames } from '../../actors/allocator/bundle.ts'
 import { type Cluster, newCluster } from '../../actors/allocator/cluster.ts'
 import { addFramework } from '../../actors/allocator/frameworks.ts'
@@ -16,6 +11,7 @@ import type { Agent } from '../../actors/allocator/model.ts'
 import { type AllocationOptions, settingsOf } from '../../actors/allocator/options.ts'
 import { setQuotas } from '../../actors/allocator/quota-accounts.ts'
 import { Run } from '../../actors/allocator/run.ts'
+import { recoverShares } from '../../actors/allocator/shares.ts'
 import type { FrameworkOptions, Share } from '../../protocol/allocator.ts'
 import type { QuotaConfig, ValueScalar } from '../../protocol/v1/index.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
@@ -110,7 +106,7 @@ export function books(options: AllocationOptions = {}, seed = 1): Books {
       return run.take()
     },
     recover(shares, refuseSeconds) {
-      recoverShares(cluster, shares, refuseSeconds, this.nowMs)
+      recoverShares(cluster, { shares, refuse_seconds: refuseSeconds, used: false }, this.nowMs)
     },
     share(role, framework) {
       const node =

@@ -386,6 +386,12 @@ export class TestFramework {
     return this.raw(this.id, call)
   }
 
+  /** A call that does not wait for an answer. */
+  publish(type: string, payload: Document): void {
+    const call = { type, framework_id: { value: this.id }, ...payload }
+    this.connection.publish(`meseta.framework.${this.id}.call`, encode(call, this.format))
+  }
+
   /** Events of one type in the current stream. */
   of(type: string): Document[] {
     return this.events.filter((event) => event.type === type && event.stream_id === this.streamId)

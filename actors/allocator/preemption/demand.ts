@@ -5,7 +5,7 @@ import { backoff } from '../../../src/base/time.ts'
 import { merge } from '../../../src/resources/index.ts'
 import { bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent, Client, Need } from '../model.ts'
+import { type Agent, type Client, type Need, takesOffers } from '../model.ts'
 import { admits, needOf } from '../need.ts'
 import { type Amounts, addClaim, type Demand, type Grant, type Preemption } from './state.ts'
 
@@ -44,7 +44,7 @@ function newDemand(client: Client, need: Need, together: boolean): Demand {
 
 /** Number of tasks that wait. None do while the client takes no offers. */
 export function waitingTasks({ client, count }: Demand): number {
-  return client.subscribed && client.framework.active && !client.suppressed ? count : 0
+  return takesOffers(client) ? count : 0
 }
 
 /** The demands with waiting tasks. Forgets withdrawn ones that nothing depends on. */

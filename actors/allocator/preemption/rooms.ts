@@ -2,9 +2,9 @@
  * Rooms. While a claim lasts, runs offer nobody the free resources that its rooms need. Once they
  * are all free, they go straight to the waiting client.
  */
-import type { Resource } from '../../../protocol/v1/resources.ts'
 import { merge, subtract } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, type ResourceNames } from '../bundle.ts'
+import { firstPorts } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
 import { missingCapability, usableBy } from '../eligibility.ts'
 import { availableOf } from '../ledger.ts'
@@ -63,7 +63,7 @@ export function grantRooms(
   cluster: Cluster,
   preemption: Preemption,
   nowMs: number,
-  give: (agent: Agent, client: Client, bundle: Bundle) => void,
+  give: (agent: Agent, client: Client, bundle: Bundle, exclusiveMs?: number) => void,
 ): void {
   for (const claim of [...preemption.claims]) {
     if (!isComplete(cluster, preemption, claim)) continue
@@ -74,7 +74,9 @@ export function grantRooms(
     for (const [agent, tasks] of byAgent) {
       const isLast = !preemption.rooms.has(agent)
       const free = availableOf(cluster, agent)
-      give(agent, demand.client, partOf(free, { demand, tasks }, isLast, cluster.names))
+      const room = partOf(free, { demand, tasks }, isLast, cluster.names)
+      // Lending the room would give it back to the role whose tasks were killed for it.
+      give(agent, demand.client, room, hadVictims ? GRANT_MS : undefined)
       const grant = { demand, tasks, hadVictims, keptUntilMs, untilMs: nowMs + GRANT_MS }
       setGrants(preemption, agent, [...(preemption.grants.get(agent) ?? []), grant])
     }
@@ -123,18 +125,4 @@ function partOf(
 
 function takesAnyPorts({ ports, unique }: Need): boolean {
   return ports > 0 && !unique.some(({ name }) => name === 'ports')
-}
-
-/** The resources with only their first `count` ports. */
-function firstPorts(resources: readonly Resource[], count: number): Resource[] {
-  let left = Math.ceil(count)
-  return resources.flatMap((resource) => {
-    if (resource.name !== 'ports') return [resource]
-    const range = (resource.ranges?.range ?? []).flatMap(({ begin, end }) => {
-      const taken = Math.min(left, end - begin + 1)
-      left -= taken
-      return taken > 0 ? [{ begin, end: begin + taken - 1 }] : []
-    })
-    return range.length > 0 ? [{ ...resource, ranges: { range } }] : []
-  })
 }

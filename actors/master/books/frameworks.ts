@@ -55,6 +55,10 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     acknowledged: new Map(),
     operations: new Map(operationsOf(state, id)),
     offers: open(state).offers.newList(),
+    answerMs: 0,
+    offersTaken: 0,
+    losses: [],
+    acquiring: undefined,
     probe: undefined,
     rounds: 0,
     reconciliations: [],
@@ -113,6 +117,7 @@ export function subscribeFramework(
   else framework.reregisteredMs = cx.now()
   framework.phase = 'subscribing'
   framework.format = format
+  framework.answerMs = 0
   const { compact_offers } = subscription
   framework.compact = compact_offers && new CompactWriter(state.offers, compact_offers.cache_size)
   framework.streamId = `${state.epoch}-${++open(state).nextStream}`

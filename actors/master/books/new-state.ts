@@ -37,6 +37,9 @@ const SILENT_AGENTS_MAX = 100_000
 /** Number of accepted offers that are remembered, to recognise repeated calls. */
 const ACCEPTED_OFFERS_MAX = 10_000
 
+/** Number of taken offers that can still be accepted. */
+const TAKEN_OFFERS_MAX = 20_000
+
 /** Number of nodes whose reports are kept. They must fit into one message. */
 const HEALTH_REPORTS_MAX = 500
 
@@ -97,6 +100,8 @@ export function newState(
     agentsWithVictims: new WeakSet(),
     drainStarts: new WeakMap(),
     accepted: new LRUCache({ maxSize: ACCEPTED_OFFERS_MAX, sizeCalculation: () => 1 }),
+    taken: new LRUCache({ maxSize: TAKEN_OFFERS_MAX, sizeCalculation: () => 1 }),
+    awaitsOverdue: false,
     offersWatchedUntilMs: 0,
     nextMalformedMs: 0,
     lists: noLists(),

@@ -19,6 +19,8 @@ interface Booked {
   readonly shares: Array<Share | undefined>
   readonly entries: Array<Entry | undefined>
   outstanding: number
+  /** Number of outstanding offers that are lent. */
+  lent: number
 }
 
 /** It is its own link among the offers of its framework. */
@@ -27,7 +29,7 @@ class Entry implements Offer, ChainLink<Offer> {
   readonly serial: number
   readonly framework: Framework
   readonly agent: Agent
-  readonly share: Share
+  share: Share
   readonly createdMs: number
   previous: ChainLink<Offer> | undefined
   next: ChainLink<Offer> | undefined
@@ -90,6 +92,7 @@ export class OfferTable implements OpenOffers {
   /** Offers from this one on are in no list yet. */
   #unlisted = 0
   #size = 0
+  #lent = 0
 
   constructor(masterId: string) {
     this.prefix = `${masterId}-O`
@@ -97,6 +100,10 @@ export class OfferTable implements OpenOffers {
 
   get size(): number {
     return this.#size
+  }
+
+  get lent(): number {
+    return this.#lent
   }
 
   get nextSerial(): number {
@@ -121,6 +128,8 @@ export class OfferTable implements OpenOffers {
     const first = this.#nextSerial
     const outstanding = shares.length
     const end = first + outstanding
+    let lent = 0
+    for (const share of shares) if (share.lent) lent++
     this.#batches.push({
       framework,
       createdMs,
@@ -130,16 +139,50 @@ export class OfferTable implements OpenOffers {
       shares: shares.slice(),
       entries: [],
       outstanding,
+      lent,
     })
     this.#nextSerial = end
     this.#size += outstanding
+    this.#lent += lent
   }
 
-  take(framework: Framework, first: number, count: number, taken: Share[]): void {
+  lend({ serial, share }: Offer): void {
+    const batch = this.#batches[this.#placeOf(serial)]!
+    const index = serial - batch.first
+    const lent = { ...share, lent: true }
+    batch.shares[index] = lent
+    batch.entries[index]!.share = lent
+    batch.lent++
+    this.#lent++
+  }
+
+  oldestByFramework(): Map<Framework, number> {
+    const oldest = new Map<Framework, number>()
+    for (const { framework, createdMs } of this.#batches) {
+      if (!oldest.has(framework)) oldest.set(framework, createdMs)
+    }
+    return oldest
+  }
+
+  overdue(nowMs: number, limitMsOf: (framework: Framework) => number): Offer[] {
+    const offers: Offer[] = []
+    for (const batch of this.#batches) {
+      const ageMs = nowMs - batch.createdMs
+      if (batch.lent === batch.outstanding || ageMs < limitMsOf(batch.framework)) continue
+      for (const [index, share] of batch.shares.entries()) {
+        if (share === undefined || share.lent || ageMs < (share.exclusive_ms ?? 0)) continue
+        offers.push(this.#entry(batch, index)!)
+      }
+    }
+    return offers
+  }
+
+  take(framework: Framework, first: number, count: number, taken: Share[]): number {
+    let oldestMs = Number.POSITIVE_INFINITY
     const end = first + count
     for (let at = this.#placeOf(first); at < this.#batches.length; at++) {
       const batch = this.#batches[at]!
-      if (batch.first >= end) return
+      if (batch.first >= end) break
       if (batch.framework !== framework) continue
       const { shares, entries } = batch
       const last = Math.min(end, batch.end) - batch.first
@@ -149,14 +192,20 @@ export class OfferTable implements OpenOffers {
         if (share === undefined) continue
         taken.push(share)
         shares[index] = undefined
+        if (batch.lent > 0 && share.lent) {
+          batch.lent--
+          this.#lent--
+        }
         if (index >= entries.length) continue
         entries[index]?.unlink()
         entries[index] = undefined
       }
+      if (taken.length > before) oldestMs = Math.min(oldestMs, batch.createdMs)
       this.#size -= taken.length - before
       batch.outstanding -= taken.length - before
       if (batch.outstanding === 0) this.#batches.splice(at--, 1)
     }
+    return oldestMs
   }
 
   get(id: string): Offer | undefined {

@@ -10,9 +10,11 @@ import {
 } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { type OfferRange, serialIn } from '../../../protocol/compact-offers.ts'
+import type { Payload } from '../../../protocol/message.ts'
 import type { OfferId, Resource } from '../../../protocol/v1/index.ts'
 import {
   type Conversion,
+  merge,
   none,
   type Resources,
   settleAccept,
@@ -24,8 +26,15 @@ import type { Agent, Framework, MasterState, Offer, OfferBatch } from './state.t
 import { open } from './write.ts'
 
 export function addOffers(state: MasterState, batch: OfferBatch, cx: Context): void {
+  const { lent } = state.offers
   open(state).offers.add(batch, cx.monotonic())
+  if (state.offers.lent > lent) count(state, 'master/offers_lent', state.offers.lent - lent)
   count(state, 'master/offers_made', batch.shares.length)
+}
+
+/** The sum of these offers. */
+export function resourcesOf(offers: readonly Offer[]): Resources {
+  return merge(offers.flatMap(({ share }) => share.resources))
 }
 
 /** Ends the named offers. Ignores offers that have ended or belong to other frameworks. */
@@ -37,16 +46,24 @@ export function declineOffers(
   refuseSeconds: number | undefined,
   cx: Context,
 ): void {
-  const { offers } = open(state)
+  const { offers, taken } = open(state)
   const declined: Share[] = []
-  for (const { id_prefix, first, count } of ranges)
-    if (id_prefix === offers.prefix) offers.take(framework, first, count, declined)
+  let oldestMs = cx.monotonic()
+  for (const { id_prefix, first, count } of ranges) {
+    if (id_prefix !== offers.prefix) continue
+    oldestMs = Math.min(oldestMs, offers.take(framework, first, count, declined))
+  }
   for (const { value } of ids) {
     const serial = serialIn(value, offers.prefix)
-    if (serial !== undefined) offers.take(framework, serial, 1, declined)
+    if (serial === undefined) continue
+    oldestMs = Math.min(oldestMs, offers.take(framework, serial, 1, declined))
+    if (framework.offersTaken > 0 && taken.peek(value)?.offer.framework === framework)
+      taken.delete(value)
   }
+  if (declined.length === 0) return
   count(state, 'master/offers_declined', declined.length)
-  returnShares(state, declined, refuseSeconds, cx)
+  open(framework).answerMs = cx.monotonic() - oldestMs
+  returnShares(state, declined, refuseSeconds, cx, { answer_ms: framework.answerMs })
 }
 
 /**
@@ -57,10 +74,17 @@ function takeOffer(state: MasterState, { framework, serial }: Offer): void {
   open(state).offers.take(framework, serial, 1, [])
 }
 
-/** The same for an accepted offer, which is remembered to recognise a repeated call. */
-export function acceptOffer(state: MasterState, offer: Offer): void {
-  takeOffer(state, offer)
-  open(state).accepted.set(offer.id, true)
+/** The same for the offers of an ACCEPT, which are remembered to recognise a repeated call. */
+export function acceptOffers(state: MasterState, offers: readonly Offer[], cx: Context): void {
+  let oldestMs = Number.POSITIVE_INFINITY
+  for (const offer of offers) {
+    const { id } = offer
+    takeOffer(state, offer)
+    open(state).accepted.set(id, true)
+    if (offer.share.lent) open(state).taken.delete(id)
+    oldestMs = Math.min(oldestMs, offer.createdMs)
+  }
+  open(offers[0]!.framework).answerMs = cx.monotonic() - oldestMs
 }
 
 /**
@@ -125,21 +149,22 @@ export function isWatched({ offersWatchedUntilMs }: MasterState, cx: Context): b
 }
 
 /** Number of shares in one message to the allocator, which needs a few microseconds for each. */
-const SHARES_MAX = 500
+export const SHARES_MAX = 500
 
 /**
  * Frees offered resources. With `refuseSeconds`, they are not offered to the same framework for
- * that long.
+ * that long. `answer` tells that the framework itself has given them back.
  */
 export function returnShares(
   state: MasterState,
   shares: readonly Share[],
   refuseSeconds: number | undefined,
   cx: Context,
+  answer?: Pick<Payload<typeof RecoverResources>, 'answer_ms' | 'launched'>,
 ): void {
   const filter = refuseSeconds === undefined ? {} : { refuse_seconds: refuseSeconds }
   for (let at = 0; at < shares.length; at += SHARES_MAX) {
-    const body = { shares: shares.slice(at, at + SHARES_MAX), used: false, ...filter }
+    const body = { shares: shares.slice(at, at + SHARES_MAX), used: false, ...filter, ...answer }
     // Frozen, so that it is not copied. Nothing changes a share.
     cx.send(state.allocator, RecoverResources, Object.freeze(body))
   }
@@ -185,13 +210,18 @@ export function settleOffers(
       copies: [...copies],
     })
   }
-  if (used.length > 0) cx.send(state.allocator, UseResources, { shares: [share(used)] })
+  const answer = { answer_ms: outcome.framework.answerMs, launched: used.length > 0 }
+  if (answer.launched) {
+    // Frozen, so that it is not copied.
+    const body = Object.freeze({ shares: [share(used)], answer_ms: answer.answer_ms })
+    cx.send(state.allocator, UseResources, body)
+  }
   const { converted, declined } =
     conversions.length === 0
       ? { converted: none, declined: remaining }
       : settleAccept(offered, remaining, resized)
   if (converted.length > 0) returnShares(state, [share(converted)], undefined, cx)
-  if (declined.length > 0) returnShares(state, [share(declined)], refuseSeconds, cx)
+  if (declined.length > 0) returnShares(state, [share(declined)], refuseSeconds, cx, answer)
 }
 
 /** A conversion in the allocator's format. */

@@ -10,6 +10,7 @@ import {
   none,
   type Resources,
   resources,
+  subtract,
   toWire,
   withoutAllocation,
 } from '../../../src/resources/index.ts'
@@ -76,8 +77,13 @@ export function usedOnAgent(agent: Agent): Resources {
   return merge(agentShares(agent).flatMap(({ resources }) => resources))
 }
 
+/** Lent offers overlap with others, so their sum is cut to what tasks leave of the agent. */
 export function offeredOnAgent(agent: Agent): Resource[] {
-  return documents(merge([...agent.offers].flatMap(({ share }) => share.resources)))
+  const shares = [...agent.offers].map(({ share }) => share)
+  const offered = merge(shares.flatMap(({ resources }) => resources))
+  if (!shares.some(({ lent }) => lent)) return documents(offered)
+  const unused = subtract(agent.total, usedOnAgent(agent))
+  return documents(subtract(unused, subtract(unused, offered)))
 }
 
 /** A collection in the format for operators. */

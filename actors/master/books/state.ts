@@ -93,10 +93,28 @@ export interface Offer {
   readonly serial: number
   readonly framework: Framework
   readonly agent: Agent
-  /** The allocator's own document. It never changes, and returns without a copy. */
+  /** The allocator's own document. It returns without a copy, and is replaced when it is lent. */
   readonly share: Share
   /** On the monotonic clock. */
   readonly createdMs: number
+}
+
+/** A lent offer that was rescinded for a conflict, and the circumstances in which it was made. */
+export interface TakenOffer {
+  readonly offer: Offer
+  readonly streamId: string
+  readonly agentInfo: AgentInfo
+  readonly unavailability: Unavailability | undefined
+}
+
+/** What operators are told about such an offer. */
+export interface Loss {
+  readonly share: Share
+  readonly hostname: string
+  /** In ms since the Unix epoch. */
+  readonly timeMs: number
+  /** The framework that has used the resources. Undefined: they no longer fit into a quota. */
+  readonly by: FrameworkInfo | undefined
 }
 
 /** The offers of one event, before they are booked. Their ids count from `Offers.nextSerial`. */
@@ -133,6 +151,12 @@ export interface Offers {
   get(id: string): Offer | undefined
   /** Oldest first. */
   values(): IterableIterator<Offer>
+  /** Number of lent offers. */
+  readonly lent: number
+  /** When the oldest offer of each framework was made, on the monotonic clock. */
+  oldestByFramework(): Map<Framework, number>
+  /** The exclusive offers that are older than their `exclusive_ms` and their framework's limit. */
+  overdue(nowMs: number, limitMsOf: (framework: Framework) => number): Offer[]
 }
 
 /** A request to a framework to give an agent back. */
@@ -194,6 +218,14 @@ export interface Framework {
   /** Unacknowledged operations with an id, by that id. */
   readonly operations: ReadonlyMap<string, Operation>
   readonly offers: Iterable<Offer>
+  /** How long its last answer to an offer took. */
+  readonly answerMs: number
+  /** Number of its offers that were rescinded for a conflict. */
+  readonly offersTaken: number
+  /** The last of those, oldest first. */
+  readonly losses: readonly Loss[]
+  /** Its ACCEPT that waits for the allocator, and its calls since then. Owned by offers/acquisition.ts. */
+  acquiring: { readonly agent: Agent; calls: Array<() => void> } | undefined
   /** The event that checks whether it listens. Owned by frameworks/liveness.ts. */
   probe: Probe | undefined
   /** Rounds of notifications to agents, current and due. Owned by frameworks/subscription.ts. */
@@ -296,6 +328,10 @@ export interface MasterState {
   readonly drainStarts: WeakMap<Agent, number>
   /** Ids of recently accepted offers. */
   readonly accepted: Recent<true>
+  /** books/lending.ts: recently taken offers by id. An ACCEPT that crosses the RESCIND may still fit. */
+  readonly taken: Recent<TakenOffer>
+  /** offers/lending.ts: whether the timer for overdue offers runs. */
+  awaitsOverdue: boolean
   /** operator/offers.ts: end of the operators' watch of offers, on the monotonic clock. */
   offersWatchedUntilMs: number
   /** calls.ts: when the log may tell of another invalid call, on the monotonic clock. */

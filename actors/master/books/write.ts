@@ -24,6 +24,7 @@ import type {
   OfferBatch,
   Offers,
   Operation,
+  TakenOffer,
   Task,
   Transition,
 } from './state.ts'
@@ -51,8 +52,13 @@ export interface OpenOffers extends Offers {
   /** For the field `offers` of an agent or a framework, which the table then keeps. */
   newList(): Chain<Offer>
   add(batch: OfferBatch, createdMs: number): void
-  /** Ends the framework's offers among `count` consecutive ones, and appends their shares to `taken`. */
-  take(framework: Framework, first: number, count: number, taken: Share[]): void
+  /** Marks an outstanding exclusive offer as lent. */
+  lend(offer: Offer): void
+  /**
+   * Ends the framework's offers among `count` consecutive ones, and appends their shares to `taken`.
+   * Returns when the oldest of them was made, or Infinity.
+   */
+  take(framework: Framework, first: number, count: number, taken: Share[]): number
 }
 
 export interface OpenState extends Writable<MasterState> {
@@ -63,6 +69,7 @@ export interface OpenState extends Writable<MasterState> {
   agentsByName: Map<Pid, Agent>
   silent: LRUCache<string, string>
   accepted: LRUCache<string, true>
+  taken: LRUCache<string, TakenOffer>
   transitions: Map<string, Transition>
   frameworks: Map<string, Framework>
   completedFrameworks: FairMap<string, CompletedFramework>

@@ -31,6 +31,7 @@ import {
   type Offer,
   type OfferBatch,
 } from '../books/state.ts'
+import { awaitOverdue } from './lending.ts'
 
 /** Maximum number of offers in one event: a few milliseconds of work. */
 const WHOLE_OFFERS_MAX = 128
@@ -52,6 +53,7 @@ export function makeOffers(
   const allocator = cx.hold()
   inSlices(offering(state, shares, cx), cx, () => {
     if (state.options.offer_timeout_ms > 0) awaitTimeout(state, cx)
+    awaitOverdue(state, cx)
     cx.answer(allocator, {})
   })
 }

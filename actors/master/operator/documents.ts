@@ -5,7 +5,7 @@ import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
 import type { ExecutorState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { InverseOffer } from '../../../protocol/v1/offer.ts'
 import { entries } from '../../../src/paging/index.ts'
-import { none, type Resources } from '../../../src/resources/index.ts'
+import { merge, none, type Resources } from '../../../src/resources/index.ts'
 import { allocatedRole, type May, seenAgent, seenInfo, seesFramework } from '../access/index.ts'
 import { reservedRolesOf } from '../access/service-storage.ts'
 import { agentDocument, frameworkDocument } from '../books/documents.ts'
@@ -83,6 +83,7 @@ export function* frameworksDocument(
       ...frameworkDocument(framework),
       ...(holdings.get(framework.id) ?? NOTHING),
       ...heldOffers(seenOffers(framework.offers, may), nowMs),
+      ...lendingOf(framework, may),
       ...(!paged && {
         offers: seenOffers(framework.offers, may).map(offerDocument),
         inverse_offers: inverse.get(framework) ?? [],
@@ -101,6 +102,22 @@ function heldOffers(offers: readonly Offer[], nowMs: number): Pick<FrameworkStat
   if (ages.length === 0) return {}
   const oldestMs = ages.reduce((a, b) => Math.max(a, b))
   return { held_offers: { count: ages.length, seconds: oldestMs / 1000 } }
+}
+
+function lendingOf(framework: Framework, may: May): Pick<FrameworkState, 'lending'> {
+  const offers_lent = seenOffers(framework.offers, may).filter(({ share }) => share.lent).length
+  if (offers_lent === 0 && framework.offersTaken === 0) return {}
+  const taken = framework.losses
+    .filter(({ share }) => may('use_role', share.role))
+    .map(({ share, hostname, timeMs, by }) => ({
+      agent_id: { value: share.agent_id },
+      hostname,
+      role: share.role,
+      resources: documents(merge(share.resources)),
+      time: toTimeInfo(timeMs),
+      ...(by?.id && seesFramework(may, by) && { by: { framework_id: by.id, name: by.name } }),
+    }))
+  return { lending: { offers_lent, offers_taken: framework.offersTaken, taken } }
 }
 
 const NOTHING: Holdings = { allocated_resources: [], offered_resources: [] }

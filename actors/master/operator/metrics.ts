@@ -73,6 +73,7 @@ const zeros: Readonly<Record<string, number>> = Object.fromEntries(
       ...['status_update', 'operation_status_update', 'exited_executor', 'executor_to_framework'],
     ].map((name) => `messages_${name}`),
     ...['offers_made', 'offers_declined', 'offers_rescinded', 'tasks_preempted'],
+    ...['offers_lent', 'offers_taken', 'accepts_conflicted'],
     ...['started', 'killed', 'released', 'withdrawn'].map((step) => `preemptions_${step}`),
     ...schedulerCalls.map(({ name }) => `calls/${name}`),
     ...schedulerEvents.map(({ name }) => `events_sent/${name}`),

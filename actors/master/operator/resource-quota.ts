@@ -22,6 +22,8 @@ export function makeRoom(
   for (const offer of state.offers.values()) {
     if (left >= wanted) break
     const { share } = offer
+    // The allocator does not count lent offers.
+    if (share.lent) continue
     const guarantees = state.registry.quotas.get(share.role.split('/')[0] ?? '')?.guarantees
     const isOwn = isInSubtree(share.role, role)
     // What a role with a guarantee gives back may be kept for it.

@@ -1,7 +1,7 @@
 /**
  * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
  * for them, so the demand has only those that would use the room.
- * A gang within a quota also sends a request to a master that does not preempt.
+ * Every master is told about the group that holds offers, so that it does not lend them to others.
  */
 
 import type { Need } from '../../../src/framework/index.ts'
@@ -22,23 +22,35 @@ import type { PlacementState, Waiter } from './state.ts'
 /** In one request. */
 export const NEEDS_MAX = 100
 
+/** The master protects the offers of a gang only while its request is repeated. */
+const REPEAT_MS = 5000
+
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
-  const { driver, offers } = state
+  const { cx, driver, hold, offers } = state
   const { isPreempting } = state.master
   const exact = needsOfHolder(state)
   const isExact = exact.length > 0
-  if (!isExact && !isPreempting && state.demand === undefined) return
-  const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : []
+  if (hold === undefined && !isPreempting && state.demand === undefined) return
+  const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : gangOf(state)
   const needs = isExact ? exact : inTurns(state, joined(waiting)).slice(0, NEEDS_MAX)
-  const demand = JSON.stringify([isExact, needs])
+  const repetition = hold && !isExact ? Math.floor(cx.monotonic() / REPEAT_MS) : 0
+  const demand = JSON.stringify([isExact, needs, repetition])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
-  driver.request(needs, { wholeOffers: !isExact && isPreempting })
+  driver.request(needs, { wholeOffers: !isExact && (isPreempting || needs.length > 0) })
   if (!isExact) return
   const held = [...offers.values()].filter((each) => each.allocation_info?.role === exact[0]?.role)
   for (const { id } of held) offers.delete(id.value)
   driver.decline(held, { refuse_seconds: 0 })
+}
+
+/** The tasks for which offers are held. A single large task counts as a gang of one. */
+function gangOf({ hold }: PlacementState): Need[] {
+  if (hold === undefined || hold.waiter.group.pending.length === 0) return []
+  const { group, role } = hold.waiter
+  const count = group.together ? group.pending.length : 1
+  return [{ ...needOf(nextTemplateOf(group), group.place, role), together: true, count }]
 }
 
 /**

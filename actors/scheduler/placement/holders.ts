@@ -5,7 +5,7 @@
 import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
-import { heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
+import { blocksOthers, heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { amountsIn, excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
@@ -34,7 +34,7 @@ export class Holders {
     if (this.#readers.push(then) > 1) return
     const end = (frameworks: readonly FrameworkState[]) => {
       this.#found = holdersAmong(frameworks).filter(
-        (each) => each.framework_info.id?.value !== ownId,
+        (each) => each.framework_info.id?.value !== ownId && blocksOthers(each),
       )
       this.#readMs = this.#cx.monotonic()
       for (const reader of this.#readers.splice(0)) reader()

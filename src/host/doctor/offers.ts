@@ -14,8 +14,8 @@ export function checkOffers(frameworks: readonly FrameworkState[]): Finding[] {
     return {
       check: 'offers',
       level: 'warn',
-      what: `${heldOffersText(holder)} (for ${age}): no other work can use these resources`,
-      next: `Take them back with "meseta offer rescind --framework ${id}", or end it with "meseta framework teardown ${id}". Masters with --offer-timeout-ms take offers back by themselves.`,
+      what: `${heldOffersText(holder)} (for ${age})`,
+      next: `If it hangs, restart it or end it with "meseta framework teardown ${id}". Other work can use these resources unless the masters have --exclusive-offers; then take them back with "meseta offer rescind --framework ${id}".`,
     }
   })
 }

@@ -1,11 +1,6 @@
 /** Who holds what, in whatever order it is told. */
 
-import {
-  recoverShares,
-  removeAgent,
-  setAgentActive,
-  updateAgent,
-} from '../../../actors/allocator/agents.ts'
+import { removeAgent, setAgentActive, updateAgent } from '../../../actors/allocator/agents.ts'
 import {
   addFramework,
   removeFramework,
@@ -297,7 +292,7 @@ test('nothing is held twice, and free and held resources add up to the total', (
           const [back] = offered.splice(one.pick % offered.length, 1)
           if (one.act === 'use part') {
             const part = subtract(resources(back!.resources), resources(documents('cpus:0.5')))
-            recoverShares(b.cluster, [{ ...back!, resources: [...part] }], one.refuse, b.nowMs)
+            b.recover([{ ...back!, resources: [...part] }], one.refuse)
           } else b.recover([back!], one.refuse)
         }
         for (const agent of b.cluster.agents.values()) {

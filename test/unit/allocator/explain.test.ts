@@ -1,5 +1,6 @@
 /** Why a framework is offered what it is offered. */
-import { setAgentActive, setWhitelist, useShare } from '../../../actors/allocator/agents.ts'
+
+import { setAgentActive, setWhitelist } from '../../../actors/allocator/agents.ts'
 import { explain } from '../../../actors/allocator/explain.ts'
 import {
   addFramework,
@@ -8,6 +9,7 @@ import {
   suppressOffers,
 } from '../../../actors/allocator/frameworks.ts'
 import { random } from '../../../actors/allocator/policies.ts'
+import { useShare } from '../../../actors/allocator/shares.ts'
 import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/offer-reasons.ts'
 import { type Books, books, documents } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,7 +1,8 @@
 /** Frameworks that say what they need, and are offered just that. */
 
-import { removeAgent, useShare } from '../../../actors/allocator/agents.ts'
+import { removeAgent } from '../../../actors/allocator/agents.ts'
 import { requestResources } from '../../../actors/allocator/frameworks.ts'
+import { useShare } from '../../../actors/allocator/shares.ts'
 import { unsatisfiable } from '../../../actors/allocator/unsatisfiable.ts'
 import type { Share } from '../../../protocol/allocator.ts'
 import type { Request } from '../../../protocol/v1/framework.ts'

@@ -1,0 +1,73 @@
+/**
+ * Acquisitions take resources back into the ledger when a framework accepts a lent offer. They never
+ * take from another framework's exclusive offer: they wait for its answer instead.
+ */
+import type { AcquireResources } from '../../../protocol/allocator.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import { merge } from '../../../src/resources/index.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { bundleOf } from '../bundle.ts'
+import type { Cluster } from '../cluster.ts'
+import { covers } from '../filters.ts'
+import { availableOf, hold } from '../ledger.ts'
+import { changeOffers } from '../preemption/demand.ts'
+import { unclaimed } from '../preemption/rooms.ts'
+import { addOffered } from '../requests.ts'
+import { type Acquisition, addMillis } from './state.ts'
+
+/** ACQUIRE_RESOURCES. The master sends one at a time for each framework. */
+export function acquire(
+  cluster: Cluster,
+  { share, wait_ms, answer_ms }: Payload<typeof AcquireResources>,
+  cx: Context,
+): void {
+  const { acquisitions } = cluster.lending
+  const agent = cluster.agents.get(share.agent_id)
+  const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
+  const master = cx.hold()
+  const answer = (acquired: boolean) => cx.answer(master, { acquired })
+  if (agent === undefined || client === undefined) return void answer(false)
+  const bundle = bundleOf(merge(share.resources), cluster.names)
+  const acquisition = { client, agent, bundle, answer }
+  if (tryAcquire(cluster, acquisition)) return void answer(true)
+  const refuse = () => {
+    const { protection } = client
+    // The client has shown what it needs and how long it takes, so its next period can fit both.
+    if (protection !== undefined) {
+      protection.conflicted = [...bundle.millis]
+      protection.acceptMs = Math.max(protection.acceptMs, answer_ms)
+      protection.hasAsked = true
+    }
+    answer(false)
+  }
+  if (wait_ms <= 0) return void refuse()
+  acquisitions.add(acquisition)
+  cx.after(`acquisition ${cx.newId()}`, wait_ms, () => {
+    if (acquisitions.delete(acquisition)) refuse()
+  })
+}
+
+/** Must be called when resources have become free, before a run can offer them again. */
+export function retryAcquisitions(cluster: Cluster): void {
+  const { acquisitions } = cluster.lending
+  for (const acquisition of acquisitions) {
+    if (!tryAcquire(cluster, acquisition)) continue
+    acquisitions.delete(acquisition)
+    acquisition.answer(true)
+  }
+}
+
+/** Books the resources like an exclusive offer, if the agent and the quotas have room for them. */
+function tryAcquire(cluster: Cluster, { client, agent, bundle }: Acquisition): boolean {
+  const { preemption, quotas } = cluster
+  if (agent.gone || !agent.active || !client.subscribed) return false
+  const isClaimed = preemption?.rooms.get(agent)?.some(({ demand }) => demand.client !== client)
+  const free = isClaimed ? unclaimed(cluster, agent) : availableOf(cluster, agent)
+  if (!covers(free, bundle)) return false
+  if (bundle.plain.some((amount, i) => amount > quotas.room(client.quota, i))) return false
+  hold(cluster, agent, client, bundle)
+  addOffered(client, agent, bundle)
+  if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
+  if (client.isSlow) addMillis(client.protection!.held, bundle.millis, 1)
+  return true
+}

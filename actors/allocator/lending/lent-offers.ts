@@ -1,0 +1,37 @@
+/** Makes offers to slow clients that are lent from the start, so that nobody waits for their answer. */
+import { LENT_OFFERS_MAX } from '../../../protocol/allocator.ts'
+import { type Bundle, EMPTY } from '../bundle.ts'
+import type { Cluster } from '../cluster.ts'
+import { isAllocatable, missingCapability, usableBy } from '../eligibility.ts'
+import { refusedUntil } from '../filters.ts'
+import { type Agent, type Client, takesOffers } from '../model.ts'
+import { unclaimed } from '../preemption/rooms.ts'
+import { addOffered, requestedOf } from '../requests.ts'
+import { addLent, besideLent } from './lent.ts'
+
+/** Books and returns the client's next lent offer of the agent. EMPTY if there is none. */
+export function makeLentOffer(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  queuedMs: number,
+): Bundle {
+  const { names, settings, lending } = cluster
+  const { requests, minimums = settings.minAllocatable } = client
+  if (!client.isSlow || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
+  const free = besideLent(
+    cluster,
+    client,
+    agent,
+    usableBy(client, unclaimed(cluster, agent), names),
+  )
+  if (!isAllocatable(free, minimums)) return EMPTY
+  if (missingCapability(agent, client) !== undefined || client.admits?.(agent) === false)
+    return EMPTY
+  const offer = requests ? requestedOf(requests, agent, free, names) : free
+  if (offer === EMPTY || refusedUntil(client.filters, agent, offer, queuedMs) !== undefined)
+    return EMPTY
+  addLent(cluster, client, agent, offer)
+  addOffered(client, agent, offer)
+  return offer
+}

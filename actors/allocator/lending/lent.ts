@@ -1,0 +1,87 @@
+/**
+ * The accounts of lent offers. Their resources are free in the ledger, so other frameworks can be
+ * offered them. They count only against further offers to the framework that has them.
+ */
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import { add, merge, subtract } from '../../../src/resources/index.ts'
+import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
+import { chop } from '../chop.ts'
+import { type Cluster, open } from '../cluster.ts'
+import { covers } from '../filters.ts'
+import type { Agent, Client } from '../model.ts'
+import { addMillis } from './state.ts'
+
+export function addLent(cluster: Cluster, client: Client, agent: Agent, bundle: Bundle): void {
+  const before = client.lent.get(agent)
+  const after = before ? bundleOf(add(before.resources, bundle.resources), cluster.names) : bundle
+  cluster.lending.agents.add(agent)
+  setLent(cluster, client, agent, after)
+}
+
+/** Returns what the client's lent offers of the agent had before. */
+export function removeLent(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+): Bundle {
+  const before = client.lent.get(agent) ?? EMPTY
+  const left =
+    resources === before.resources
+      ? EMPTY
+      : bundleOf(subtract(before.resources, merge(resources)), cluster.names)
+  setLent(cluster, client, agent, left)
+  for (const sibling of client.framework.clients.values()) {
+    if (!sibling.isSlow) open(cluster, sibling)
+  }
+  return before
+}
+
+/** Replaces the sum of the client's lent offers of the agent. */
+export function setLent({ lending }: Cluster, client: Client, agent: Agent, after: Bundle): void {
+  const before = client.lent.get(agent) ?? EMPTY
+  const change = Number(after !== EMPTY) - Number(before !== EMPTY)
+  addMillis(client.lentPlain, before.plain, -1)
+  addMillis(client.lentPlain, after.plain, 1)
+  if (after === EMPTY) client.lent.delete(agent)
+  else client.lent.set(agent, after)
+  agent.lenders += change
+  client.framework.lentAgents += change
+  lending.size += change
+}
+
+/**
+ * The part of the free resources that the client can be offered beside its framework's lent offers.
+ * So a framework never sees the same resources twice, and its offers stay within the quotas.
+ */
+export function besideLent(cluster: Cluster, client: Client, agent: Agent, free: Bundle): Bundle {
+  const { names, quotas, random } = cluster
+  let left = free
+  for (const { lent } of client.framework.clients.values()) {
+    const own = lent.get(agent)
+    if (own === undefined) continue
+    if (covers(own, left)) return EMPTY
+    left = bundleOf(subtract(left.resources, own.resources), names)
+  }
+  if (quotas.size === 0) return left
+  const { plain } = left
+  const kept = plain.map((_, i) => Math.max(0, quotaRoom(cluster, client, i)))
+  return plain.every((amount, i) => amount <= kept[i]!) ? left : chop(left, kept, names, random)
+}
+
+/** The agents whose lent offers to the client no longer fit into the quotas, youngest first. */
+export function beyondQuota(cluster: Cluster, client: Client): Agent[] {
+  const excess = client.lentPlain.map((_, i) => -quotaRoom(cluster, client, i))
+  if (excess.every((amount) => amount <= 0)) return []
+  const agents: Agent[] = []
+  for (const [agent, { plain }] of [...client.lent].reverse()) {
+    if (!plain.some((amount, i) => amount > 0 && excess[i]! > 0)) continue
+    agents.push(agent)
+    addMillis(excess, plain, -1)
+  }
+  return agents
+}
+
+function quotaRoom({ quotas }: Cluster, { quota, lentPlain }: Client, name: number): number {
+  return quotas.room(quota, name) - (lentPlain[name] ?? 0)
+}

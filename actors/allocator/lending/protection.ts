@@ -1,0 +1,145 @@
+/**
+ * Protection lets a slow client work on a busy cluster, where others would take its lent offers
+ * before it answers. For a period, it gets some offers that are not lent.
+ *
+ * A client that gathers offers for a gang looks exactly like a frozen one. So every slow client gets
+ * trials: periods with up to its fair share, which grow longer and rarer while it does not use them.
+ * Between trials, it gets twice what it has launched.
+ */
+import { type Cluster, open } from '../cluster.ts'
+import { type Client, type Period, type Protection, takesOffers } from '../model.ts'
+
+/** The first trial waits this long, so that a single launch of another framework causes none. */
+const FIRST_TRIAL_MS = 3000
+const PERIOD_MS = 15_000
+const PERIOD_MS_MAX = 600_000
+/** Trials double up to 2 minutes, and the pause after one grows up to four times its length. */
+const UNUSED_TRIALS_MAX = 3
+/** The offers of a requested gang are protected from period to period, for at most this long. */
+const GANG_MS = 24 * 3_600_000
+/** A client that comes first and has waited this long ends the periods of those behind it. */
+const INTERRUPT_AFTER_MS = 1000
+/** If it launches nothing even then, it may not do so again for this long. */
+const INTERRUPT_PAUSE_MS = 120_000
+
+export function newProtection(cluster: Cluster, client: Client, nowMs: number): Protection {
+  return {
+    period: undefined,
+    unusedTrials: 0,
+    nextTrialMs: client.framework.launches > 0 ? nowMs : nowMs + FIRST_TRIAL_MS,
+    rivalLaunches: rivalLaunches(cluster, client),
+    held: [],
+    used: [],
+    conflicted: [],
+    hasAsked: false,
+    hasGang: false,
+    acceptMs: 0,
+  }
+}
+
+/** Whether the client may get another protected offer. */
+export function isProtected({ tree }: Cluster, { protection }: Client): boolean {
+  return protection?.period !== undefined && tree.shareOf(protection.held) < protection.period.share
+}
+
+/** Starts and ends periods. Returns the clients whose protected offers must now be lent. */
+export function reviewProtection(cluster: Cluster, nowMs: number): Client[] {
+  const unprotected: Client[] = []
+  const impatient = [...cluster.waiting].filter((waiter) => mayInterrupt(waiter, nowMs))
+  for (const client of cluster.lending.slow) {
+    const protection = client.protection!
+    const { period } = protection
+    if (period?.endMs === undefined) {
+      const isContended = rivalLaunches(cluster, client) > protection.rivalLaunches
+      protection.period = isContended ? nextPeriod(cluster, client, nowMs) : undefined
+    } else if (interrupt(cluster, client, impatient, nowMs)) {
+      protection.period = undefined
+      protection.nextTrialMs = Math.max(protection.nextTrialMs, nowMs + PERIOD_MS)
+      unprotected.push(client)
+    } else if (nowMs >= period.endMs) {
+      if (period.isTrial) endTrial(cluster, protection, period, nowMs)
+      const next = nextPeriod(cluster, client, nowMs)
+      protection.period = next
+      if (next?.isGang) beginPeriod(cluster, client, nowMs)
+      else if (next === undefined || period.isGang) unprotected.push(client)
+    }
+    if (isProtected(cluster, client)) open(cluster, client)
+  }
+  return unprotected
+}
+
+/**
+ * Starts the clock of the period, unless it runs. That happens with the first offer, because a full
+ * cluster may free nothing for a long time. Returns how long an offer of this period is protected.
+ */
+export function beginPeriod(cluster: Cluster, client: Client, nowMs: number): number {
+  const protection = client.protection!
+  const period = protection.period!
+  if (period.endMs === undefined) {
+    period.endMs = nowMs + period.durationMs
+    protection.rivalLaunches = rivalLaunches(cluster, client)
+    protection.used = []
+    protection.hasAsked = false
+    protection.hasGang = false
+  }
+  return period.isGang ? GANG_MS : period.durationMs
+}
+
+function nextPeriod(cluster: Cluster, client: Client, nowMs: number): Period | undefined {
+  const { tree } = cluster
+  const { nextTrialMs, unusedTrials, used, hasAsked, hasGang, acceptMs } = client.protection!
+  if (!takesOffers(client)) return undefined
+  const isTrial = nowMs >= nextTrialMs
+  const usedShare = tree.shareOf(used)
+  if (!isTrial && !hasGang && !hasAsked && usedShare === 0) return undefined
+  const fairShare = tree.fairShare(client.leaf)
+  const trialShare = unusedTrials === 0 ? fairShare / 2 : fairShare
+  // The smallest share above 0 allows one offer.
+  const earned = Math.max(Number.MIN_VALUE, 2 * usedShare, isTrial ? trialShare : 0)
+  const baseMs = isTrial ? PERIOD_MS * 2 ** unusedTrials : PERIOD_MS
+  return {
+    isTrial,
+    isGang: hasGang,
+    share:
+      hasGang || (isTrial && client.gang)
+        ? gangShare(cluster, client)
+        : Math.min(fairShare, earned),
+    durationMs: Math.min(PERIOD_MS_MAX, Math.max(baseMs, 1.5 * acceptMs)),
+    endMs: undefined,
+  }
+}
+
+/** Twice the size of the gang, because offers rarely have the exact size of its tasks. */
+function gangShare({ tree }: Cluster, { gang = [] }: Client): number {
+  return 2 * tree.shareOf(gang)
+}
+
+function endTrial({ tree }: Cluster, protection: Protection, trial: Period, nowMs: number): void {
+  if (tree.shareOf(protection.used) >= trial.share / 2) return
+  protection.nextTrialMs = nowMs + trial.durationMs * (1 + protection.unusedTrials)
+  protection.unusedTrials = Math.min(UNUSED_TRIALS_MAX, protection.unusedTrials + 1)
+}
+
+function mayInterrupt({ isSlow, waitingSinceMs, nextInterruptMs }: Client, nowMs: number): boolean {
+  return !isSlow && nowMs - waitingSinceMs >= INTERRUPT_AFTER_MS && nowMs >= nextInterruptMs
+}
+
+/** Returns whether one of the waiting clients has a better claim than the holder. */
+function interrupt(
+  { tree }: Cluster,
+  holder: Client,
+  impatient: readonly Client[],
+  nowMs: number,
+): boolean {
+  const ahead = impatient.filter(
+    ({ framework, quota, leaf }) =>
+      framework !== holder.framework &&
+      ((quota?.unmet === true && quota !== holder.quota) || tree.precedes(leaf, holder.leaf)),
+  )
+  for (const waiter of ahead) waiter.nextInterruptMs = nowMs + INTERRUPT_PAUSE_MS
+  return ahead.length > 0
+}
+
+function rivalLaunches({ launches }: Cluster, { framework }: Client): number {
+  return launches - framework.launches
+}

@@ -1,0 +1,38 @@
+/** The allocator's state for lending. docs/internals/lending.md explains the design. */
+import type { Bundle } from '../bundle.ts'
+import type { Agent, Client } from '../model.ts'
+
+export interface Lending {
+  /** The clients that have kept an offer for too long, and have not answered promptly since. */
+  readonly slow: Set<Client>
+  /** The agents that have had a lent offer, in the order of their first one. */
+  readonly agents: Set<Agent>
+  /** Number of pairs of a framework and an agent with lent offers. */
+  size: number
+  /** The accepts of lent offers that wait for another offer to end, oldest first. */
+  readonly acquisitions: Set<Acquisition>
+  /** The value of `Cluster.launches` when lent offers were last compared with the quotas. */
+  checkedLaunches: number
+}
+
+export interface Acquisition {
+  readonly client: Client
+  readonly agent: Agent
+  readonly bundle: Bundle
+  answer(isAcquired: boolean): void
+}
+
+export function newLending(): Lending {
+  return {
+    slow: new Set(),
+    agents: new Set(),
+    size: 0,
+    acquisitions: new Set(),
+    checkedLaunches: 0,
+  }
+}
+
+/** Adds thousandths to a sum, or subtracts them if `sign` is -1. No entry falls below 0. */
+export function addMillis(sum: number[], millis: ArrayLike<number>, sign: 1 | -1): void {
+  for (let i = 0; i < millis.length; i++) sum[i] = Math.max(0, (sum[i] ?? 0) + sign * millis[i]!)
+}

@@ -1,0 +1,153 @@
+/**
+ * Precedence puts clients that wait for resources before clients that keep declining. Fair sharing
+ * alone does the opposite, because an idle client has the smallest share.
+ *
+ * A run offers an agent to the tiers in order, and within a tier in the order of the share tree.
+ * Only general runs, such as the periodic one, reach idle clients. So a decline can start a run at
+ * once, and an idle cluster still makes one offer for each agent and interval.
+ */
+import type { Cluster } from './cluster.ts'
+import { type Agent, type Client, takesOffers } from './model.ts'
+
+/** Bits, so that a number can hold a set of tiers. */
+export const Tier = {
+  /** The client waits, and has not declined the agent yet. */
+  WAITING: 1,
+  /** The client is idle, and has had no offer in this round. */
+  UNSERVED: 2,
+  LAST: 4,
+  /** The client gets nothing in this run. */
+  NONE: 8,
+} as const
+
+/** How many offers a client may decline after a launch before it counts as idle. */
+const DECLINES_AFTER_LAUNCH = 8
+/**
+ * For this long, freed resources also go to idle clients. They may have new work without saying so,
+ * and would otherwise lose their fair share of a full cluster.
+ */
+const FRESH_MS = 100
+/** After such an offer, an idle client rests for this multiple of the time that it takes to answer. */
+const REST_FACTOR = 30
+const REST_MS_MAX = 10_000
+/** Unused time of rest that a client can save up. */
+const REST_CREDIT_MS = 500
+
+/** What precedence depends on in a run. */
+export interface Occasion {
+  readonly number: number
+  readonly queuedMs: number
+  readonly isGeneral: boolean
+}
+
+export function tierOf(cluster: Cluster, client: Client, agent: Agent, run: Occasion): number {
+  const declinedRun = agent.declinedBy?.get(client)
+  if (declinedRun === undefined && isEager(client, agent, run.queuedMs)) return Tier.WAITING
+  if (!run.isGeneral) {
+    const hasAskedAgain = declinedRun !== undefined && declinedRun < client.askedRun
+    return hasAskedAgain && isWaiting(client) ? Tier.LAST : Tier.NONE
+  }
+  const isUnserved = client.servedRun < cluster.roundRun || client.servedRun === run.number
+  return isUnserved ? Tier.UNSERVED : Tier.LAST
+}
+
+/** Whether any client can be in the first tier for this agent. */
+export function isWanted(cluster: Cluster, agent: Agent, nowMs: number): boolean {
+  return cluster.waiting.size > 0 || cluster.lending.slow.size > 0 || isFresh(agent, nowMs)
+}
+
+/** Whether the waiting clients have offers for all that they requested. */
+export function isDemandMet({ waiting }: Cluster): boolean {
+  for (const { requests, isSlow } of waiting) {
+    if (isSlow) continue
+    if (requests === undefined || requests.left.some((count) => count > 0)) return false
+  }
+  return true
+}
+
+/** The client has subscribed. It waits until it declines an offer. */
+export function noteSubscription(cluster: Cluster, client: Client, nowMs: number): void {
+  client.askedRun = cluster.runs + 1
+  client.waitingSinceMs = Math.min(client.waitingSinceMs, nowMs)
+  allowDeclines(cluster, client, 1)
+}
+
+/** The client has revived its offers or requested more. It may have to see every agent. */
+export function noteDemand(cluster: Cluster, client: Client, nowMs: number): void {
+  noteSubscription(cluster, client, nowMs)
+  if (client.protection !== undefined) client.protection.hasAsked = true
+  allowDeclines(cluster, client, cluster.agents.size + DECLINES_AFTER_LAUNCH)
+}
+
+export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
+  client.waitingSinceMs = client.requests === undefined ? Number.POSITIVE_INFINITY : nowMs
+  client.nextInterruptMs = 0
+  client.framework.launches++
+  cluster.launches++
+  agent.declinedBy?.delete(client)
+  allowDeclines(cluster, client, DECLINES_AFTER_LAUNCH)
+}
+
+export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: Occasion): void {
+  if (client.servedRun < cluster.roundRun) client.servedRun = run.number
+  if (isWaiting(client) || !isFresh(agent, run.queuedMs)) return
+  const restMs = Math.min(REST_MS_MAX, REST_FACTOR * Math.max(1, client.answerMs))
+  client.restsUntilMs = Math.max(client.restsUntilMs, run.queuedMs - REST_CREDIT_MS) + restMs
+}
+
+export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
+  if (!isWaiting(client) && !client.isSlow && !isFresh(agent, nowMs)) return
+  // The map would otherwise keep the clients of ended frameworks for as long as the agent is idle.
+  if (agent.declinedBy === undefined || agent.declinedBy.size > cluster.clients.length) {
+    agent.declinedBy = new Map()
+  }
+  agent.declinedBy.set(client, cluster.runs)
+  if (isWaiting(client) && --client.declinesLeft === 0) updateWaiting(cluster, client)
+}
+
+/** The agent has resources that nobody has declined yet. */
+export function noteFreed(agent: Agent, nowMs: number): void {
+  agent.freedMs = nowMs
+  agent.declinedBy = undefined
+}
+
+/** Must be called when the client starts or stops taking offers. */
+export function updateWaiting({ waiting }: Cluster, client: Client): void {
+  if (isWaiting(client) && takesOffers(client)) waiting.add(client)
+  else if (waiting.delete(client)) client.waitingSinceMs = Number.POSITIVE_INFINITY
+}
+
+/**
+ * Called before each periodic run. A new round starts when every client has had an offer, or when
+ * the last interval found nothing for the remaining ones.
+ */
+export function advanceRound(cluster: Cluster): void {
+  let hasUnserved = false
+  let hasProgress = false
+  for (const client of cluster.clients) {
+    if (client === undefined || client.isSlow || !takesOffers(client)) continue
+    if (client.servedRun < cluster.roundRun) hasUnserved = true
+    else if (client.servedRun >= cluster.periodicRun) hasProgress = true
+  }
+  cluster.periodicRun = cluster.runs + 1
+  if (!hasUnserved || !hasProgress) cluster.roundRun = cluster.periodicRun
+}
+
+function allowDeclines(cluster: Cluster, client: Client, count: number): void {
+  client.declinesLeft = Math.max(client.declinesLeft, count)
+  updateWaiting(cluster, client)
+}
+
+/** A slow client reaches this point only while it is protected, and then keeps its place. */
+function isEager(client: Client, agent: Agent, nowMs: number): boolean {
+  if (isWaiting(client) || client.isSlow) return true
+  return isFresh(agent, nowMs) && client.restsUntilMs <= nowMs
+}
+
+function isWaiting({ declinesLeft }: Client): boolean {
+  return declinesLeft > 0
+}
+
+function isFresh({ freedMs }: Agent, nowMs: number): boolean {
+  return nowMs - freedMs < FRESH_MS
+}

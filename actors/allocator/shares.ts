@@ -1,0 +1,111 @@
+/** What becomes of allocated shares: tasks use them, they are lent, or they are free again. */
+import { agentOfShare, type RecoverResources, type Share } from '../../protocol/allocator.ts'
+import type { Payload } from '../../protocol/message.ts'
+import type { Resource } from '../../protocol/v1/resources.ts'
+import { equals, merge, type Resources } from '../../src/resources/index.ts'
+import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
+import type { Cluster } from './cluster.ts'
+import { refusalMs, refuse } from './filters.ts'
+import { refresh } from './frameworks.ts'
+import { release, use } from './ledger.ts'
+import { addLent, removeLent } from './lending/lent.ts'
+import { markSlow, noteAnswer, noteSettled } from './lending/pace.ts'
+import type { Agent, Client } from './model.ts'
+import { isWanted, noteDecline, noteFreed, noteLaunch } from './precedence.ts'
+import { noteReturn, noteUse } from './preemption/demand.ts'
+import { removeOffered } from './requests.ts'
+
+/** Marks an offered share as in use. Its offer had the age `answerMs`. */
+export function useShare(cluster: Cluster, share: Share, nowMs = 0, answerMs = 0): void {
+  const agent = agentOfShare(cluster, share)
+  const client = clientOf(cluster, share)
+  if (agent === undefined || client === undefined) return
+  use(agent, client)
+  removeOffered(cluster, client, agent, share.resources)
+  noteUse(cluster, client, agent, share.resources)
+  noteLaunch(cluster, client, agent, nowMs)
+  noteSettled(cluster, client, share.resources, answerMs)
+  noteAnswer(cluster, client, answerMs, nowMs)
+}
+
+/** Frees the share of an offer that stays valid. It still counts towards the client's requests. */
+export function lendShare(cluster: Cluster, share: Share, nowMs: number): void {
+  const agent = agentOfShare(cluster, share)
+  const client = clientOf(cluster, share)
+  if (agent === undefined || client === undefined) return
+  const { resources } = share
+  const held = release(cluster, agent, client, resources)
+  if (held === EMPTY) return
+  use(agent, client)
+  noteReturn(cluster, client, agent, resources, nowMs)
+  noteSettled(cluster, client, resources)
+  markSlow(cluster, client, nowMs)
+  addLent(cluster, client, agent, partOf(cluster, held, resources))
+  noteFreed(agent, nowMs)
+}
+
+/**
+ * Frees shares, which were used or only offered. Ignores shares whose agent, framework or holding no
+ * longer exists, because they were freed with it. Returns the agents that should be offered at once.
+ */
+export function recoverShares(
+  cluster: Cluster,
+  { shares, refuse_seconds, used, answer_ms, launched }: Payload<typeof RecoverResources>,
+  nowMs: number,
+): Agent[] {
+  const durationMs = refuse_seconds === undefined ? 0 : refusalMs(refuse_seconds)
+  const untilMs = nowMs + Math.max(durationMs, cluster.settings.allocationIntervalMs)
+  const isAnswer = answer_ms !== undefined
+  const wanted: Agent[] = []
+  // The shares of one client usually come in a row.
+  for (let at = 0, end = 0; at < shares.length; at = end) {
+    const { framework_id, role } = shares[at]!
+    do end++
+    while (shares[end]?.framework_id === framework_id && shares[end]!.role === role)
+    const client = clientOf(cluster, shares[at]!)
+    if (client === undefined) continue
+    const isRefusing = durationMs > 0 && client.subscribed && client.framework.active
+    for (; at < end; at++) {
+      const share = shares[at]!
+      const agent = agentOfShare(cluster, share)
+      if (agent === undefined) continue
+      const held = used
+        ? release(cluster, agent, client, share.resources)
+        : endOffer(cluster, client, agent, share, nowMs)
+      if (held === EMPTY) continue
+      if (used) noteFreed(agent, nowMs)
+      if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)
+      // Rescinded offers wait for the next run, because the master usually has a use for them.
+      if ((used || isAnswer) && isWanted(cluster, agent, nowMs)) wanted.push(agent)
+      const refused = isRefusing ? partOf(cluster, held, share.resources) : EMPTY
+      if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })
+    }
+    if (isAnswer) noteAnswer(cluster, client, answer_ms, nowMs)
+    if (client.agents.size === 0) refresh(cluster, client)
+  }
+  return wanted
+}
+
+/** Returns the bundle that the share was a part of. */
+function endOffer(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  { resources, lent }: Share,
+  nowMs: number,
+): Bundle {
+  removeOffered(cluster, client, agent, resources)
+  if (lent) return removeLent(cluster, client, agent, resources)
+  noteReturn(cluster, client, agent, resources, nowMs)
+  noteSettled(cluster, client, resources)
+  return release(cluster, agent, client, resources)
+}
+
+/** The bundle of these resources. Most offers come back whole, and need no new one. */
+function partOf({ names }: Cluster, whole: Bundle, resources: readonly Resource[]): Bundle {
+  return equals(whole.resources, resources as Resources) ? whole : bundleOf(merge(resources), names)
+}
+
+function clientOf({ frameworks }: Cluster, { framework_id, role }: Share): Client | undefined {
+  return frameworks.get(framework_id)?.clients.get(role)
+}

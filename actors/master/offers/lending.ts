@@ -1,0 +1,85 @@
+/** Decides when an unanswered offer is lent. docs/internals/lending.md explains the design. */
+import { type EndProtection, EXCLUSIVE_MS, type RescindLent } from '../../../protocol/allocator.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { lendOffers, takeOffers } from '../books/lending.ts'
+import { type Framework, isActive, type MasterState, type Offer } from '../books/state.ts'
+
+const CHECK_MS = 250
+/**
+ * A holder may take this many times as long as the quickest other framework. When the master or the
+ * broker is overloaded, all answers are late, and lending would only add work.
+ */
+const PATIENCE_FACTOR = 4
+const PATIENCE_MS_MAX = 5000
+
+/** Checks for overdue offers for as long as there are exclusive ones. */
+export function awaitOverdue(state: MasterState, cx: Context): void {
+  const { offers, options } = state
+  if (options.exclusive_offers || state.awaitsOverdue || offers.lent === offers.size) return
+  state.awaitsOverdue = true
+  cx.after('overdue offers', CHECK_MS, () => {
+    state.awaitsOverdue = false
+    if (state.frameworks.size > 1 && offers.lent < offers.size) lendOverdue(state, cx)
+    awaitOverdue(state, cx)
+  })
+}
+
+function lendOverdue(state: MasterState, cx: Context): void {
+  const nowMs = cx.monotonic()
+  const oldest = state.offers.oldestByFramework()
+  const frameworks = [...state.frameworks.values()]
+  const [quickest, second] = frameworks
+    .filter(takesOffers)
+    .map((framework) => {
+      const unansweredMs = nowMs - (oldest.get(framework) ?? nowMs)
+      return { framework, answerMs: Math.max(framework.answerMs, unansweredMs) }
+    })
+    .sort((a, b) => a.answerMs - b.answerMs)
+  const patienceWith = (holder: Framework) => {
+    const rival = quickest?.framework === holder ? second : quickest
+    if (rival === undefined) return Number.POSITIVE_INFINITY
+    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS, PATIENCE_FACTOR * rival.answerMs))
+  }
+  lendOffers(state, state.offers.overdue(nowMs, patienceWith), cx)
+  // A framework whose ACCEPT waits for an agent has answered, however slow it was.
+  const isOverdue = ({ share, createdMs }: Offer) =>
+    !share.lent && nowMs - createdMs >= (share.exclusive_ms ?? EXCLUSIVE_MS)
+  for (const { acquiring } of frameworks) {
+    if (acquiring !== undefined)
+      lendOffers(state, [...acquiring.agent.offers].filter(isOverdue), cx)
+  }
+}
+
+function takesOffers(framework: Framework): boolean {
+  const { roles, suppressedRoles } = framework
+  return isActive(framework) && roles.some((role) => !suppressedRoles.includes(role))
+}
+
+export function endProtection(
+  state: MasterState,
+  client: Payload<typeof EndProtection>,
+  cx: Context,
+): void {
+  const exclusive = offersOf(state, client).filter(({ share }) => !share.lent)
+  lendOffers(state, exclusive, cx)
+}
+
+export function rescindLent(
+  state: MasterState,
+  { agent_ids, ...client }: Payload<typeof RescindLent>,
+  cx: Context,
+): void {
+  const ids = new Set(agent_ids)
+  const lent = offersOf(state, client).filter(({ share }) => share.lent && ids.has(share.agent_id))
+  takeOffers(state, lent, undefined, cx)
+}
+
+function offersOf(
+  { frameworks }: MasterState,
+  { framework_id, role }: Payload<typeof EndProtection>,
+): Offer[] {
+  return [...(frameworks.get(framework_id)?.offers ?? [])].filter(
+    ({ share }) => share.role === role,
+  )
+}

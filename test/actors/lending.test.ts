@@ -1,0 +1,270 @@
+import { documents, quotaConfig } from '../support/allocation.ts'
+import { launch, masterWorld, scalar, task } from '../support/master-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('lent offers')
+
+const AGENT = 'cpus:4;mem:1024;gpus:2;ports:[31000-31099]'
+const DROPPED = 'TASK_LOST/REASON_INVALID_OFFERS'
+
+const cpusOf = (offers) =>
+  offers
+    .flatMap(({ resources }) => resources)
+    .reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? scalar.value : 0), 0)
+const run = (framework, id, offer, cpus) =>
+  framework.accept(offer, [launch(task(id, offer, [scalar('cpus', cpus)]))])
+const decline = (framework, offers, refuse_seconds = 0) =>
+  framework.call('DECLINE', {
+    decline: { offer_ids: offers.map(({ id }) => id), filters: { refuse_seconds } },
+  })
+
+async function cluster({ agents = 1, quotas = [], ...options } = {}) {
+  const m = await masterWorld({ agent_ping_timeout_ms: 3_600_000, ...options })
+  const all = []
+  for (let i = 0; i < agents; i++) all.push(await m.agent(`a${i}`, documents(AGENT)))
+  if (quotas.length > 0)
+    await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs: quotas } })
+  const join = (name, role = name) =>
+    m.framework({ name, role, id: { value: name }, capabilities: [{ type: 'GPU_RESOURCES' }] })
+  const tasks = async () =>
+    (await m.operate({ type: 'GET_TASKS' })).get_tasks.tasks.map(({ name }) => name).sort()
+  return { m, world: m.world, agent: all[0], join, tasks }
+}
+
+/** `holder` has left its first offer unanswered, and `other` has just been offered resources. */
+async function lent(options = {}, otherRole = 'other') {
+  const c = await cluster(options)
+  const holder = await c.join('holder')
+  const held = await holder.offer()
+  const other = await c.join('other', otherRole)
+  return { ...c, holder, held, other, borrowed: await other.offer() }
+}
+
+/** For this many seconds, `other` fills every offer with tasks of one CPU, and one of them ends every 200 ms. */
+function churn({ world, agent, other }) {
+  const running = []
+  let serial = 0
+  return async (seconds, isDone = () => false) => {
+    for (let step = 0; step < 5 * seconds && !isDone(); step++) {
+      if (running.length > 0) await agent.update(other, running.shift(), 'TASK_FINISHED')
+      for (const offer of other.offers) {
+        const ids = Array.from({ length: cpusOf([offer]) }, () => `t${serial++}`)
+        running.push(...ids)
+        await other.accept(offer, [launch(...ids.map((id) => task(id, offer)))])
+      }
+      await decline(other, other.offers)
+      await world.advance(200)
+    }
+  }
+}
+
+test('another framework is offered what lies unanswered, with ports and GPUs', async () => {
+  const { m, holder, held, borrowed } = await lent()
+  const plain = ({ resources }) => resources.map(({ allocation_info, ...rest }) => rest)
+  assert.equal(plain(borrowed), plain(held))
+  assert.equal(holder.offers, [held])
+  const { agents } = (await m.operate({ type: 'GET_AGENTS' })).get_agents
+  assert.is(cpusOf([{ resources: agents[0].offered_resources }]), 4)
+  await m.stop()
+})
+
+test('with exclusive_offers, an offer blocks its resources', async () => {
+  const { m, world, join } = await cluster({ exclusive_offers: true })
+  await (await join('holder')).offer()
+  const other = await join('other')
+  await world.advance(30_000)
+  assert.equal(other.offers, [])
+  await m.stop()
+})
+
+test('the offer lasts while the others only decline', async () => {
+  const { m, world, holder, held, other, tasks } = await lent()
+  for (let i = 0; i < 20; i++) await decline(other, [await other.offer()], 1)
+  await world.advance(100)
+  assert.equal(holder.offers, [held])
+  await run(holder, 'late', held, 4)
+  assert.equal(await tasks(), ['late'])
+  await m.stop()
+})
+
+test('a launch rescinds it, and operators see who took what', async () => {
+  const { m, holder, held, other, borrowed } = await lent()
+  await other.call('SUPPRESS')
+  await run(other, 'quick', borrowed, 1)
+  assert.equal(
+    holder.of('RESCIND').map(({ rescind }) => rescind.offer_id),
+    [held.id],
+  )
+  assert.is(cpusOf([await holder.offer()]), 3)
+  const [{ lending }] = (await m.operate({ type: 'GET_FRAMEWORKS' })).get_frameworks.frameworks
+  assert.equal([lending.offers_lent, lending.offers_taken], [1, 1])
+  assert.equal([lending.taken[0].hostname, lending.taken[0].by.name], ['a0', 'other'])
+  await m.stop()
+})
+
+for (const [cpus, expected, fates] of [
+  [3, ['late', 'quick'], []],
+  [4, ['quick'], [DROPPED]],
+]) {
+  test(`a late task of ${cpus} CPUs beside a borrower's 1 leaves ${expected}`, async () => {
+    const { m, holder, held, other, borrowed, tasks } = await lent()
+    await other.call('SUPPRESS')
+    await run(other, 'quick', borrowed, 1)
+    await run(holder, 'late', held, cpus)
+    assert.equal(await tasks(), expected)
+    assert.equal(holder.fates, fates)
+    await m.stop()
+  })
+}
+
+test('an offer that an operator has rescinded cannot be accepted', async () => {
+  const { m, holder, held, other } = await lent()
+  await other.call('SUPPRESS')
+  await m.operate({ type: 'RESCIND_OFFERS', rescind_offers: { all: true } })
+  await run(holder, 'late', held, 1)
+  assert.equal(holder.fates, [DROPPED])
+  await m.stop()
+})
+
+test("a late ACCEPT waits for the borrower's answer, and keeps the order of calls", async () => {
+  const { m, world, agent, holder, held, other, borrowed } = await lent()
+  const accept = { offer_ids: [held.id], operations: [launch(task('late', held))] }
+  holder.publish('ACCEPT', { accept })
+  holder.publish('ACCEPT', { accept })
+  holder.publish('KILL', { kill: { task_id: { value: 'late' } } })
+  await world.advance(100)
+  assert.equal(agent.commands, [])
+  await decline(other, [borrowed])
+  await world.settle()
+  assert.equal(agent.commands, ['RUN_TASKS', 'KILL_TASK'])
+  assert.equal([holder.fates, other.of('RESCIND')], [[], []])
+  await m.stop()
+})
+
+test('if both want the same port, the prompt framework gets it', async () => {
+  const { m, world, holder, held, other, borrowed, tasks } = await lent()
+  const needs = documents('cpus:1;ports:[31000-31000]')
+  const accept = { offer_ids: [held.id], operations: [launch(task('late', held, needs))] }
+  holder.publish('ACCEPT', { accept })
+  await world.advance(100)
+  await other.accept(borrowed, [launch(task('quick', borrowed, needs))])
+  await world.advance(1000)
+  assert.equal([await tasks(), holder.fates], [['quick'], [DROPPED]])
+  await m.stop()
+})
+
+test('the room in a limit is lent too, and the limit holds', async () => {
+  const options = { agents: 3, quotas: [quotaConfig('holder', '', 'cpus:2;mem:512')] }
+  const { m, world, holder, held, other, borrowed, tasks } = await lent(options, 'holder')
+  assert.equal([cpusOf(holder.offers), cpusOf(other.offers)], [2, 2])
+  assert.not.equal(borrowed.agent_id, held.agent_id)
+  await other.call('SUPPRESS')
+  await run(other, 'quick', borrowed, 2)
+  await world.advance(2000)
+  assert.is(cpusOf(holder.offers), 0)
+  holder.publish('ACCEPT', {
+    accept: { offer_ids: [held.id], operations: [launch(task('late', held))] },
+  })
+  await world.advance(2000)
+  assert.equal([await tasks(), holder.fates], [['quick'], [DROPPED]])
+  await m.stop()
+})
+
+test('a slow framework is not waited for again, until it has answered promptly', async () => {
+  const { m, world, holder, held, other, borrowed } = await lent()
+  const isOfferedAtOnce = async () => {
+    await holder.offer()
+    await other.call('REVIVE')
+    await world.advance(10)
+    const { offers } = other
+    await other.call('SUPPRESS')
+    await decline(other, offers)
+    return offers.length > 0
+  }
+  await other.call('SUPPRESS')
+  await decline(other, [borrowed])
+  await decline(holder, [held], 1)
+  assert.is(await isOfferedAtOnce(), true)
+  await decline(holder, holder.offers)
+  assert.is(await isOfferedAtOnce(), false)
+  await m.stop()
+})
+
+test('on a full agent, a silent framework gathers its half, and loses it if it stays silent', async () => {
+  const c = await lent()
+  const work = churn(c)
+  await work(1)
+  await work(60, () => cpusOf(c.holder.offers) >= 2)
+  await work(10)
+  assert.is(cpusOf(c.holder.offers), 2)
+  await work(30)
+  assert.is(cpusOf(c.holder.offers), 0)
+  assert.equal(c.other.of('RESCIND'), [])
+  await c.m.stop()
+})
+
+test('a gang keeps its offers for as long as its request is repeated', async () => {
+  const c = await lent()
+  const work = churn(c)
+  const requests = [{ resources: [scalar('cpus', 1)], count: 2, together: true }]
+  for (let round = 0; round < 8; round++) {
+    await c.holder.call('REQUEST', { request: { requests, dry_run: true, waiting: true } })
+    await work(10)
+    assert.is(cpusOf(c.holder.offers), 2)
+  }
+  await work(70, () => cpusOf(c.holder.offers) === 0)
+  assert.is(cpusOf(c.holder.offers), 0)
+  await c.m.stop()
+})
+
+test('a framework with a smaller share ends the protection of another', async () => {
+  const { m, world, agent, join, holder, other, borrowed } = await lent()
+  await other.call('SUPPRESS')
+  await run(other, 'first', borrowed, 4)
+  await world.advance(5000)
+  await agent.update(other, 'first', 'TASK_FINISHED')
+  await world.advance(1000)
+  assert.is(cpusOf(holder.offers), 4)
+  const large = await join('large')
+  assert.is(cpusOf([await large.offer()]), 2)
+  await large.call('REQUEST', { request: { requests: [{ resources: [scalar('cpus', 4)] }] } })
+  await decline(large, large.offers)
+  assert.is(cpusOf([await large.offer()]), 4)
+  await m.stop()
+})
+
+test('a waiting framework gets declined and freed resources at once', async () => {
+  const { m, world, agent, join } = await cluster({ allocation_interval_ms: 3_600_000 })
+  const first = await join('first')
+  const second = await join('second')
+  await decline(first, first.offers)
+  await world.advance(10)
+  await second.call('SUPPRESS')
+  await run(second, 'all', second.offers[0], 4)
+  await first.call('REVIVE')
+  await decline(first, [await first.offer()])
+  await agent.update(second, 'all', 'TASK_FINISHED')
+  await world.advance(10)
+  assert.is(cpusOf(first.offers), 4)
+  await m.stop()
+})
+
+test('idle frameworks take turns, one in each interval, whatever their shares', async () => {
+  const { m, world, join } = await cluster()
+  const all = [await join('busy')]
+  await run(all[0], 'one', await all[0].offer(), 1)
+  for (let i = 0; i < 5; i++) all.push(await join(`idle-${i}`))
+  const declineFor = async (seconds) => {
+    const before = all.map((each) => each.of('OFFERS').length)
+    for (let step = 0; step < 10 * seconds; step++) {
+      for (const each of all) if (each.offers.length > 0) await decline(each, each.offers)
+      await world.advance(100)
+    }
+    return all.map((each, i) => each.of('OFFERS').length - before[i])
+  }
+  await declineFor(10)
+  assert.equal(await declineFor(12), [2, 2, 2, 2, 2, 2])
+  await m.stop()
+})
+
+test.run()
