@@ -9,6 +9,9 @@ export const HOSTS_GROUP = 'meseta/entities'
 /** What every entity takes besides its own messages. */
 export const INSPECT = '@inspect'
 export const REMOVE = '@remove'
+/** For operators: tries what has failed again at once. Discards the reminder or deferred message with an id. */
+export const RETRY = '@retry'
+export const DISCARD = '@discard'
 
 /** A request may be sent again for this long. */
 export const TIMEOUT_MS_MAX = 300_000
@@ -33,6 +36,9 @@ export const AskEntity = message(
     message: Type.String({ maxLength: 256 }),
     body: Bytes,
     key: Type.Optional(Type.String({ minLength: 1, maxLength: 256 })),
+    /** The version of the type that the caller knows, and the last version that changed this message. */
+    version: Type.Optional(Count),
+    version_min: Type.Optional(Count),
     /** These two are the same in each attempt. */
     caller: Type.String({ maxLength: 64 }),
     number: Count,
@@ -69,5 +75,38 @@ export const EntityChanged = message(
 export const MailStored = message(
   'ENTITY_MAIL_STORED',
   'Tells a host that the state has messages for its entities.',
+  Type.Object({}),
+)
+
+export const stuckKinds = ['unreadable', 'set-aside', 'failing', 'old-mail', 'given-up'] as const
+
+export const Stuck = Type.Object({
+  to: EntityAddress,
+  kind: Type.Enum(stuckKinds),
+  reason: Type.String(),
+  since_ms: Type.Optional(Type.Number()),
+  /** If it is about one message: the id of that message, and its variable if it has one of its own. */
+  message: Type.Optional(Type.String()),
+  variable: Type.Optional(Type.String()),
+})
+export type Stuck = Static<typeof Stuck>
+export type Trouble = Omit<Stuck, 'to'>
+
+export const ListStuck = message(
+  'LIST_STUCK_ENTITIES',
+  'A page of what is stuck among the entities of a host, except for given-up messages.',
+  Type.Object({ offset: Count }),
+  Type.Object({
+    stuck: Type.Array(Stuck),
+    more: Type.Boolean(),
+    /** The host has not read all its entities yet, so it may find more. */
+    is_checking: Type.Boolean(),
+  }),
+)
+
+export const RefreshStuck = message(
+  'REFRESH_STUCK_ENTITIES',
+  'Tells a host that an operator has resumed an entity, or has retried or discarded messages.',
+  Type.Object({}),
   Type.Object({}),
 )

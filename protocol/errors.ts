@@ -234,7 +234,7 @@ export const errors = {
   STATE_FULL: {
     message: 'The state has reached its limit of {limit} variables.',
     advice:
-      'Remove variables or entities. Or raise `variablesMax` in the module, and give its nodes more memory.',
+      'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room after 10 minutes, or when its keys expire.',
   },
   ENTITY_FAILED: {
     message: '{entity} threw in {turn}: {reason}',
@@ -245,9 +245,15 @@ export const errors = {
     advice:
       'Its stored state is untouched. Update the service to a version that can read or migrate it.',
   },
+  ENTITY_SET_ASIDE: {
+    message: '{entity} is set aside: {reason}',
+    advice:
+      'Its stored state is untouched. Update the service with corrected code, or run `meseta entity resume`. Then send the request again with the same key.',
+  },
   ENTITY_LIMIT: {
     message: '{entity} has reached a limit: {reason}.',
-    advice: 'Nothing was changed. Spread the data or the requests over more entities.',
+    advice:
+      'Nothing was changed. Requests that make the entity smaller still work. Spread the data or the requests over more entities.',
   },
   ENTITY_UNAVAILABLE: {
     message: '{entity} is not available: {reason}',

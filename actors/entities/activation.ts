@@ -5,18 +5,28 @@
  * read or written, also a commit that changes nothing, and no answer or message leaves before it. So only the
  * copy that is current can have an effect. Any other is dropped, and its callers ask again.
  */
-import { type EntityAddress, EntityChanged, REMOVE } from '../../protocol/entities.ts'
+import {
+  type EntityAddress,
+  EntityChanged,
+  INSPECT,
+  REMOVE,
+  RETRY,
+} from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import type { AskError, ReplyTo } from '../../src/runtime/index.ts'
 import { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
-import { Instance } from './instance.ts'
+import type { Deliveries } from './deliveries.ts'
+import { inspect, troublesOf } from './inspection.ts'
+import type { Instance, Served } from './instance.ts'
 import { Invocations } from './invocations.ts'
+import type { Mail, Mailbox } from './mailbox.ts'
+import { type Opener, openEntity } from './opening.ts'
 import type { Placement } from './placement.ts'
 import { type Attempt, type Identity, sum } from './receipts.ts'
-import { dueName, ENTITY_PREFIX, encodeStored, nameOf } from './record.ts'
+import { dueName, ENTITY_PREFIX, encodeStored, messageIdOf, nameOf } from './record.ts'
 import type { Commit, Loaded, Storage } from './storage.ts'
-import { type InvocationEvent, ITEMS_MAX, type Surroundings, type Turn } from './turn.ts'
+import { type InvocationEvent, ITEMS_MAX, type Turn } from './turn.ts'
 
 /** Timers further ahead are found again by a sweep. */
 export const HORIZON_MS = 5_000
@@ -34,14 +44,10 @@ export interface Request {
   wasHeld?: boolean
 }
 
-export interface Mail {
-  readonly name: string
-  readonly version: string
-  readonly value: Uint8Array
-}
-
 /** What the host does for its activations. */
-export interface Home extends Surroundings {
+export interface Home extends Opener {
+  /** By the name of their entity. */
+  readonly mailboxes: Map<string, Mailbox>
   readonly storage: Storage
   readonly placement: Placement
   /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
@@ -60,6 +66,7 @@ export class Activation {
   readonly #home: Home
   /** Undefined while it loads. */
   #instance: Instance | undefined
+  #deliveries!: Deliveries
   #version = ''
   #bytes = 0
   #queue: Array<Request | Mail | InvocationEvent> = []
@@ -80,6 +87,11 @@ export class Activation {
     this.name = nameOf(address)
     this.#home = home
     home.storage.load(address, (loaded) => this.#loaded(loaded))
+  }
+
+  /** The version of the record that it has last read or written. */
+  get version(): string {
+    return this.#version
   }
 
   /** Whether turns are under way. */
@@ -152,10 +164,14 @@ export class Activation {
     if (this.#isDropped) return
     if (typeof loaded === 'string') return void this.drop(loaded)
     this.#version = loaded.version
-    this.#instance = new Instance(this.address, loaded, this.#home, (turn, change) =>
+    const { instance, deliveries } = openEntity(this.address, loaded, this.#home, (turn, change) =>
       this.#taken(turn, change),
     )
-    if (loaded.error !== undefined) this.#instance.markUnreadable(loaded.error)
+    this.#instance = instance
+    this.#deliveries = deliveries
+    if (instance.problem?.code === 'ENTITY_UNREADABLE') this.#log('error', instance.problem.message)
+    const [first] = deliveries.misfits.values()
+    if (first) this.#log('error', `${this.name} cannot take a stored message: ${first.misfit}`)
     this.#open()
     this.#pump()
   }
@@ -181,15 +197,16 @@ export class Activation {
     if (instance === undefined || this.#isDropped) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
-    const overdue = (instance.problem ? [] : record.timers)
-      .filter(({ at_ms }) => at_ms !== undefined && at_ms <= nowMs)
-      .sort((a, b) => a.at_ms! - b.at_ms!)
+    const overdue = this.#deliveries.timersUntil(nowMs)
     while (this.#change?.hasRoom !== false) {
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
       // In a full state, a timer that adds variables would fail each attempt to make room.
       const timer = isRemoval(this.#queue[0]) ? undefined : overdue.shift()
       if (timer !== undefined) {
-        if (record.timers.includes(timer)) instance.fire(timer, this.#open())
+        if (record.timers.includes(timer))
+          this.#run(`${timer.at_ms}`, `its timer ${timer.id}`, (change) =>
+            this.#deliveries.fire(timer, change),
+          )
         continue
       }
       const next = this.#queue.shift()
@@ -198,14 +215,21 @@ export class Activation {
       else if ('run' in next) this.#hear(instance, next)
       else this.#takeMail(instance, next)
     }
-    this.#arm(instance, nowMs)
+    this.#arm(nowMs)
+  }
+
+  /** Runs code of the entity, so that it is named if it ends the node. */
+  #run<T>(work: string, what: string, run: (change: Change) => T): T {
+    const change = this.#open()
+    return this.#home.crashes.during(this.name, work, what, () => run(change))
   }
 
   /** Takes the oldest message that the state no longer defers. */
   #undefer(instance: Instance): boolean {
     const still = new Set<string>()
-    for (const each of instance.record.deferred) {
-      if (!still.has(each.type) && instance.undefer(each, this.#open())) return true
+    for (const each of this.#deliveries.deferred) {
+      const offer = (change: Change) => this.#deliveries.undefer(each, change)
+      if (!still.has(each.type) && this.#run(messageIdOf(each), each.type, offer)) return true
       still.add(each.type)
     }
     this.expire(this.#home.cx.monotonic())
@@ -224,7 +248,7 @@ export class Activation {
     const { attempt } = request
     const former = this.#parked.find((each) => isSameRequest(each.attempt, attempt))
     const hasRoom = former !== undefined || this.#parked.length < ITEMS_MAX
-    const served = instance.serve(attempt, change)
+    const served = this.#execute(instance, attempt)
     request.isDeferred = served === 'deferred'
     const waits = request.isDeferred || served === 'held'
     if (former !== undefined) {
@@ -242,7 +266,29 @@ export class Activation {
       // A held request has taken effect, so its caller must ask again.
       const isFinal = request.isDeferred && !attempt.is_repeated
       change.effects.push(() => this.#refuse(request, isFinal ? error : this.#unavailable(reason)))
-    } else if (former === undefined) this.#parked.push(request)
+    } else if (former === undefined) this.#park(request)
+  }
+
+  #execute(instance: Instance, attempt: Attempt): Served {
+    const { cx, crashes, mailboxes } = this.#home
+    const { message, caller, number } = attempt
+    if (message === INSPECT)
+      return encodeData({ ok: true, value: inspect(instance, this.#deliveries, cx.node) })
+    if (message === RETRY) mailboxes.get(this.name)?.retrySoon()
+    if (message === REMOVE && crashes.setAside.has(this.name))
+      this.#open().effects.push(() => crashes.forget(this.name))
+    return this.#run(`${caller} ${number}`, message, (change) => instance.serve(attempt, change))
+  }
+
+  /** After a move, callers send their waiting requests again in any order. Each gets its former place. */
+  #park(request: Request): void {
+    const { attempt } = request
+    const isLater = ({ attempt: other }: Request) =>
+      other.caller === attempt.caller
+        ? other.number > attempt.number
+        : other.sent_ms > attempt.sent_ms
+    const index = attempt.is_repeated ? this.#parked.findIndex(isLater) : -1
+    this.#parked.splice(index < 0 ? this.#parked.length : index, 0, request)
   }
 
   #countMail(bytes: number): void {
@@ -251,24 +297,34 @@ export class Activation {
   }
 
   #takeMail(instance: Instance, mail: Mail): void {
-    const { name, version, value } = mail
-    const change = this.#open()
-    if (!instance.problem && instance.deliver(value, change, () => {})) {
-      change.expected.push({ name, version })
-      change.expunge(name)
-      change.effects.push(() => {
-        this.#countMail(-sizeOfMail(mail))
-        if (this.#mailBytes === 0) this.#home.mailTaken()
-      })
+    const { name, version, value, mailbox } = mail
+    if (instance.problem) {
+      // It stays in the state, and so must those behind it.
+      this.#countMail(-sum([mail, ...this.#queue.filter((item) => 'value' in item)], sizeOfMail))
+      this.#queue = this.#queue.filter((item) => !('value' in item))
       return
     }
-    // It stays in the state, and so must those behind it.
-    this.#countMail(-sum([mail, ...this.#queue.filter((item) => 'value' in item)], sizeOfMail))
-    this.#queue = this.#queue.filter((item) => !('value' in item))
+    const change = this.#open()
+    const hold = this.#run(name, 'a message from another entity', () =>
+      this.#deliveries.receive(value, mailbox, change),
+    )
+    if (hold === undefined) {
+      change.expected.push({ name, version })
+      change.expunge(name)
+    } else {
+      if (mailbox.held.size === 0 && hold.reason !== undefined)
+        this.#log('warn', `${hold.type} from ${hold.sender} waits: ${hold.reason}`)
+      mailbox.hold(name, hold, this.#home.cx.monotonic())
+    }
+    change.effects.push(() => {
+      this.#countMail(-sizeOfMail(mail))
+      if (this.#mailBytes === 0) this.#home.mailTaken()
+    })
   }
 
   #hear(instance: Instance, heard: InvocationEvent): void {
-    if (!instance.hear(heard, this.#open())) this.#invocations?.fail(heard.run, this.#home.cx.now())
+    if (!this.#run(heard.run, heard.event.type, (change) => instance.hear(heard, change)))
+      this.#invocations?.fail(heard.run, this.#home.cx.now())
   }
 
   #taken({ answers, mail, sent, toInvocations }: Turn, { effects }: Change): void {
@@ -290,13 +346,17 @@ export class Activation {
     try {
       run()
     } catch (error) {
-      this.#home.cx.log('error', `${this.name}: ${(error as Error).message}`, { entity: this.name })
+      this.#log('error', `${this.name}: ${(error as Error).message}`)
     }
   }
 
-  #arm({ record, problem }: Instance, nowMs: number): void {
+  #log(level: 'warn' | 'error', message: string): void {
+    this.#home.cx.log(level, message, { entity: this.name })
+  }
+
+  #arm(nowMs: number): void {
     const { cx } = this.#home
-    const times = problem ? [] : record.timers.flatMap(({ at_ms }) => at_ms ?? [])
+    const times = this.#deliveries.timersUntil(nowMs + HORIZON_MS).map(({ at_ms }) => at_ms!)
     const dueMs = Math.min(this.#invocations?.dueMs ?? Number.POSITIVE_INFINITY, ...times)
     // While a commit is under way, its end leads here again.
     const isNear = dueMs <= nowMs + HORIZON_MS && !(this.isBusy && dueMs <= nowMs)
@@ -322,7 +382,12 @@ export class Activation {
     return {
       change,
       mayGrow: change.stored.size > change.expunged.size + (isNew ? 0 : 1),
-      failed: (why) => this.drop(why),
+      failed: (why) => {
+        // No caller would learn why a timer or a message makes no progress.
+        if (typeof why !== 'string' && this.#unanswered.size === 0)
+          this.#home.troubles.note(this.name, [{ kind: 'failing', reason: why.message }])
+        this.drop(why)
+      },
       done: (version) => {
         if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
         this.#isCommitting = false
@@ -359,27 +424,31 @@ export class Activation {
   }
 
   #invoke(instance: Instance, record: Instance['record']): void {
-    const { cx } = this.#home
+    const { cx, crashes } = this.#home
     const wanted = instance.problem || !this.#home.owns(this.address) ? [] : record.running
     if (wanted.length > 0)
       this.#invocations ??= new Invocations((heard) => {
         if (this.#isDropped) return
         if (this.#queue.length < QUEUE_MAX) this.#queue.push(heard)
         else this.#invocations?.fail(heard.run, cx.now())
-        cx.after(`heard ${this.name}`, 0, () => this.#pump())
+        crashes.outside(() => cx.after(`heard ${this.name}`, 0, () => this.#pump()))
       })
-    this.#guard(() =>
-      this.#invocations?.keep(wanted, cx.now(), (run) => instance.invocation(record, run)),
-    )
+    if (this.#invocations === undefined) return
+    const keep = () =>
+      this.#invocations?.keep(wanted, cx.now(), (run) => instance.invocation(record, run))
+    this.#guard(() => crashes.during(this.name, wanted.at(-1) ?? '', 'an invoked actor', keep))
   }
 
-  #settle({ record, receipts }: Instance, change: Change): void {
-    const { cx, bytes, placement } = this.#home
+  #settle(instance: Instance, change: Change): void {
+    const { record, receipts } = instance
+    const { cx, bytes, placement, mailboxes, troubles } = this.#home
     const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
     const size = OWN_BYTES + (record.snapshot?.length ?? 0) + items + 3 * receipts.pagedBytes
+    if (size < this.#bytes) mailboxes.get(this.name)?.retrySoon()
     bytes.active += size - this.#bytes
     this.#bytes = size
-    if (this.#home.owns(this.address)) return
+    if (this.#home.owns(this.address))
+      return void troubles.note(this.name, troublesOf(instance, this.#deliveries))
     const owner = placement.hostOf(this.address)
     if (change.isWrite && owner !== undefined) cx.send(owner.pid, EntityChanged, this.address)
     if (!this.isBusy) this.drop('it belongs to another node')

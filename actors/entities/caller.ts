@@ -5,7 +5,8 @@ import type { Message } from '../../protocol/message.ts'
 import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
 import { decodeData, encodeData } from './data.ts'
 import type { EntityRequestOptions } from './definition.ts'
-import type { Inspection } from './instance.ts'
+import type { Inspection } from './inspection.ts'
+import { type Declarations, type Stamp, stampOf } from './messages.ts'
 import type { Host, Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
 import { BODY_BYTES_MAX } from './turn.ts'
@@ -25,6 +26,7 @@ interface Call {
   readonly message: string
   readonly body: Uint8Array
   readonly key: string | undefined
+  readonly stamp: Stamp
   readonly lane: Lane
   readonly number: number
   readonly untilMs: number
@@ -32,7 +34,7 @@ interface Call {
   sentMs: number | undefined
   /** Its last attempt, while that is under way. */
   attempt: { readonly host: Host; readonly sinceMs: number } | undefined
-  /** The version of its stored state, if a node was too old for that. */
+  /** The version that its message or the stored state needs. */
   versionMin: number
   /** An attempt has ended without an answer, so it may take effect. */
   isInDoubt: boolean
@@ -74,6 +76,7 @@ export class Caller {
     message: Message | string,
     body: unknown,
     { key, timeoutMs = TIMEOUT_MS, signal }: EntityRequestOptions = {},
+    receiver?: Partial<Declarations>,
   ): Promise<never> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
@@ -94,17 +97,19 @@ export class Caller {
         () => call.end({ ok: false, error: timeoutOf(call) }),
         timeoutMs,
       )
+      const stamp = typeof message === 'string' ? {} : stampOf(receiver, message.name)
       const call: Call = {
         to: { entity: to.entity, id: to.id },
         message: typeof message === 'string' ? message : message.name,
         body: encoded,
         key,
+        stamp,
         lane,
         number: lane.next++,
         untilMs: clock.monotonic() + timeoutMs,
         sentMs: undefined,
         attempt: undefined,
-        versionMin: 0,
+        versionMin: stamp.version_min ?? 0,
         isInDoubt: false,
         pauseMs: 2,
         why: '',
@@ -179,6 +184,7 @@ export class Caller {
       message,
       body,
       ...(key !== undefined && { key }),
+      ...call.stamp,
       caller: this.#id,
       number,
       serial: ++this.#serial,
@@ -200,17 +206,13 @@ export class Caller {
   }
 
   #answered(call: Call, outcome: Outcome<unknown>): void {
-    // During an update, a node may be too old for the stored state.
-    const isUnreadable = !outcome.ok && outcome.error.code === 'ENTITY_UNREADABLE'
-    const seen = outcome.ok && call.message === INSPECT ? (outcome.value as Inspection) : undefined
-    const unread = isUnreadable ? (outcome.error.details as Details) : seen?.problem && seen
-    const version = unread ? Number(unread.version) : 0
+    const version = versionNeeded(call, outcome)
     if (version > call.versionMin) {
       call.versionMin = version
       if (this.#hostOf(call) !== undefined) return void this.#send(call)
     }
     // A refusal would say that the request has had no effect, but a newer node may still take it.
-    if (isUnreadable && call.isInDoubt && this.#hostOf(call) === undefined)
+    if (!outcome.ok && version > 0 && call.isInDoubt && this.#hostOf(call) === undefined)
       this.#repeat(call, outcome.error)
     else call.end(outcome)
   }
@@ -236,6 +238,17 @@ export class Caller {
       if (this.#pending > 0) this.#watch()
     })
   }
+}
+
+/** During an update, a node may be too old for the stored state or for the message. Otherwise 0. */
+function versionNeeded({ message }: Call, outcome: Outcome<unknown>): number {
+  if (outcome.ok) {
+    const seen = message === INSPECT ? (outcome.value as Inspection) : undefined
+    return seen?.problem ? seen.version : 0
+  }
+  const details = outcome.error.details as Details | undefined
+  const isUnreadable = outcome.error.code === 'ENTITY_UNREADABLE'
+  return Number((isUnreadable ? details?.version : details?.needs_version) ?? 0)
 }
 
 function rangesOf(calls: Iterable<Call>): Array<[number, number]> {
@@ -274,11 +287,12 @@ function problemOf(
   return problem === undefined ? undefined : { code: 'INVALID_MESSAGE', message: problem }
 }
 
-function timeoutOf({ to, message, sentMs, why, lane }: Call): AskError {
+function timeoutOf({ to, message, sentMs, why, lane, versionMin }: Call): AskError {
+  const version = versionMin > 0 ? `version ${versionMin} of ` : ''
   if (sentMs === undefined && lane.open.size < WINDOW)
     return {
       code: 'NO_ACTOR',
-      message: `no node hosts the entity ${to.entity}, or their state has no quorum`,
+      message: `no node hosts ${version}the entity ${to.entity}, or their state has no quorum`,
     }
   const last = why === '' ? '' : ` (${why})`
   const text = `${nameOf(to)} has not answered ${message} in time${last}. It may or may not take effect`

@@ -5,6 +5,13 @@ import { mebibyte } from '../../src/base/bytes.ts'
 const NAMES_MAX = 1_000
 const BYTES_MAX = mebibyte
 
+/**
+ * The shares by which a commit may exceed `variablesMax`. Timers, mail and requests that shrink an entity must go on
+ * in a full state, because they may be what empties it. A removal always fits,
+ * although the entity needs a second variable until its receipts expire.
+ */
+export const EXCESS = { background: 0.1, removal: 1.5 } as const
+
 export class Change {
   readonly expected: Array<{ readonly name: string; readonly version: string }> = []
   readonly stored = new Map<string, Uint8Array>()
@@ -14,6 +21,8 @@ export class Change {
   /** Whether the record must be written. Otherwise the commit only proves that it is current. */
   isWrite = false
   bytes = 0
+  /** The highest `EXCESS` of its turns. */
+  excess = 0
   /** When its first turn began. */
   readonly sinceMs: number
 
@@ -23,6 +32,10 @@ export class Change {
 
   get hasRoom(): boolean {
     return this.stored.size + this.expunged.size < NAMES_MAX && this.bytes < BYTES_MAX
+  }
+
+  allow(excess: number): void {
+    this.excess = Math.max(this.excess, excess)
   }
 
   store(name: string, value: Uint8Array): void {

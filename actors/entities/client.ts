@@ -14,7 +14,8 @@ import {
 } from '../../src/runtime/index.ts'
 import { Caller } from './caller.ts'
 import type { EntityRequestOptions, EntityType } from './definition.ts'
-import type { Inspection } from './instance.ts'
+import type { Inspection } from './inspection.ts'
+import type { Declarations } from './messages.ts'
 import { Placement } from './placement.ts'
 
 /** The first host to answer need not be the only one, nor of the only service. */
@@ -52,9 +53,11 @@ export interface EntitiesOfOptions {
  */
 export function entitiesOf<Ms extends readonly Message[], State>(
   via: Pick<Context, 'spawn' | 'newId'> | Actors,
-  { label }: EntityType<Ms, State>,
+  type: EntityType<Ms, State>,
   options: EntitiesOfOptions = {},
 ): Entities<Ms, State> {
+  const { label } = type
+  const known = type as Partial<Declarations>
   const { service = 'service' in via ? via.service : undefined } = options
   if (typeof label !== 'string') throw new TypeError('a type of entity comes from entity()')
   let caller: Caller | undefined
@@ -68,8 +71,8 @@ export function entitiesOf<Ms extends readonly Message[], State>(
   })
   const get = (id: string): EntityHandle<Ms, State> => {
     const ask = (message: Message | string, body: unknown, options?: EntityRequestOptions) =>
-      caller?.ask({ entity: label, id }, message, body, options) ??
-      started.then((own) => own.ask({ entity: label, id }, message, body, options))
+      caller?.ask({ entity: label, id }, message, body, options, known) ??
+      started.then((own) => own.ask({ entity: label, id }, message, body, options, known))
     const inspect = (options?: EntityRequestOptions): Promise<Inspection> =>
       ask(INSPECT, null, options)
     return {
@@ -77,8 +80,9 @@ export function entitiesOf<Ms extends readonly Message[], State>(
       inspect,
       remove: (options) => ask(REMOVE, null, options),
       async state(options) {
-        const { state, problem } = await inspect(options)
-        if (problem !== undefined) throw new CallError('ENTITY_UNREADABLE', problem, '')
+        const { state, problem, is_set_aside } = await inspect(options)
+        const code = is_set_aside ? 'ENTITY_SET_ASIDE' : 'ENTITY_UNREADABLE'
+        if (problem !== undefined) throw new CallError(code, problem, '')
         return state as State | undefined
       },
     }

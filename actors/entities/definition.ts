@@ -77,6 +77,12 @@ type EntityHandler<State, M extends Message> = (
   cx: EntityContext<M['reply'] extends undefined ? unknown : Reply<M>>,
 ) => NoPromise
 
+/** By version, and then by message: a function from a body of the previous version to one of that version. */
+export type MessageMigrations = Readonly<
+  // biome-ignore lint/suspicious/noExplicitAny: the types of former versions no longer exist
+  Record<number, Readonly<Record<string, (body: any) => unknown>>>
+>
+
 interface CommonOptions<Ms extends readonly Message[]> {
   /** Names the type in the state, so it must never change. Up to 48 letters, digits, `-` and `_`. */
   readonly label: string
@@ -86,6 +92,10 @@ interface CommonOptions<Ms extends readonly Message[]> {
   /** Returns a stored state of a lower version in the form of this one. Without it, the state is used as it is. */
   // biome-ignore lint/suspicious/noExplicitAny: the types of former versions no longer exist
   readonly migrate?: (stored: any, version: number) => unknown
+  /** The messages that each version has changed, as in `{ 2: { CLOSE: (body) => ({ ...body, reason: 'time' }) } }`. */
+  readonly migrateMessages?: MessageMigrations
+  /** A message or reminder is given up when its turn has thrown this often. Default: never. */
+  readonly messageAttemptsMax?: number
   /** How long the keys of requests are kept. Default: 24 hours. */
   readonly keysMs?: number
 }

@@ -11,6 +11,7 @@ import type {
   TableEntityOptions,
 } from './definition.ts'
 import { type Handler, MachineLogic } from './machine.ts'
+import { migrationsProblem } from './messages.ts'
 import { stateWithTwins } from './stored-invokes.ts'
 import { type Hosted, type Logic, requireNoPromise } from './turn.ts'
 
@@ -33,14 +34,18 @@ export function entity<State, const Ms extends readonly Message[]>(
 export function entity(given: object): EntityType {
   const options = given as Options
   const { label = '', messages = [], version = 1, keysMs = DAY_MS, migrate } = options
+  const { migrateMessages = {}, messageAttemptsMax = Number.POSITIVE_INFINITY } = options
   if (checkAddress({ entity: label, id: '-' }) !== undefined)
     throw new TypeError('the label of an entity must have 1 to 48 letters, digits, "-" or "_"')
   const refuse = (problem: string) => new TypeError(`the entity ${label}: ${problem}`)
   if (!Number.isSafeInteger(version) || version < 1) throw refuse('version must be 1, 2, 3, ...')
   if (!(keysMs > 0 && keysMs < 1e15)) throw refuse('keysMs must be a positive number')
+  if (!(messageAttemptsMax >= 1)) throw refuse('messageAttemptsMax must be at least 1')
   if (messages.length === 0 || messages.some((each) => typeof each?.check !== 'function'))
     throw refuse('messages must be a list of declarations from message()')
   const declared = new Map(messages.map((message) => [message.name, message]))
+  const problem = migrationsProblem({ version, declared, migrateMessages })
+  if (problem !== undefined) throw refuse(problem)
   const handlers = new Map(Object.entries(options.handlers ?? {}) as Array<[string, Handler]>)
   const stray = [...handlers.keys()].find((name) => !declared.has(name))
   if (stray !== undefined) throw refuse(`the handler ${stray} is not in its messages`)
@@ -58,7 +63,17 @@ export function entity(given: object): EntityType {
     if (unhandled !== undefined) throw refuse(`${unhandled.name} has no handler`)
     logic = tableLogic(options.init, handlers)
   } else throw refuse('it needs a machine of XState 5, or init and handlers')
-  const type: EntityType & Hosted = { label, messages, version, keysMs, declared, migrate, logic }
+  const type: EntityType & Hosted = {
+    label,
+    messages,
+    version,
+    keysMs,
+    declared,
+    migrate,
+    migrateMessages,
+    messageAttemptsMax,
+    logic,
+  }
   return type
 }
 

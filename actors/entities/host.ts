@@ -5,10 +5,12 @@ import {
   type EntityAddress,
   EntityChanged,
   HOSTS_GROUP,
+  ListStuck,
   MailStored,
+  RefreshStuck,
 } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
-import { ListVariables, LocateState, RESTORING } from '../../protocol/state.ts'
+import { LocateState } from '../../protocol/state.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import {
   type Context,
@@ -20,10 +22,15 @@ import {
 } from '../../src/runtime/index.ts'
 import { Activation, type Request } from './activation.ts'
 import { Caller } from './caller.ts'
+import { Crashes } from './crashes.ts'
+import { mailSweep } from './mail-sweep.ts'
+import type { Mailbox } from './mailbox.ts'
 import { Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
-import { Storage, stateOptions } from './storage.ts'
-import { mailSweep, type Sweep, type Swept, timerSweep } from './sweeps.ts'
+import { recordSweep } from './record-sweep.ts'
+import { Storage } from './storage.ts'
+import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
+import { Troubles } from './troubles.ts'
 import type { Hosted } from './turn.ts'
 
 const TICK_MS = 2_000
@@ -33,12 +40,18 @@ const LISTEN_MS = 500
 const UNREACHABLE_MS = 3_500
 /** How exactly it knows when an entity was last used. */
 const USED_MS = 500
+/** How often it reads the lists of crashes and given-up messages, in case it has missed a change. */
+const REFRESH_MS = 60_000
+const STUCK_PAGE_LENGTH = 1_000
 const REQUESTS_BYTES_MAX = 48 * mebibyte
 
 export interface HostArgs {
   readonly types: ReadonlyMap<string, Hosted>
   readonly idleMs: number
   readonly activeBytes: number
+  readonly givenUpMax: number
+  /** The directory of the state. The crash note lies beside it. */
+  readonly path: string
 }
 
 class EntityHost implements Swept {
@@ -49,11 +62,17 @@ class EntityHost implements Swept {
   readonly storage: Storage
   readonly placement: Placement
   readonly caller: Caller
+  readonly crashes: Crashes
+  readonly troubles: Troubles
+  readonly mailboxes = new Map<string, Mailbox>()
   readonly bytes = { active: 0, requests: 0, mail: 0 }
   /** By name, least recently used first. */
   readonly activations = new Map<string, Activation>()
   readonly timers: Sweep = timerSweep(this)
   readonly mail: Sweep = mailSweep(this)
+  readonly records: Sweep
+  /** Its share of the entities has changed since `records` last began. */
+  hasNewShare = true
   /** The hosts that must be told of mail at the end of this turn. */
   readonly receivers = new Set<Pid>()
   /** The child that keeps it in the group. */
@@ -73,15 +92,39 @@ class EntityHost implements Swept {
     this.placement = new Placement(cx, () => {
       this.caller.hostsChanged()
       this.release()
+      this.troubles.release()
+      this.hasNewShare = true
     })
     this.caller = new Caller(cx, this.placement)
+    this.crashes = new Crashes(this, `${args.path}-${cx.node}.running`, (name) =>
+      this.activations.get(name)?.drop('it was set aside or resumed'),
+    )
+    this.troubles = new Troubles(this, args.givenUpMax)
+    this.records = recordSweep(this)
   }
 
   readonly ask: Swept['ask'] = (to, message, body, options) =>
-    this.caller.ask(to, message, body, options)
+    this.crashes.outside(() =>
+      this.caller.ask(to, message, body, options, this.types.get(to.entity)),
+    )
 
   owns(address: EntityAddress): boolean {
     return !this.isStopping && this.placement.hostOf(address)?.pid === this.cx.self
+  }
+
+  /** Like `owns`, but one node also answers for a type that no node hosts any more. */
+  reportsOn(address: EntityAddress): boolean {
+    const { placement, types } = this
+    if (types.has(address.entity) || placement.hostsOf(address.entity).length > 0)
+      return this.owns(address)
+    const all = [...types.keys()].flatMap((label) => placement.hostsOf(label))
+    return placement.hostOf(address, all)?.pid === this.cx.self
+  }
+
+  refresh(then?: () => void): void {
+    this.cx.after('refresh', REFRESH_MS, () => this.refresh())
+    this.troubles.trimGivenUp()
+    this.crashes.sync(then)
   }
 
   find(address: EntityAddress): Activation | undefined {
@@ -133,7 +176,15 @@ class EntityHost implements Swept {
   }
 }
 
-const messages = [AskEntity, DescribeHost, EntityChanged, MailStored, GroupChanged] as const
+const messages = [
+  AskEntity,
+  DescribeHost,
+  EntityChanged,
+  MailStored,
+  ListStuck,
+  RefreshStuck,
+  GroupChanged,
+] as const
 
 export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
   label: 'entities',
@@ -142,6 +193,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     const host = new EntityHost(args, cx)
     const dropAll = () => {
       for (const activation of host.activations.values()) activation.abortInvocations()
+      host.crashes.close()
     }
     cx.job((ended) => new Promise(() => ended.addEventListener('abort', dropAll)))
     join(host, cx)
@@ -164,13 +216,28 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       const versions = [...types.values()].map(({ label, version }) => ({ label, version }))
       cx.reply({ service: placement.service ?? '', types: versions, active: activations.size })
     },
-    ENTITY_CHANGED: (host, address) => host.find(address)?.wake(),
+    LIST_STUCK_ENTITIES({ troubles, hasNewShare, records }, { offset }, cx) {
+      const all = [...troubles.list()]
+      const end = offset + STUCK_PAGE_LENGTH
+      const is_checking = hasNewShare || records.isRunning
+      cx.reply({ stuck: all.slice(offset, end), more: all.length > end, is_checking })
+    },
+    REFRESH_STUCK_ENTITIES(host, _body, cx) {
+      const held = cx.hold()
+      host.mailTaken()
+      host.refresh(() => cx.answer(held, {}))
+    },
+    ENTITY_CHANGED(host, address) {
+      if (host.owns(address)) host.activate(address).wake()
+    },
     ENTITY_MAIL_STORED: (host) => host.mailTaken(),
     GROUP_CHANGED(host, change, cx) {
       const untilMs = cx.monotonic() + (change.unreachable ? UNREACHABLE_MS : LISTEN_MS)
       const isFirst = host.listensUntilMs === Number.POSITIVE_INFINITY
       host.listensUntilMs = isFirst ? untilMs : Math.max(host.listensUntilMs, untilMs)
       host.placement.follow(change)
+      // A node that returns may have named the entity that ended it.
+      host.refresh()
       cx.after('tick', host.listensUntilMs - cx.monotonic() + 1, () => tick(host, cx))
     },
   },
@@ -196,14 +263,14 @@ function objectionOf(host: EntityHost, { entity }: EntityAddress): string | unde
   return host.bytes.requests > REQUESTS_BYTES_MAX ? 'its node is too busy' : undefined
 }
 
-/** A node gets its share only once its state has answered. */
+/** A node gets its share only once it knows which entities are set aside. */
 function join(host: EntityHost, cx: Context): void {
   const again = () => cx.after('join', LISTEN_MS, () => join(host, cx))
   cx.ask(host.state, LocateState, {}, {}, (located) => {
     if (!located.ok) return again()
     host.placement.service = located.value.name
-    cx.ask(host.state, ListVariables, { prefix: RESTORING }, stateOptions, (listed) => {
-      if (!listed.ok) again()
+    host.crashes.sync((isDone) => {
+      if (!isDone) again()
       else if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
     })
   })
@@ -217,4 +284,7 @@ function tick(host: EntityHost, cx: Context): void {
   if (!host.mayTakeOver) return
   host.timers.request()
   host.mail.request()
+  if (host.hasNewShare) host.records.request()
+  host.hasNewShare = false
+  host.troubles.report()
 }

@@ -1,8 +1,10 @@
 /** Entities: actors by id, whose state survives any crash. Guide: docs/develop/entities.md. */
+import { resolve } from 'node:path'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
 import { type ReplicatedStateOptions, replicatedState } from '../state/index.ts'
 import type { EntityType } from './definition.ts'
+import { GIVEN_UP_MAX } from './given-up.ts'
 import { hostBehaviour } from './host.ts'
 import type { Hosted } from './turn.ts'
 
@@ -21,7 +23,7 @@ export type {
   TableEntityOptions,
 } from './definition.ts'
 export { entity } from './entity.ts'
-export type { Inspection } from './instance.ts'
+export type { Inspection } from './inspection.ts'
 
 export interface EntitiesOptions extends ReplicatedStateOptions {
   /** An entity leaves memory after this long without a message. Default 120,000. */
@@ -40,7 +42,11 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   const twice = hosted.find((type) => byLabel.get(type.label) !== type)
   if (twice !== undefined)
     throw new TypeError(`two types of entities have the label ${twice.label}`)
-  const args = { types: byLabel, idleMs, activeBytes }
+  // Given-up messages must not fill a small state.
+  const share = (state.variablesMax ?? Number.POSITIVE_INFINITY) / 10
+  const givenUpMax = Math.min(GIVEN_UP_MAX, Math.ceil(share))
+  const path = resolve(state.path ?? 'data/state')
+  const args = { types: byLabel, idleMs, activeBytes, givenUpMax, path }
   const host = child({
     id: 'entities',
     behaviour: hostBehaviour,

@@ -3,65 +3,53 @@
  * turn adds to a `Change`, whose effects happen once it is committed.
  */
 import { crc32 } from 'node:zlib'
-import { type EntityAddress, INSPECT, REMOVE } from '../../protocol/entities.ts'
+import { DISCARD, type EntityAddress, REMOVE, RETRY } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
+import { defined } from '../../src/base/defined.ts'
 import type { AskError } from '../../src/runtime/index.ts'
-import type { Change } from './change.ts'
+import { type Change, EXCESS } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
 import type { HeldRequest } from './definition.ts'
-import { backoffMs } from './invocations.ts'
+import { revealsCreation } from './first-turn.ts'
 import type { Invocation, MachineLogic } from './machine.ts'
+import { fitMessage, type MessageEvent, Refusal, reasonOf } from './messages.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from './receipts.ts'
-import { type EntityRecord, type Key, mailName, nameOf, type Timer } from './record.ts'
 import {
+  type EntityRecord,
+  isSame,
+  type Key,
+  mailName,
+  messageIdOf,
+  nameOf,
+  type Timer,
+} from './record.ts'
+import {
+  bytesOf,
   encodeOutcome,
   type Hosted,
   type InvocationEvent,
   LimitError,
-  type MessageEvent,
+  STATE_BYTES_MAX,
   type Surroundings,
   Turn,
 } from './turn.ts'
 
-/** What `INSPECT` answers. */
-export interface Inspection {
-  readonly node: string
-  readonly version: number
-  /** Absent if the entity does not exist. */
-  readonly state?: unknown
-  /** Why it cannot be loaded. */
-  readonly problem?: string
-  readonly timers: ReadonlyArray<{
-    readonly id: string
-    readonly at_ms: number
-    readonly failures?: number
-    readonly error?: string
-  }>
-  readonly invocations: number
-  readonly deferred: readonly string[]
-}
+/** A migration may put a state over its limit by this factor, so that the entity can still shrink. */
+const MIGRATION_SLACK = 1.5
 
 /** An encoded outcome, or what else became of a request. After `unavailable`, its caller tries again. */
 export type Served = Uint8Array | 'held' | 'deferred' | { readonly unavailable: string }
 
-/** Thrown for a message that no turn has seen. */
-class Refusal extends Error {
-  readonly code: string
-  constructor(code: string, message: string) {
-    super(message)
-    this.code = code
-  }
-}
-
 export class Instance {
+  readonly name: string
+  readonly type: Hosted
   readonly record: EntityRecord
   readonly receipts: Receipts
-  /** Why its state cannot be read. It then takes no turns. */
+  /** Why it is unreadable or set aside. It then takes no turns. */
   problem: AskError | undefined
   /** The state has changed since the deferred messages were last offered. */
   mayUndefer = true
   readonly #address: EntityAddress
-  readonly #type: Hosted
   readonly #around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -73,27 +61,34 @@ export class Instance {
     taken: (turn: Turn, change: Change) => void,
   ) {
     this.#address = address
-    this.#type = around.types.get(address.entity)!
+    this.type = around.types.get(address.entity)!
     this.#around = around
     this.#taken = taken
     this.record = record
     this.receipts = new Receipts(address, record, pages)
+    this.name = nameOf(address)
+  }
+
+  get nowMs(): number {
+    return this.#around.cx.now()
+  }
+
+  markUnreadable(error: unknown): void {
+    const details = { entity: this.name, version: this.record.version }
+    this.problem = failure('ENTITY_UNREADABLE', { ...details, reason: reasonOf(error) })
+  }
+
+  /** The migrated state is stored with its first change, so a reverted update finds most entities as they were. */
+  adopt(): void {
     try {
-      if (record.snapshot !== undefined) this.#adopt(record.snapshot)
+      if (this.record.snapshot !== undefined) this.#adopt(this.record.snapshot)
     } catch (error) {
       this.markUnreadable(error)
     }
   }
 
-  markUnreadable(error: unknown): void {
-    const details = { entity: nameOf(this.#address), version: this.record.version }
-    this.problem = failure('ENTITY_UNREADABLE', { ...details, reason: reasonOf(error) })
-    this.#around.cx.log('error', this.problem.message)
-  }
-
-  /** The migrated state is stored with its first change, so a reverted update finds most entities as they were. */
   #adopt(stored: Uint8Array): void {
-    const { version, migrate, logic } = this.#type
+    const { version, migrate, logic } = this.type
     const { record } = this
     if (record.version > version)
       throw new Error(`it has version ${record.version}, and this node has version ${version}`)
@@ -105,7 +100,10 @@ export class Instance {
       turn.snapshot = encodeData(migrated)
     }
     logic.adopt(turn, record.version < version)
-    turn.requireLimits()
+    if (bytesOf(turn) > MIGRATION_SLACK * STATE_BYTES_MAX)
+      throw new Error(
+        `its migrated state has ${bytesOf(turn)} bytes, of at most ${STATE_BYTES_MAX}`,
+      )
     const { snapshot, timers, running } = turn
     Object.assign(record, { version, snapshot, timers, running })
   }
@@ -114,7 +112,6 @@ export class Instance {
     const { receipts } = this
     const { message, key, is_repeated } = attempt
     const nowMs = this.#around.cx.now()
-    if (message === INSPECT) return encodeData({ ok: true, value: this.#inspect() })
     const known = receipts.find(attempt, nowMs)
     if (known instanceof Uint8Array) return known
     if (this.problem !== undefined && message !== REMOVE) return refusal(this.problem)
@@ -122,12 +119,15 @@ export class Instance {
     const keyed = key === undefined ? undefined : receipts.findKey(key, nowMs)
     if (known === null) return keyed?.answer ?? 'held'
     if (known === 'forgotten' && keyed === undefined) {
-      const message = `the request is too old to tell whether ${nameOf(this.#address)} has taken it. Check the clocks`
+      const message = `the request is too old to tell whether ${this.name} has taken it. Check the clocks`
       return refusal({ code: 'TIMEOUT', message })
     }
     if (!receipts.hasRoomFor(attempt)) return { unavailable: 'too many answers are under way' }
-    const { answer, hasEffect } = keyed ? repeat(attempt, keyed) : this.#execute(attempt, change)
+    const result = keyed ? repeat(attempt, keyed) : this.#execute(attempt, change)
+    const { answer, hasEffect } = result
     if (answer === 'deferred') return answer
+    // A receipt would make a newer node repeat this refusal.
+    if ('isTooNew' in result) return answer!
     // An earlier attempt may still be under way, and must not take effect after this answer.
     if (hasEffect || is_repeated) {
       receipts.add(attempt, answer)
@@ -137,7 +137,8 @@ export class Instance {
   }
 
   #execute(attempt: Attempt, change: Change) {
-    const { caller, number, key, message: type } = attempt
+    const { caller, number, key, message: type, version, version_min } = attempt
+    const stamp = defined({ version, version_min })
     const request: HeldRequest = {
       caller,
       number,
@@ -145,13 +146,18 @@ export class Instance {
       ...(key !== undefined && { key }),
     }
     try {
-      if (key !== undefined && !this.receipts.hasRoomForKey)
-        throw new LimitError(`its keys have ${KEYS_BYTES_MAX} bytes. A lower keysMs keeps fewer`)
-      const turn = new Turn(this.#address, this.record, this.#around)
+      if (key !== undefined && type !== REMOVE && !this.receipts.hasRoomForKey)
+        throw new LimitError(
+          `its keys have ${KEYS_BYTES_MAX} bytes. Until some expire, it takes only requests without a key. With a lower keysMs, future keys expire sooner`,
+        )
+      const turn = this.begin()
       turn.request = request
-      const admission = this.#take(turn, { type, body: decodeData(attempt.body) })
+      const body = decodeData(attempt.body)
+      const admission = operate(turn, type, body)
+        ? 'accepted'
+        : this.take(turn, fitMessage(this.type, this.name, { type, body, ...stamp }))
       if (admission === 'accepted' && turn.answer === undefined) {
-        if (this.#type.declared.get(type)?.reply !== undefined)
+        if (this.type.declared.get(type)?.reply !== undefined)
           throw new TypeError(
             'the message declares an answer, but the turn did not reply, refuse or hold',
           )
@@ -162,89 +168,45 @@ export class Instance {
       const answer = turn.answer as Uint8Array | null
       const isKept = key !== undefined && (hasEffect || (decodeData(answer!) as { ok: boolean }).ok)
       if (isKept) {
-        const until_ms = turn.nowMs + this.#type.keysMs
+        const until_ms = turn.nowMs + this.type.keysMs
         this.receipts.addKey({ key, checksum: checksumOf(attempt), until_ms, answer }, change)
       }
       return { answer, hasEffect: hasEffect || isKept }
     } catch (error) {
-      return { answer: refusal(this.#failureOf(error, type)), hasEffect: false }
+      const refused = this.#failureOf(error, type)
+      const isMisfit = error instanceof Refusal && error.code !== 'NOT_ACCEPTED'
+      if (!isMisfit || (version ?? 0) <= this.type.version)
+        return { answer: refusal(refused), hasEffect: false }
+      const details = { needs_version: this.type.version + 1 }
+      return { answer: refusal({ ...refused, details }), hasEffect: false, isTooNew: true }
     }
   }
 
-  /**
-   * Takes a message without a caller: from another entity, a reminder, or one that was deferred.
-   * @param prepare removes it from where it has waited
-   * @returns false if it must stay there
-   */
-  deliver(event: Uint8Array, change: Change, prepare: (turn: Turn) => void, last?: Timer): boolean {
-    const begin = () => {
-      const turn = new Turn(this.#address, this.record, this.#around)
-      prepare(turn)
-      return turn
-    }
-    let type = 'a message'
+  begin(): Turn {
+    return new Turn(this.#address, this.record, this.#around)
+  }
+
+  /** Runs a turn that has no caller. Returns why it has failed, if it has. */
+  attempt(what: string, change: Change, run: (turn: Turn) => void): AskError | undefined {
     try {
-      const turn = begin()
-      const message = decodeData(event) as MessageEvent
-      type = message.type
-      if (this.#take(turn, message) === 'deferred')
-        turn.deferred = [...turn.deferred, { type, event }]
+      const turn = this.begin()
+      run(turn)
       this.#finish(turn, change)
-      return true
+      return undefined
     } catch (error) {
-      const turn = begin()
-      const { code, message } = this.#failureOf(error, type)
-      if (code === 'NOT_ACCEPTED') turn.cx.log('warn', `dropped a message: ${message}`)
-      else {
-        const timer = last ?? { id: `${type} ${turn.cx.newId()}`, set_ms: turn.nowMs, event }
-        turn.timers = [...turn.timers, postponed(timer, message, turn.nowMs)]
-      }
-      return this.#attempt(type, () => this.#finish(turn, change)) === undefined
+      return this.#failureOf(error, what)
     }
   }
 
-  /** Offers a deferred message again. Returns false if it is still deferred. */
-  undefer(deferred: EntityRecord['deferred'][number], change: Change): boolean {
-    try {
-      const turn = new Turn(this.#address, this.record, this.#around)
-      const message = decodeData(deferred.event) as MessageEvent
-      if (turn.snapshot !== undefined && this.#type.logic.defers?.(turn, message)) return false
-    } catch {
-      // Its turn throws too, and reports it.
-    }
-    const prepare = (turn: Turn) => {
-      turn.deferred = turn.deferred.filter((each) => each !== deferred)
-    }
-    return this.deliver(deferred.event, change, prepare)
-  }
-
-  fire(timer: Timer, change: Change): void {
-    const without = (turn: Turn) => {
-      turn.timers = turn.timers.filter((each) => each !== timer)
-    }
-    if (timer.source === undefined) {
-      this.deliver(timer.event, change, without, timer)
-      return
-    }
-    const turn = new Turn(this.#address, this.record, this.#around)
-    const error = this.#attempt(timer.id, () => {
-      this.#machine.fire(turn, timer)
-      this.#finish(turn, change)
-    })
-    if (error === undefined) return
-    const later = postponed(timer, error.message, turn.nowMs)
-    this.record.timers = this.record.timers.map((each) => (each === timer ? later : each))
-    change.isWrite = true
+  /** Fires a timer of its machine. */
+  fire(timer: Timer, change: Change): AskError | undefined {
+    return this.attempt(timer.id, change, (turn) => this.#machine.fire(turn, timer))
   }
 
   /** Returns false if the turn has thrown. */
   hear(heard: InvocationEvent, change: Change): boolean {
     if (!this.record.running.includes(heard.run)) return true
-    const turn = new Turn(this.#address, this.record, this.#around)
-    const error = this.#attempt(heard.event.type, () => {
-      this.#machine.hear(turn, heard)
-      this.#finish(turn, change)
-    })
+    const error = this.attempt(heard.event.type, change, (turn) => this.#machine.hear(turn, heard))
     return error === undefined
   }
 
@@ -257,26 +219,14 @@ export class Instance {
 
   /** Only a machine has invocations, and timers with a source. */
   get #machine(): MachineLogic {
-    return this.#type.logic as MachineLogic
+    return this.type.logic as MachineLogic
   }
 
   /** @throws Refusal, or what the entity's code has thrown */
-  #take(turn: Turn, message: MessageEvent): 'accepted' | 'deferred' {
-    const { declared, logic } = this.#type
-    const [name, { type }] = [nameOf(this.#address), message]
-    if (type === REMOVE) {
-      turn.cx.reply(turn.snapshot !== undefined)
-      turn.cx.remove()
-      turn.deferred = []
-      return 'accepted'
-    }
-    const declaration = declared.get(type)
-    if (declaration === undefined) {
-      const known = [...declared.keys()].join(', ')
-      throw new Refusal('NOT_UNDERSTOOD', `${name} has no message ${type}, only ${known}`)
-    }
-    const problem = declaration.check(message.body)
-    if (problem !== undefined) throw new Refusal('INVALID_MESSAGE', problem)
+  take(turn: Turn, message: MessageEvent): 'accepted' | 'deferred' {
+    const { name } = this
+    const { logic } = this.type
+    const { type } = message
     turn.from = message.from
     const isNew = turn.snapshot === undefined
     if (isNew) logic.create(turn)
@@ -284,11 +234,18 @@ export class Instance {
     const admission = logic.take(turn, message)
     if (admission === 'refused')
       throw new Refusal('NOT_ACCEPTED', `${name} does not accept ${type} in its current state`)
-    // A question to an id that does not exist leaves no trace.
+    if (!isNew || admission === 'deferred') return admission
     const isIdle = turn.timers.length + turn.running.length + turn.mail.length === 0
-    if (isNew && isIdle && admission === 'accepted' && isSame(initial, turn.snapshot))
+    const isQuestion = isIdle && isSame(initial, turn.snapshot)
+    if (isQuestion && !revealsCreation(turn, message, logic, this.#around))
       turn.snapshot = undefined
     return admission
+  }
+
+  /** A time in microseconds that rises with each call, whatever the clocks of its nodes do. */
+  nextStamp(): number {
+    this.record.stamp = Math.max(this.record.stamp + 1, Math.floor(this.nowMs) * 1000)
+    return this.record.stamp
   }
 
   /** Makes the turn count. Returns whether it has an effect. @throws LimitError */
@@ -296,9 +253,13 @@ export class Instance {
     const { record } = this
     turn.isOver = true
     if (turn.isRemoved) this.#remove(turn)
-    turn.requireLimits()
+    turn.requireLimits(record)
     const answered = sum(turn.answers, ([, { length }]) => length)
-    if (answered > 0 && !this.receipts.hasRoomForAnswers(answered))
+    if (
+      answered > 0 &&
+      turn.request?.message !== REMOVE &&
+      !this.receipts.hasRoomForAnswers(answered)
+    )
       throw new LimitError('the answers to its held requests are too large')
     const { snapshot, timers, running, deferred, answers, mail } = turn
     const isChanged = !isSame(snapshot, record.snapshot)
@@ -307,18 +268,19 @@ export class Instance {
       answers.length + mail.length > 0 ||
       !haveSameItems(timers, record.timers) ||
       !haveSameItems(deferred, record.deferred)
-    record.version = this.#type.version
+    if (turn.isRemoved && isChanged) change.allow(EXCESS.removal)
+    else if (turn.request === undefined || bytesOf(turn) < bytesOf(record))
+      change.allow(EXCESS.background)
+    record.version = this.type.version
     record.snapshot = snapshot
     record.timers = timers as Timer[]
     record.running = running as string[]
     record.deferred = deferred
     for (const [request, answer] of answers) this.receipts.settle(request, answer)
-    for (const [to, event] of mail) {
-      record.stamp = Math.max(record.stamp + 1, Math.floor(turn.nowMs) * 1000)
-      change.store(mailName(to, record.stamp, turn.cx.newId().slice(-12)), event)
-    }
+    for (const [to, event] of mail)
+      change.store(mailName(to, this.nextStamp(), turn.cx.newId().slice(-12)), event)
     change.isWrite ||= isWrite || this.problem !== undefined
-    this.mayUndefer ||= isChanged
+    this.mayUndefer ||= isChanged || turn.request?.message === DISCARD
     this.problem = undefined
     this.#taken(turn, change)
     return isWrite || turn.sent.length + turn.toInvocations.length > 0
@@ -326,51 +288,38 @@ export class Instance {
 
   #remove(turn: Turn): void {
     Object.assign(turn, { snapshot: undefined, timers: [], running: [] })
-    const removed = refusal({ code: 'ACTOR_DIED', message: `${nameOf(this.#address)} was removed` })
+    const removed = refusal({ code: 'ACTOR_DIED', message: `${this.name} was removed` })
     if (turn.answer === null) turn.answer = removed
     for (const held of this.receipts.held) turn.answers.push([held, removed])
   }
 
-  #attempt(what: string, run: () => void): AskError | undefined {
-    try {
-      run()
-      return undefined
-    } catch (error) {
-      return this.#failureOf(error, what)
-    }
-  }
-
   #failureOf(error: unknown, turn: string): AskError {
-    const [entity, reason] = [nameOf(this.#address), reasonOf(error)]
+    const entity = this.name
+    const reason = reasonOf(error)
     if (error instanceof Refusal) return { code: error.code, message: reason }
     const code = error instanceof LimitError ? 'ENTITY_LIMIT' : 'ENTITY_FAILED'
     const described = failure(code, { entity, turn, reason })
     this.#around.cx.log('error', described.message, { entity, stack: (error as Error)?.stack })
     return described
   }
+}
 
-  #inspect(): Inspection {
-    const { version, snapshot, timers, running, deferred } = this.record
-    let state: unknown
-    try {
-      state = snapshot && decodeData(snapshot)
-      // The author of a migration needs all of it.
-      if (state && !this.problem) state = this.#type.logic.shown?.(state) ?? state
-    } catch {
-      // `problem` has the reason.
-    }
-    return {
-      node: this.#around.cx.node,
-      version,
-      state,
-      ...(this.problem && { problem: this.problem.message }),
-      timers: timers.flatMap(({ event, set_ms, source, target, state, at_ms, ...shown }) =>
-        at_ms === undefined ? [] : { ...shown, at_ms },
-      ),
-      invocations: running.length,
-      deferred: deferred.map(({ type }) => type),
-    }
-  }
+/** Carries out the messages that every entity takes. Returns false for all others. */
+function operate(turn: Turn, type: string, body: unknown): boolean {
+  if (type === REMOVE) {
+    turn.cx.reply(turn.snapshot !== undefined)
+    turn.cx.remove()
+    turn.deferred = []
+  } else if (type === RETRY) {
+    turn.timers = turn.timers.map((each) => (each.failures ? { ...each, at_ms: turn.nowMs } : each))
+  } else if (type === DISCARD) {
+    const messages = [...turn.timers.filter(({ source }) => source === undefined), ...turn.deferred]
+    const found = messages.find((each) => messageIdOf(each) === body)
+    turn.timers = turn.timers.filter((each) => each !== found)
+    turn.deferred = turn.deferred.filter((each) => each !== found)
+    turn.cx.reply(found !== undefined)
+  } else return false
+  return true
 }
 
 function repeat(attempt: Attempt, { key, checksum, answer }: Key) {
@@ -391,21 +340,8 @@ function checksumOf({ message, body }: Attempt): number {
   return crc32(encodeData(sorted(decodeData(body))), crc32(message))
 }
 
-function postponed(timer: Timer, error: string, nowMs: number): Timer {
-  const failures = (timer.failures ?? 0) + 1
-  return { ...timer, at_ms: nowMs + backoffMs(failures), failures, error: error.slice(0, 200) }
-}
-
 function refusal(error: AskError): Uint8Array {
   return encodeOutcome({ ok: false, error })
-}
-
-function reasonOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, 2000)
-}
-
-function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
-  return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0)
 }
 
 function haveSameItems<T>(a: readonly T[], b: readonly T[]): boolean {

@@ -4,6 +4,7 @@ import type { RemoteState } from '../../src/cluster/states.ts'
 import { DUE_PREFIX, decodeRecord, ENTITY_PREFIX, nameOf, receiverOfDue } from './record.ts'
 
 export { entitiesOf } from './client.ts'
+export { repairsOf } from './repairs.ts'
 
 /** The names `LABEL/ID` of the first entities that exist, sorted. It starts none of them. */
 export async function listEntities(

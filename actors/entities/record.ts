@@ -7,6 +7,7 @@
  *     @due/TIME/LABEL/ID            empty; a node must wake the entity at that time
  *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until this one has taken it
  */
+import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
 import { pack, unpack } from '../../protocol/codec.ts'
 import { type EntityAddress, OpenRequests } from '../../protocol/entities.ts'
@@ -84,6 +85,8 @@ export type EntityRecord = Omit<Static<typeof EntityRecord>, 'snapshot' | 'due_m
   due_ms?: number | undefined
 }
 
+export type Deferred = EntityRecord['deferred'][number]
+
 export function emptyRecord(version: number): EntityRecord {
   return {
     version,
@@ -155,11 +158,25 @@ export function receiverOfMail(name: string): EntityAddress {
   return { entity, id: id.slice(id.indexOf(':') + 1) }
 }
 
+export function sentMsOfMail(name: string): number {
+  return Math.floor(Number.parseInt(name.slice(name.lastIndexOf('/') + 1), 10) / 1000)
+}
+
+/** The id by which an operator picks one message of an entity. A string is the name of its variable. */
+export function messageIdOf(item: string | Timer | Deferred): string {
+  const identity = typeof item === 'string' ? item : 'id' in item ? item.id : item.event
+  return crc32(identity).toString(16).padStart(8, '0')
+}
+
+export function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0)
+}
+
 /** With the length, the folder of the id `a/b` is not inside the folder of `a`. */
 function folderOf({ entity, id }: EntityAddress): string {
   return `${entity}/${id.length}:${id}/`
 }
 
-function sortable(number: number): string {
+export function sortable(number: number): string {
   return String(Math.ceil(number)).padStart(DIGITS, '0')
 }

@@ -8,7 +8,7 @@ import {
   type Variable,
 } from '../../protocol/state.ts'
 import { type AskError, type Context, type Pid, Ring } from '../../src/runtime/index.ts'
-import type { Change } from './change.ts'
+import { type Change, EXCESS } from './change.ts'
 import {
   decodePage,
   decodeRecord,
@@ -163,6 +163,8 @@ export class Storage {
   #sendCommit(batch: readonly Commit[]): void {
     if (batch.length === 0) return
     const changes = batch.map(({ change }) => change)
+    const growing = batch.filter(({ mayGrow }) => mayGrow)
+    const excess = Math.min(EXCESS.removal, ...growing.map(({ change }) => change.excess))
     // Frozen, so that it is not copied on its way.
     const body = Object.freeze({
       expect: [{ name: RESTORING, version: '' }, ...changes.flatMap(({ expected }) => expected)],
@@ -170,14 +172,15 @@ export class Storage {
       expunge: changes.flatMap(({ expunged }) => [...expunged]),
       // After a long freeze, an entity that this creates may have come and gone, together with its receipts.
       until_ms: Math.min(...changes.map(({ sinceMs }) => sinceMs)) + TIMEOUT_MS_MAX,
+      excess,
     })
     this.#commits++
     this.#cx.ask(this.#state, CommitVariables, body, stateOptions, (outcome) => {
       this.#commits--
       if (!outcome.ok) {
         const { error } = outcome
-        const isFull = error.code === 'STATE_FULL' && batch.some(({ mayGrow }) => mayGrow)
-        if (isFull) this.#blame(batch, ({ mayGrow }) => mayGrow, error)
+        if (error.code === 'STATE_FULL' && growing.length > 0)
+          this.#blame(batch, ({ mayGrow, change }) => mayGrow && change.excess === excess, error)
         // A large change is alone in its batch.
         else this.#blame(batch, () => true, error.code === 'TOO_LARGE' ? error : error.message)
         return

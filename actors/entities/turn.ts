@@ -17,21 +17,21 @@ import {
 } from '../../src/runtime/index.ts'
 import { encodeData, STANDS_FOR } from './data.ts'
 import type { EntityContext, HeldRequest } from './definition.ts'
+import { type Declarations, type MessageEvent, type StampedMessage, stampOf } from './messages.ts'
 import { type Identity, sum } from './receipts.ts'
 import { type EntityRecord, idProblem, nameOf, type Timer } from './record.ts'
 
 /** The state of an entity, with its timers and deferred messages. */
-const STATE_BYTES_MAX = mebibyte
+export const STATE_BYTES_MAX = mebibyte
 /** The body of a message, and an answer. */
 export const BODY_BYTES_MAX = 256 * 1024
 /** The timers of an entity, its deferred messages, its waiting requests, and the messages of one turn. */
 export const ITEMS_MAX = 1_000
 
-export interface MessageEvent {
-  readonly type: string
-  readonly body: unknown
-  readonly from?: EntityAddress | undefined
-}
+/** The version in a stored message does not count toward its size. */
+const STAMP_BYTES = 32
+
+export type { MessageEvent }
 
 /** What an invoked promise or callback has sent. */
 export interface InvocationEvent {
@@ -51,9 +51,9 @@ export interface Logic {
 }
 
 /** A type of entity as its host sees it. */
-export interface Hosted {
+export interface Hosted extends Declarations {
   readonly label: string
-  readonly version: number
+  readonly messageAttemptsMax: number
   readonly keysMs: number
   readonly declared: ReadonlyMap<string, Message>
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
@@ -101,19 +101,41 @@ export class Turn {
     this.deferred = record.deferred
   }
 
-  /** @throws LimitError */
-  requireLimits(): void {
-    const { snapshot, timers, running, deferred, mail } = this
-    requireCount('timers', timers)
-    requireCount('invocations', running)
+  /**
+   * A migration or a retry may have put the entity over a limit. It can then do anything but grow.
+   * @throws LimitError
+   */
+  requireLimits(before: Contents): void {
+    const { timers, running, deferred, mail } = this
+    if (timers.length > before.timers.length) requireCount('timers', timers)
+    if (running.length > before.running.length) requireCount('invocations', running)
     requireCount('deferred messages', deferred)
     requireCount('messages from one turn', mail)
-    const timed = sum(timers, ({ id, event }) => id.length + event.length)
-    const kept = (snapshot?.length ?? 0) + timed + sum(deferred, ({ event }) => event.length)
-    requireSize('its state', kept, STATE_BYTES_MAX)
-    const sent = sum(mail, ([, event]) => event.length)
-    requireSize('what one turn sends', sent, mebibyte)
+    const bytes = bytesOf(this)
+    if (bytes > bytesOf(before)) requireSize('its state', bytes, STATE_BYTES_MAX)
+    requireSize(
+      'what one turn sends',
+      sum(mail, ([, event]) => sizeOfEvent(event)),
+      mebibyte,
+    )
   }
+}
+
+/** The parts of a record or a turn that have limits. */
+type Contents = Pick<Turn, 'timers' | 'running' | 'deferred'> & Pick<EntityRecord, 'snapshot'>
+
+export function bytesOf({ snapshot, timers, deferred }: Contents): number {
+  const timed = sum(timers, ({ id, event }) => id.length + sizeOfEvent(event))
+  return (snapshot?.length ?? 0) + timed + sum(deferred, ({ event }) => sizeOfEvent(event))
+}
+
+/** How much of its room for bytes or for timers an entity uses, from 0 to 1. */
+export function fullnessOf(contents: Contents): number {
+  return Math.max(bytesOf(contents) / STATE_BYTES_MAX, contents.timers.length / ITEMS_MAX)
+}
+
+function sizeOfEvent({ length }: Uint8Array): number {
+  return Math.max(1, length - STAMP_BYTES)
 }
 
 /** Takes what an entity's code has returned. */
@@ -295,8 +317,9 @@ class TurnContext implements EntityContext {
     if (!type.declared.has(message?.name))
       throw new TypeError(`${message?.name} is not in the messages of ${to.entity}`)
     requireValid(idProblem(to.id) ?? message.check(body))
-    const event = encodeData({ type: message.name, body, from } satisfies MessageEvent)
-    requireSize('a message', event.length, BODY_BYTES_MAX)
+    const stamp = stampOf(type, message.name)
+    const event = encodeData({ type: message.name, body, from, ...stamp } satisfies StampedMessage)
+    requireSize('a message', sizeOfEvent(event), BODY_BYTES_MAX)
     return event
   }
 }

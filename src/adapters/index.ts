@@ -11,6 +11,7 @@ import { type Seed, stream } from './memory/seeded-random.ts'
 import { type SystemProcesses, systemProcesses } from './processes/system-processes.ts'
 import { systemDisk } from './storage/disk.ts'
 import { levelStorage } from './storage/level-store.ts'
+import { openCrashNote } from './system/crash-note.ts'
 import { type PinoLogOptions, pinoLog } from './system/pino-log.ts'
 import { systemClock } from './system/system-clock.ts'
 import { startHelper } from './system/system-fork.ts'
@@ -44,6 +45,7 @@ export function systemPorts(options: SystemPortsOptions): SystemPorts {
     host: systemHost,
     http: systemHttp,
     startHelper,
+    openCrashNote,
     log: 'write' in log ? log : pinoLog(log),
   }
 }

@@ -1,6 +1,7 @@
 /** Finds the services that host entities, and sends requests to those without their declarations. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { DescribeHost } from '../../protocol/entities.ts'
+import { DescribeHost, type EntityAddress, type Stuck } from '../../protocol/entities.ts'
+import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { bundle, importFile } from '../bundled.ts'
 import { installedFile } from '../installed.ts'
@@ -13,7 +14,7 @@ const component = installedFile('actors/entities/operator')
 
 interface RequestOptions {
   readonly key?: string | undefined
-  readonly timeoutMs: number
+  readonly timeoutMs?: number
 }
 
 export interface Inspection {
@@ -21,6 +22,7 @@ export interface Inspection {
   readonly version: number
   readonly state?: unknown
   readonly problem?: string
+  readonly is_set_aside?: boolean
   readonly timers: ReadonlyArray<{ id: string; at_ms: number; failures?: number; error?: string }>
   readonly invocations: number
   readonly deferred: readonly string[]
@@ -32,6 +34,28 @@ export interface Handle {
   remove(options: RequestOptions): Promise<boolean>
 }
 
+export interface StuckItem extends Stuck {
+  /** The name, body and sender of a given-up message. */
+  readonly event?: object
+}
+
+/** What an operator can do about the stuck entities of one service. */
+export interface Repairs {
+  /** `gaps` says why the list may be incomplete. */
+  list(): Promise<{ readonly items: StuckItem[]; readonly gaps: string[] }>
+  retry(items: readonly Stuck[]): Promise<void>
+  discard(items: readonly Stuck[]): Promise<void>
+  resume(address: EntityAddress): Promise<void>
+}
+
+/** How repairs reach their service. */
+export interface ServiceAccess {
+  readonly nodes: readonly string[]
+  readonly state: RemoteState
+  askHost<M extends Message>(node: string, message: M, body: Payload<M>): Promise<Reply<M>>
+  askEntity(to: EntityAddress, message: string, body: unknown): Promise<unknown>
+}
+
 /** The exports of the component, which `src/` may not import. */
 interface Component {
   entitiesOf(
@@ -40,6 +64,7 @@ interface Component {
     options: { service: string },
   ): { get(id: string): Handle }
   listEntities(state: RemoteState, prefix: string, limit: number): Promise<string[]>
+  repairsOf(service: ServiceAccess): Repairs
 }
 
 /** A type of entity in one service. */
@@ -126,4 +151,31 @@ export async function idsOf(
   const { listEntities } = (await importFile(component)) as Component
   const names = await listEntities(new RemoteState(ask, 'state', nodes), `${type}/${prefix}`, limit)
   return names.map((name) => name.slice(type.length + 1))
+}
+
+/** @param types all types of one service */
+export async function repairsOf(
+  { ask, actors }: Reach,
+  types: readonly HostedType[],
+): Promise<Repairs> {
+  const { entitiesOf, repairsOf } = (await importFile(component)) as Component
+  const nodes = [...new Set(types.flatMap((each) => each.nodes))].sort()
+  const clients = new Map<string, ReturnType<typeof entitiesOf>>()
+  return repairsOf({
+    nodes,
+    state: new RemoteState(ask, 'state', nodes),
+    askHost: (node, message, body) => ask(pid('entities', node), message, body),
+    askEntity({ entity: label, id }, message, body) {
+      const { service } = types.find(({ type }) => type === label) ?? {}
+      if (service === undefined)
+        throw new CommandError(
+          'NOT_FOUND',
+          `no node hosts the type ${label}`,
+          'Update the service to a version that has it.',
+        )
+      const client = clients.get(label) ?? entitiesOf(actors, { label }, { service })
+      clients.set(label, client)
+      return client.get(id).ask(message, body, {})
+    },
+  })
 }

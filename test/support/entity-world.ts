@@ -1,5 +1,8 @@
 /** Nodes that host entities, and a client of theirs, on the virtual clock. */
 import { entities, entitiesOf } from '../../actors/entities/index.ts'
+import { repairsOf } from '../../actors/entities/operator.ts'
+import { RemoteState } from '../../src/cluster/states.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 
 export async function entityWorld(types, { names = ['a'], ...options } = {}) {
@@ -19,7 +22,24 @@ export async function entityWorld(types, { names = ['a'], ...options } = {}) {
       request.catch(({ code }) => code ?? 'THROWN'),
       400_000,
     )
+  const cx = await probe.turn((cx) => cx)
+  const askActor = (to, message, body) =>
+    new Promise((resolve, reject) =>
+      cx.ask(to, message, body, {}, ({ ok, value, error }) =>
+        ok ? resolve(value) : reject(error),
+      ),
+    )
+  const repairs = repairsOf({
+    nodes: names,
+    state: new RemoteState(askActor, 'state', names),
+    askHost: (node, message, body) => askActor(pid('entities', node), message, body),
+    askEntity: ({ entity, id }, message, body) =>
+      handles[types.findIndex(({ label }) => label === entity)].get(id).ask(message, body),
+  })
   return {
+    repairs,
+    /** What `meseta entity stuck` lists. */
+    stuck: async () => (await w.run(repairs.list())).items,
     w,
     nodes,
     probe,

@@ -11,7 +11,7 @@ interface Wording {
 }
 
 const entities = (count: number) => (count === 1 ? '1 entity' : `${count} entities`)
-const seeEntities = (service: string) => `See "meseta service logs ${service}".`
+const seeEntities = (service: string) => `See "meseta entity stuck --service ${service}".`
 
 const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
   'state-nearly-full': {

@@ -4,20 +4,30 @@
  */
 import { spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
+import { HUNG_SUFFIX, watchCrashNote } from '../../adapters/system/crash-note.ts'
 
 const STEP_MS_MAX = 3000
 
 /**
  * Counts silent steps instead of reading a clock, so a host that was suspended loses at most one. `timeout` exits
  * with 124, or 143 in BusyBox. Any other status means that the node has ended, or that a program is missing.
+ *
+ * The pulse may bring the path of the crash note, as a line of its own. Code that was noted throughout the silence
+ * has hung, unless the process was stopped or waits for a disk.
  */
 const script = `silent=0
 while [ "$silent" -lt "$2" ]; do
   pulse=$(timeout "$1" cat)
   case $? in 124 | 143) ;; *) exit ;; esac
   if [ -n "$pulse" ]; then silent=0; else silent=$((silent + 1)); fi
+  case $pulse in */*) note=$(printf '%s\\n' "$pulse" | grep ^/ | tail -n 1) ;; esac
+  if [ "$silent" = 1 ]; then running=$(head -n 1 "$note" 2>/dev/null); fi
 done
 echo "$3" >&2
+if [ -n "$running" ] && [ "$running" = "$(head -n 1 "$note")" ] && grep -qs '^State:.[RS]' "/proc/$PPID/status"; then
+  printf 'it hung in the code of %s\\n' "$running" | cut -f 1 >&2
+  timeout "$1" touch "$note${HUNG_SUFFIX}"
+fi
 kill -KILL "$PPID"`
 
 /** @param fail hears why nothing watches any more */
@@ -33,6 +43,7 @@ export function killWhenHung(timeoutMs: number, fail: (problem: string) => void)
     detached: true,
   })
   const pulse = setInterval(() => shell.stdin.write('.'), stepMs / 2).unref()
+  watchCrashNote((path) => shell.stdin.write(`\n${path}\n`))
   shell.on('error', ({ message }) => fail(message))
   shell.on('exit', (code, signal) => {
     clearInterval(pulse)

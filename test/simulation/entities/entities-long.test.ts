@@ -10,7 +10,7 @@ const slow = { timeoutMs: 400_000 }
 for (const seed of [`${testSeed}`, `split:${testSeed}`, `large:${testSeed}`]) {
   test(`the entities of seed ${seed} break no rule`, slow, async () => {
     const { findings, answered } = await runEntities(drawPlan(seed))
-    const repeat = `npm run simulate:entities -- --seed ${seed} --trace`
+    const repeat = `npm run simulate -- --seed entities:${seed} --trace`
     assert.is(findings.length, 0, [...findings.slice(0, 5), repeat].join('\n'))
     assert.ok(answered > 50)
   })

@@ -30,11 +30,16 @@ export interface Result {
   readonly answered: number
   readonly faults: number
   readonly isCompacted: boolean
+  readonly simulatedMs: number
   /** Of the trace. */
   readonly hash: string
 }
 
-export async function runEntities(plan: Plan, trace?: (line: string) => void): Promise<Result> {
+export async function runEntities(
+  plan: Plan,
+  trace?: (line: string) => void,
+  untilSeconds = Number.POSITIVE_INFINITY,
+): Promise<Result> {
   const hash = createHash('sha256')
   const world = new World(plan, (line) => {
     hash.update(line)
@@ -52,7 +57,10 @@ export async function runEntities(plan: Plan, trace?: (line: string) => void): P
   void story()
     .catch((error: Error) => findings.push(['answers', error.message]))
     .then(() => (isOver = true))
-  await world.clock.advanceUntil(() => isOver, HOUR_MS)
+  await world.clock.advanceUntil(
+    () => isOver || world.clock.monotonic() >= untilSeconds * 1000,
+    HOUR_MS,
+  )
   findings.unshift(...checkWorld(world), ...checkHistories(requests.all))
   for (const host of world.hosts.values()) host.kill()
   return {
@@ -61,6 +69,7 @@ export async function runEntities(plan: Plan, trace?: (line: string) => void): P
     answered: requests.all.filter(isServed).length,
     faults: world.struck,
     isCompacted,
+    simulatedMs: world.clock.monotonic(),
     hash: hash.copy().digest('hex').slice(0, 8),
   }
 }

@@ -1,7 +1,7 @@
 /** `meseta entity`: actors by id, whose state is stored. */
 import Type from 'typebox'
-import { TIMEOUT_MS_MAX } from '../../../protocol/entities.ts'
-import { CommandError } from '../../base/command-error.ts'
+import { TIMEOUT_MS_MAX } from '../../../../protocol/entities.ts'
+import { CommandError } from '../../../base/command-error.ts'
 import {
   findType,
   type Handle,
@@ -10,22 +10,16 @@ import {
   hostedTypes,
   type Inspection,
   idsOf,
-  runsUnbundled,
-} from '../../cluster/entities.ts'
-import {
-  type Reach,
-  type ServiceOptions,
-  serviceSetting,
-  withActors,
-} from '../../cluster/service-actors.ts'
-import * as option from '../../settings/option.ts'
-import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
-import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
-import { oneLine } from '../../terminal/plain-text.ts'
-import { command, type Invocation, noun, type Outcome } from '../options/command.ts'
-import { bodyOf } from '../options/request-body.ts'
+} from '../../../cluster/entities.ts'
+import { type ServiceOptions, serviceSetting } from '../../../cluster/service-actors.ts'
+import * as option from '../../../settings/option.ts'
+import { type Listing, printFacts, renderJson, renderListing } from '../../../terminal/listing.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
+import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
+import { bodyOf } from '../../options/request-body.ts'
+import { jsonOf, reaching, shared } from './reaching.ts'
+import { discard, resume, retry, stuck } from './stuck.ts'
 
-const shared = { ...connectionSettings, ...outputSettings }
 const requestSettings = {
   ...serviceSetting,
   timeout_ms: option.integer(
@@ -142,11 +136,11 @@ export const entityCommand = noun('entity', 'Inspect and ask the entities of a s
   get,
   ask,
   rm,
+  stuck,
+  retry,
+  discard,
+  resume,
 ])
-
-function reaching(options: ServiceOptions, use: (reach: Reach) => Outcome): Outcome {
-  return runsUnbundled() ?? withActors(options, use)
-}
 
 function withEntity(
   {
@@ -178,29 +172,24 @@ function absent(type: string, id: string): CommandError {
 
 function factsOf(found: Inspection): Array<readonly [string, string]> {
   const timers = found.timers.map(({ id, at_ms, failures, error }) => {
-    const failed = failures ? `, has failed ${failures} times: ${error}` : ''
+    const failed = failures
+      ? `, has failed ${failures} times: ${error}`
+      : error
+        ? `, waits: ${error}`
+        : ''
     return oneLine(`${id} at ${new Date(at_ms).toJSON()}${failed}`)
   })
   return [
     ['node', found.node],
     ['version', String(found.version)],
-    ...(found.problem === undefined ? [] : [['unreadable', oneLine(found.problem)] as const]),
+    ...(found.problem === undefined
+      ? []
+      : [[found.is_set_aside ? 'set aside' : 'unreadable', oneLine(found.problem)] as const]),
     ['state', renderJson(found.state ?? null).trimEnd()],
     ['timers', timers.join('\n') || '-'],
     ['invocations', String(found.invocations)],
     ['deferred', oneLine(found.deferred.join(', ')) || '-'],
   ]
-}
-
-/** Converts the values that `renderJson` would show as empty objects. */
-function jsonOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
-  if (value instanceof Date) return value.toJSON()
-  if (value instanceof Map && [...value.keys()].every((key) => typeof key === 'string'))
-    return jsonOf(Object.fromEntries(value))
-  if (Symbol.iterator in value)
-    return Array.from(value as Iterable<unknown>, (item) => jsonOf(item) ?? null)
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, jsonOf(field)]))
 }
 
 const typeListing: Listing<HostedType & { readonly count: number }> = {

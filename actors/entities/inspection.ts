@@ -1,0 +1,80 @@
+/** What an entity tells an operator about itself. */
+import type { Trouble } from '../../protocol/entities.ts'
+import { decodeData } from './data.ts'
+import { type Deliveries, isMessage } from './deliveries.ts'
+import type { Instance } from './instance.ts'
+import { messageIdOf } from './record.ts'
+
+/** Fewer failures than these may well pass by themselves. */
+const FAILURES_MIN = 3
+
+/** What `INSPECT` answers. */
+export interface Inspection {
+  readonly node: string
+  readonly version: number
+  /** Absent if the entity does not exist. */
+  readonly state?: unknown
+  /** Why it cannot be loaded, or is set aside. */
+  readonly problem?: string
+  readonly is_set_aside?: boolean
+  readonly timers: ReadonlyArray<{
+    readonly id: string
+    readonly at_ms: number
+    readonly failures?: number
+    readonly error?: string
+  }>
+  readonly invocations: number
+  readonly deferred: readonly string[]
+}
+
+export function inspect(instance: Instance, { misfits }: Deliveries, node: string): Inspection {
+  const { record, problem, type } = instance
+  let state: unknown
+  try {
+    state = record.snapshot && decodeData(record.snapshot)
+    // The author of a migration needs all of it.
+    if (state && !problem) state = type.logic.shown?.(state) ?? state
+  } catch {
+    // `problem` has the reason.
+  }
+  return {
+    node,
+    version: record.version,
+    state,
+    ...(problem && { problem: problem.message }),
+    ...(problem?.code === 'ENTITY_SET_ASIDE' && { is_set_aside: true }),
+    timers: record.timers.flatMap(({ id, at_ms, event, failures, error: thrown }) => {
+      const error = misfits.get(event)?.misfit ?? thrown
+      if (at_ms === undefined) return []
+      return { id, at_ms, ...(failures && { failures }), ...(error && { error }) }
+    }),
+    invocations: record.running.length,
+    deferred: record.deferred.map(({ type }) => type),
+  }
+}
+
+/** What is stuck in the record of an entity. */
+export function troublesOf({ record, problem }: Instance, { misfits }: Deliveries): Trouble[] {
+  if (problem?.code === 'ENTITY_UNREADABLE')
+    return [{ kind: 'unreadable', reason: (problem.details as { reason: string }).reason }]
+  if (problem !== undefined) return []
+  const troubles: Trouble[] = []
+  for (const timer of record.timers) {
+    const { id, event, failures = 0, error } = timer
+    const misfit = misfits.get(event)?.misfit
+    if (misfit === undefined && failures < FAILURES_MIN) continue
+    const reason = misfit ? `the reminder ${id} waits: ${misfit}` : `${failures} times: ${error}`
+    troubles.push({
+      kind: 'failing',
+      reason,
+      ...(isMessage(timer) && { message: messageIdOf(timer) }),
+    })
+  }
+  for (const deferred of record.deferred) {
+    const misfit = misfits.get(deferred.event)?.misfit
+    if (misfit === undefined) continue
+    const reason = `a deferred message waits: ${misfit}`
+    troubles.push({ kind: 'failing', reason, message: messageIdOf(deferred) })
+  }
+  return troubles
+}

@@ -1,0 +1,214 @@
+/** `meseta entity stuck`, and the commands that act on its list. */
+import Type from 'typebox'
+import { stuckKinds } from '../../../../protocol/entities.ts'
+import { CommandError } from '../../../base/command-error.ts'
+import { counted } from '../../../base/counted.ts'
+import {
+  findType,
+  hostedTypes,
+  type Repairs,
+  repairsOf,
+  type StuckItem,
+} from '../../../cluster/entities.ts'
+import { type ServiceOptions, serviceSetting } from '../../../cluster/service-actors.ts'
+import * as option from '../../../settings/option.ts'
+import { type Listing, renderListing } from '../../../terminal/listing.ts'
+import { oneLine } from '../../../terminal/plain-text.ts'
+import { command, type Invocation, type Outcome } from '../../options/command.ts'
+import { jsonOf, reaching, shared } from './reaching.ts'
+
+interface Row extends StuckItem {
+  readonly service: string
+  readonly repairs: Repairs
+}
+
+interface Options extends ServiceOptions {
+  readonly output: Parameters<typeof renderListing>[2]
+  readonly kind?: string
+  readonly message?: string
+}
+
+const kindSetting = (kinds: readonly string[]) =>
+  Type.Optional(Type.Enum([...kinds], { description: 'only this kind' }))
+
+const messageSettings = {
+  ...serviceSetting,
+  kind: kindSetting(['failing', 'old-mail', 'given-up']),
+  message: option.text('only the message with this id, from "meseta entity stuck"', 'ID'),
+}
+
+export const stuck = command({
+  name: 'stuck',
+  operands: '[type] [id]',
+  summary: 'List the entities and messages that are stuck, and why.',
+  about:
+    'An entity can be unreadable or set aside. A timer, message or promise can keep failing. Mail can wait for another version or for room, ' +
+    'and a message can be given up. With -o json, a given-up message has its body.',
+  examples: [
+    ['meseta entity stuck --service shop', 'all of one service'],
+    ['meseta entity stuck order --kind given-up -o json', 'with their bodies'],
+  ],
+  shared,
+  own: { ...serviceSetting, kind: kindSetting(stuckKinds) },
+  run: (given) =>
+    withStuck(given, async (rows) => {
+      const { options, terminal } = given
+      terminal.out(renderListing(listing, rows, options.output, terminal))
+      if (options.output === 'json' || options.output === 'name') return
+      for (const kind of stuckKinds)
+        if (rows.some((row) => row.kind === kind)) terminal.note(`${kind}: ${nextSteps[kind]}`)
+    }),
+})
+
+export const retry = command({
+  name: 'retry',
+  operands: '<type> [id]',
+  summary: 'Deliver given-up messages again, and retry at once what fails or waits.',
+  about:
+    'What fails again returns to "meseta entity stuck". Exits with 3 if there is nothing to retry.',
+  examples: [
+    ['meseta entity retry invoice', 'for all invoices, after an update has corrected them'],
+  ],
+  shared,
+  own: messageSettings,
+  run: (given) =>
+    withStuck(given, async (all) => {
+      const rows = all.filter(({ kind, message }) => kind === 'failing' || message !== undefined)
+      await repair(rows, 'there is nothing to retry', (repairs, own) => repairs.retry(own))
+      report(given, rows, `retrying ${counted(rows.length, 'item')}`)
+    }),
+})
+
+export const discard = command({
+  name: 'discard',
+  operands: '<type> [id]',
+  summary: 'Delete stuck messages for good.',
+  about:
+    'Without --kind or --message, it deletes only given-up messages. Exits with 3 if there is nothing to discard.',
+  examples: [
+    ['meseta entity discard invoice', 'the given-up messages of all invoices'],
+    ['meseta entity discard invoice i-7 --message 5d41402a', 'the messages behind it go on'],
+  ],
+  shared,
+  own: messageSettings,
+  run: (given) =>
+    withStuck(given, async (all) => {
+      const isChosen = Boolean(given.options.kind || given.options.message)
+      const rows = all.filter(({ kind, message }) => (isChosen ? message : kind === 'given-up'))
+      const none = isChosen
+        ? 'there is no such message'
+        : 'there are no given-up messages; choose others with --kind or --message'
+      await repair(rows, none, (repairs, own) => repairs.discard(own))
+      report(given, rows, `discarded ${counted(rows.length, 'message')}`)
+    }),
+})
+
+export const resume = command({
+  name: 'resume',
+  operands: '<type> <id>',
+  summary: 'Run an entity again that is set aside.',
+  about:
+    'If the cause remains, it hangs or ends its nodes again. Exits with 3 if it is not set aside.',
+  examples: [['meseta entity resume lot vase', 'a new version of the service also resumes it']],
+  shared,
+  own: serviceSetting,
+  run: (given) =>
+    withStuck(given, async (all) => {
+      const name = given.operands.join('/')
+      const rows = all.filter(({ kind }) => kind === 'set-aside')
+      await repair(rows, `${name} is not set aside`, (repairs, own) => repairs.resume(own[0]!.to))
+      report(given, rows, `resumed ${name}`)
+    }),
+})
+
+function withStuck(
+  { options, operands: [type, id], terminal }: Invocation<Options>,
+  use: (rows: readonly Row[]) => Outcome,
+): Outcome {
+  const matches = ({ to, kind, message }: StuckItem) =>
+    (type ?? to.entity) === to.entity &&
+    (id ?? to.id) === to.id &&
+    (options.kind ?? kind) === kind &&
+    (options.message || message) === message
+  return reaching(options, async (reach) => {
+    const all = await hostedTypes(reach)
+    const find = (label: string) => findType(reach, label, terminal.env.MESETA_SERVICE)
+    // After a revert, mail may wait for a type that no node hosts.
+    const isHosted = all.some((each) => each.type === type)
+    const chosen = type !== undefined && isHosted ? [await find(type)] : all
+    const rows: Row[] = []
+    for (const service of new Set(chosen.map((each) => each.service))) {
+      const repairs = await repairsOf(
+        reach,
+        all.filter((each) => each.service === service),
+      )
+      const { items, gaps } = await repairs.list()
+      for (const gap of gaps) terminal.note(`The list may be incomplete: ${oneLine(gap)}.`)
+      for (const item of items.filter(matches)) rows.push({ ...item, service, repairs })
+    }
+    // This reports a mistyped name.
+    if (type !== undefined && !isHosted && rows.length === 0) await find(type)
+    const keyOf = ({ service, to }: Row) => `${service} ${to.entity} ${to.id}`
+    return use(rows.sort((a, b) => keyOf(a).localeCompare(keyOf(b))))
+  })
+}
+
+/** @throws CommandError NOT_FOUND with the text `none`, if there are no rows */
+async function repair(
+  rows: readonly Row[],
+  none: string,
+  act: (repairs: Repairs, own: readonly Row[]) => Promise<void>,
+): Promise<void> {
+  if (rows.length === 0)
+    throw new CommandError('NOT_FOUND', none, 'To see what is stuck: meseta entity stuck')
+  for (const repairs of new Set(rows.map((row) => row.repairs)))
+    await act(
+      repairs,
+      rows.filter((row) => row.repairs === repairs),
+    )
+}
+
+function report(
+  { options, terminal }: Invocation<Options>,
+  rows: readonly Row[],
+  text: string,
+): void {
+  const isListed = options.output === 'json' || options.output === 'name'
+  terminal.out(isListed ? renderListing(listing, rows, options.output, terminal) : `${text}\n`)
+}
+
+const nextSteps: Readonly<Record<StuckItem['kind'], string>> = {
+  unreadable: 'update the service to a version that can read or migrate it.',
+  'set-aside': 'update the service with corrected code, or use "meseta entity resume".',
+  failing: 'correct the cause, then use "meseta entity retry".',
+  'old-mail': 'update the service or make room, or use "meseta entity discard" with --message.',
+  'given-up': 'use "meseta entity retry" or "meseta entity discard".',
+}
+
+const listing: Listing<Row> = {
+  empty: 'Nothing is stuck.',
+  name: ({ to }) => `${to.entity}/${to.id}`,
+  document: ({ service, to, kind, reason, since_ms, message, event }) => ({
+    service,
+    type: to.entity,
+    id: to.id,
+    kind,
+    reason,
+    since_ms,
+    message,
+    event: jsonOf(event),
+  }),
+  columns: [
+    { title: 'SERVICE', value: ({ service }) => service },
+    { title: 'TYPE', value: ({ to }) => to.entity },
+    { title: 'ID', value: ({ to }) => to.id },
+    { title: 'KIND', value: ({ kind }) => kind },
+    { title: 'MESSAGE', value: ({ message }) => message ?? '-' },
+    {
+      title: 'SINCE',
+      value: ({ since_ms }) => (since_ms ? new Date(since_ms).toJSON() : '-'),
+      wide: true,
+    },
+    { title: 'WHY', value: ({ reason }) => oneLine(reason) },
+  ],
+}

@@ -1,0 +1,241 @@
+/** Entities at their limits, with messages that fail, and with code that ends their node. */
+import Type from 'typebox'
+import { assign, createMachine } from 'xstate'
+import { entity } from '../../actors/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('stuck entities')
+
+const [Run, Note, Open] = ['RUN', 'NOTE', 'OPEN'].map((name) => message(name, '', Type.Unknown()))
+const scripts = []
+const script = (run) => scripts.push(run) - 1
+const handlers = { RUN: (state, index, cx) => void scripts[index](state, cx) }
+const table = (options = {}) =>
+  entity({ label: 'table', messages: [Run], init: () => ({}), handlers, ...options })
+const run = (e, id, turn) => e.ask(id, Run, script(turn))
+const mail = (e, id, turn) =>
+  run(e, 'sender', (_, cx) => cx.send({ entity: 'table', id }, Run, script(turn)))
+const stateOf = (e, id) => e.outcome(e.get(id).state())
+const numbers = (length: number) => Array.from({ length }, (_, n) => n)
+
+/** Takes notes only after OPEN. */
+function gate(meta = {}) {
+  const actions = assign({ notes: ({ context, event }) => [...context.notes, event.body] })
+  const states = { shut: { meta, on: { OPEN: 'open' } }, open: { on: { NOTE: { actions } } } }
+  const machine = createMachine({ context: { notes: [] }, initial: 'shut', states })
+  return entity({ label: 'gate', messages: [Run, Note, Open], machine, handlers })
+}
+
+const sendNotes = (e, notes) =>
+  run(e, 'sender', (_, cx) =>
+    notes.map((note) => cx.send({ entity: 'gate', id: 'a/b' }, Note, note)),
+  )
+
+test('a message that is not accepted is given up, and can be discarded or retried once', async () => {
+  const e = await entityWorld([gate()])
+  await sendNotes(e, numbers(6))
+  await e.restart()
+  await e.w.advance(5_000)
+  const [first, ...others] = await e.stuck()
+  assert.equal([first.kind, first.to.id], ['given-up', 'a/b'])
+  assert.equal(first.event, { type: 'NOTE', body: 0, from: { entity: 'gate', id: 'sender' } })
+  await e.ask('a/b', Open)
+  await e.w.run(e.repairs.discard([first]))
+  await e.w.run(Promise.all([e.repairs.retry(others), e.repairs.retry(others)]))
+  await e.w.advance(100)
+  assert.equal((await stateOf(e, 'a/b')).context.notes, [1, 2, 3, 4, 5])
+  assert.equal(await e.stuck(), [])
+  await e.w.stop()
+})
+
+test('the list of given-up messages keeps the latest ones', async () => {
+  const e = await entityWorld([gate()], { variablesMax: 30 })
+  await sendNotes(e, numbers(10))
+  await e.w.advance(3_000)
+  assert.equal(
+    (await e.stuck()).map(({ event }) => event.body),
+    [7, 8, 9],
+  )
+  assert.match(JSON.stringify(e.w.troubles('a')), 'discarding 7 old ones')
+  await e.w.stop()
+})
+
+for (const [kind, options, attempts] of [
+  ['failing', {}, 6],
+  ['given-up', { messageAttemptsMax: 2 }, 2],
+])
+  test(`a message that keeps throwing is listed as ${kind}, and a retry delivers it`, async () => {
+    const e = await entityWorld([table(options)])
+    let calls = 0
+    await mail(e, 'x', (state) => {
+      if (++calls <= attempts) throw new Error('not yet')
+      state.isDone = true
+    })
+    await e.w.advance(32_000)
+    await e.restart()
+    await e.w.advance(5_000)
+    const stuck = await e.stuck()
+    assert.equal([stuck.length, stuck[0].kind, calls], [1, kind, attempts])
+    assert.match(stuck[0].reason, 'not yet')
+    await e.w.run(e.repairs.retry(stuck))
+    await e.w.advance(100)
+    assert.equal([await stateOf(e, 'x'), await e.stuck()], [{ isDone: true }, []])
+    await e.w.stop()
+  })
+
+test('a full entity takes the message that makes room, and then the one that has waited', async () => {
+  const e = await entityWorld([table()])
+  await run(e, 'x', (state) => (state.old = new Uint8Array(2 ** 20 - 20)))
+  await mail(e, 'x', (state) => (state.fresh = 'x'.repeat(50)))
+  await e.w.advance(40_000)
+  assert.match((await e.stuck())[0].reason, 'has reached a limit')
+  await mail(e, 'x', (state) => delete state.old)
+  await e.w.advance(4_000)
+  assert.equal(Object.keys(await stateOf(e, 'x')), ['fresh'])
+  await e.w.stop()
+})
+
+test('deferred mail beyond the limit waits in its order', async () => {
+  const e = await entityWorld([gate({ defers: ['NOTE'] })])
+  const all = numbers(1_004)
+  await sendNotes(e, all.slice(0, 1_000))
+  await sendNotes(e, all.slice(1_000, -1))
+  await e.w.advance(100)
+  await e.ask('a/b', Open)
+  await sendNotes(e, all.slice(-1))
+  await e.w.advance(4_000)
+  assert.equal((await stateOf(e, 'a/b')).context.notes, all)
+  await e.w.stop()
+})
+
+test('an entity that a migration has put over its limit can shrink, but not grow', async () => {
+  const e = await entityWorld([table()])
+  await run(e, 'x', (state) => (state.old = new Uint8Array(2 ** 20 - 20)))
+  await e.restart('a', [
+    table({ version: 2, migrate: (state) => ({ ...state, list: numbers(99) }) }),
+  ])
+  assert.is(await run(e, 'x', ({ list }) => list.push(1)), 'ENTITY_LIMIT')
+  assert.is(await run(e, 'x', ({ list }, cx) => cx.reply(list.pop())), 98)
+  await e.w.stop()
+})
+
+test('in a full state, timers, mail and removals go on, and make room', async () => {
+  const e = await entityWorld([table()], { variablesMax: 10 })
+  const create = (id) => run(e, `${id}`, (state) => (state.exists = true))
+  const remove = script((_, cx) => cx.remove())
+  const purge = script((_, cx) =>
+    ['0', '1'].map((id) => cx.send({ entity: 'table', id }, Run, remove)),
+  )
+  await run(e, 'purger', (_, cx) => cx.remind('purge', 5_000, Run, purge))
+  for (const id of numbers(8)) await create(id)
+  assert.is(await create('new'), 'STATE_FULL')
+  await e.w.advance(6_000)
+  const removals = numbers(8).map((id) => e.get(`${id}`).remove())
+  assert.equal(
+    await e.w.run(Promise.all(removals)),
+    numbers(8).map((id) => id >= 2),
+  )
+  await e.w.advance(610_000)
+  assert.is(await create('new'), undefined)
+  await e.w.stop()
+})
+
+test('a question stores a new entity only if its answer depends on the creation', async () => {
+  let created = 0
+  const init = (_id, cx) => ({ token: cx.newId(), since: cx.now(), serial: created++, total: 0 })
+  const e = await entityWorld([table({ init })])
+  for (const field of ['token', 'since', 'serial', 'total']) {
+    const answer = await run(e, field, (state, cx) => cx.reply(state[field]))
+    assert.is((await stateOf(e, field))?.[field], field === 'total' ? undefined : answer)
+  }
+  await e.w.stop()
+})
+
+/** A node whose next process learns that it ended in the turn that last called `die`. */
+async function mortalWorld() {
+  const e = await entityWorld([table()])
+  let [running, previous] = ['', undefined]
+  e.w.ports('a').openCrashNote = () => {
+    const during = (text, run) => {
+      running = text
+      return run()
+    }
+    const note = { previous, during, close() {} }
+    previous = undefined
+    return note
+  }
+  await e.restart()
+  const die = (hasHung: boolean) => {
+    previous = { text: running, hasHung }
+    e.nodes.get('a').crash()
+  }
+  const restartWhileItDies = async () => {
+    let restarts = 0
+    for (await e.w.advance(8_000); previous && restarts < 5; await e.w.advance(8_000)) {
+      await e.restart()
+      restarts++
+    }
+    return restarts
+  }
+  return { ...e, die, restartWhileItDies }
+}
+
+const remedies = {
+  'an operator resumes it': (e) => e.w.run(e.repairs.resume({ entity: 'table', id: 'x' })),
+  'a new version runs': (e) => e.restart('a', [table({ version: 2 })]),
+}
+for (const [index, [until, remedy]] of Object.entries(remedies).entries()) {
+  const hangs = index === 0
+  test(`an entity that ${hangs ? 'hangs' : 'ends'} its node is set aside until ${until}`, async () => {
+    const e = await mortalWorld()
+    let isBroken = true
+    const fatal = script((state) =>
+      isBroken ? e.die(hangs) : Object.assign(state, { isDone: true }),
+    )
+    await run(e, 'x', (_, cx) => cx.remind('close', 1_000, Run, fatal))
+    assert.is(await e.restartWhileItDies(), hangs ? 1 : 2)
+    const [{ to, kind, reason }] = await e.stuck()
+    assert.equal([to.id, kind], ['x', 'set-aside'])
+    assert.match(reason, 'in its timer close')
+    assert.is(await run(e, 'x', () => {}), 'ENTITY_SET_ASIDE')
+    assert.is(await run(e, 'y', (_, cx) => cx.reply('well')), 'well')
+    isBroken = false
+    await remedy(e)
+    await e.w.advance(8_000)
+    assert.equal([await stateOf(e, 'x'), await e.stuck()], [{ isDone: true }, []])
+    await e.w.stop()
+  })
+}
+
+test('an entity that is set aside can be removed, and then starts afresh', async () => {
+  const e = await mortalWorld()
+  await run(e, 'x', (_, cx) =>
+    cx.remind(
+      'close',
+      1_000,
+      Run,
+      script(() => e.die(true)),
+    ),
+  )
+  await e.restartWhileItDies()
+  assert.is(await e.outcome(e.get('x').remove()), true)
+  await e.restart()
+  assert.is(await run(e, 'x', (_, cx) => cx.reply('well')), 'well')
+  await e.w.stop()
+})
+
+test('kills that happen to hit different turns of an entity do not set it aside', async () => {
+  const e = await mortalWorld()
+  for (const round of numbers(3)) {
+    let calls = 0
+    const unlucky = script((_, cx) => (calls++ === 0 ? e.die(false) : cx.reply(round)))
+    const answer = e.get('x').ask(Run, unlucky)
+    assert.is(await e.restartWhileItDies(), 1)
+    assert.is(await e.outcome(answer), round)
+  }
+  await e.w.stop()
+})
+
+test.run()
