@@ -12105,6 +12105,50 @@ components:
               type: "integer"
             seconds:
               type: "number"
+        lending:
+          type: "object"
+          required:
+            - "offers_lent"
+            - "offers_taken"
+            - "taken"
+          properties:
+            offers_lent:
+              type: "integer"
+            offers_taken:
+              type: "integer"
+            taken:
+              type: "array"
+              items:
+                type: "object"
+                required:
+                  - "agent_id"
+                  - "hostname"
+                  - "role"
+                  - "resources"
+                  - "time"
+                properties:
+                  agent_id:
+                    $ref: "#/components/schemas/AgentID"
+                  hostname:
+                    type: "string"
+                  role:
+                    type: "string"
+                  resources:
+                    type: "array"
+                    items:
+                      $ref: "#/components/schemas/Resource"
+                  time:
+                    $ref: "#/components/schemas/TimeInfo"
+                  by:
+                    type: "object"
+                    required:
+                      - "framework_id"
+                      - "name"
+                    properties:
+                      framework_id:
+                        $ref: "#/components/schemas/FrameworkID"
+                      name:
+                        type: "string"
     HealthCheck:
       type: "object"
       properties:

@@ -53,6 +53,13 @@ export const AskEntity = message(
   Bytes,
 )
 
+export const PingCaller = message(
+  'PING_ENTITY_CALLER',
+  'Tells a host by its answer that a caller has received all earlier answers.',
+  Type.Object({}),
+  Type.Object({}),
+)
+
 export const DescribeHost = message(
   'DESCRIBE_ENTITY_HOST',
   'Which entities an actor hosts.',

@@ -13,7 +13,8 @@ import {
   RETRY,
 } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
-import type { AskError, ReplyTo } from '../../src/runtime/index.ts'
+import type { AskError, Pid, ReplyTo } from '../../src/runtime/index.ts'
+import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
 import type { Deliveries } from './deliveries.ts'
@@ -37,6 +38,9 @@ const OWN_BYTES = 2_000
 export interface Request {
   attempt: Attempt
   held: ReplyTo | undefined
+  readonly from: Pid
+  /** The size of its answer, which waits for a commit. */
+  answerBytes?: number
   /** Monotonic. */
   readonly untilMs: number
   isDeferred?: boolean
@@ -49,6 +53,7 @@ export interface Home extends Opener {
   /** By the name of their entity. */
   readonly mailboxes: Map<string, Mailbox>
   readonly storage: Storage
+  readonly answers: AnswerBudget
   readonly placement: Placement
   /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
   readonly bytes: { active: number; requests: number; mail: number }
@@ -111,7 +116,8 @@ export class Activation {
   ask(request: Request): void {
     this.#unanswered.add(request)
     this.#home.bytes.requests += sizeOf(request)
-    if (this.#queue.length >= QUEUE_MAX) this.#refuse(request, this.#unavailable('it is too busy'))
+    if (this.#queue.length >= QUEUE_MAX)
+      this.#refuse(request, turnedAway(this.name, 'it is too busy'))
     else this.#enqueue([request])
   }
 
@@ -248,6 +254,8 @@ export class Activation {
     const { attempt } = request
     const former = this.#parked.find((each) => isSameRequest(each.attempt, attempt))
     const hasRoom = former !== undefined || this.#parked.length < ITEMS_MAX
+    if (former === undefined && !this.#home.answers.hasRoomFor(request.from))
+      return void this.#refuse(request, turnedAway(this.name, 'too many answers are under way'))
     const served = this.#execute(instance, attempt)
     request.isDeferred = served === 'deferred'
     const waits = request.isDeferred || served === 'held'
@@ -257,9 +265,12 @@ export class Activation {
       if (former !== request) this.#refuse(former, this.#unavailable('it was sent again'))
     }
     if (served === 'held') change.effects.push(() => (request.wasHeld = true))
-    if (served instanceof Uint8Array) change.effects.push(() => this.#answer(request, served))
-    else if (typeof served === 'object')
-      this.#refuse(request, this.#unavailable(served.unavailable))
+    if (served instanceof Uint8Array) {
+      request.answerBytes = served.length
+      this.#home.answers.reserve(request.from, served.length)
+      change.effects.push(() => this.#answer(request, served))
+    } else if (typeof served === 'object')
+      this.#refuse(request, turnedAway(this.name, served.unavailable))
     else if (!hasRoom) {
       const reason = `${ITEMS_MAX} requests wait for it`
       const error = failure('ENTITY_LIMIT', { entity: this.name, reason })
@@ -466,9 +477,10 @@ export class Activation {
   }
 
   #end(request: Request): boolean {
-    const isOpen = this.#unanswered.delete(request)
-    if (isOpen) this.#home.bytes.requests -= sizeOf(request)
-    return isOpen
+    if (!this.#unanswered.delete(request)) return false
+    this.#home.bytes.requests -= sizeOf(request)
+    this.#home.answers.release(request.from, request.answerBytes ?? 0)
+    return true
   }
 
   #unavailable(reason: string): AskError {

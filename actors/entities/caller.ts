@@ -9,6 +9,7 @@ import type { Inspection } from './inspection.ts'
 import { type Declarations, type Stamp, stampOf } from './messages.ts'
 import type { Host, Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
+import { SendWindow } from './send-window.ts'
 import { BODY_BYTES_MAX } from './turn.ts'
 
 const TIMEOUT_MS = 30_000
@@ -31,6 +32,7 @@ interface Call {
   readonly number: number
   readonly untilMs: number
   readonly end: (outcome: Outcome<unknown> | { readonly thrown: unknown }) => void
+  /** The time of its first attempt that may have had an effect. */
   sentMs: number | undefined
   /** Its last attempt, while that is under way. */
   attempt: { readonly host: Host; readonly sinceMs: number } | undefined
@@ -56,6 +58,9 @@ export class Caller {
   readonly #placement: Placement
   readonly #id: string
   readonly #lanes = new Map<string, Lane>()
+  readonly #window = new SendWindow<Call>((call) => this.#send(call))
+  /** The requests that a busy host has turned away, oldest first. Each answer gives the first one another chance. */
+  readonly #turnedAway = new Set<Call>()
   #pending = 0
   /** Counts requests and attempts. A new lane numbers on from here, so no number returns. */
   #serial = 0
@@ -116,6 +121,8 @@ export class Caller {
         end: (outcome) => {
           if (!lane.open.delete(call) && !lane.queued.delete(call)) return
           this.#pending--
+          this.#turnedAway.delete(call)
+          this.#window.leave(call)
           clock.clearTimeout(timer)
           signal?.removeEventListener('abort', abort)
           if ('thrown' in outcome) reject(outcome.thrown)
@@ -173,9 +180,14 @@ export class Caller {
 
   #send(call: Call): void {
     const cx = this.#cx
-    if (this.isListening || !call.lane.open.has(call)) return
+    this.#turnedAway.delete(call)
+    if (this.isListening || this.#closed || !call.lane.open.has(call)) return
     const host = this.#hostOf(call)
     if (host === undefined || host === call.attempt?.host) return
+    if (!this.#window.enter(call)) {
+      call.why ||= 'too many other requests are under way'
+      return
+    }
     const { to, message, body, key, number, lane } = call
     const attempt = { host, sinceMs: cx.monotonic() }
     // Frozen, so that it is not copied.
@@ -199,8 +211,11 @@ export class Caller {
       // The answer to an earlier attempt does not count, because the later one may still take effect.
       if (call.attempt !== attempt) return
       call.attempt = undefined
-      if (outcome.ok) this.#answered(call, decodeData(outcome.value) as Outcome<unknown>)
-      else this.#repeat(call, outcome.error)
+      this.#window.leave(call)
+      if (!outcome.ok) return this.#repeat(call, outcome.error, !request.is_repeated)
+      this.#answered(call, decodeData(outcome.value) as Outcome<unknown>)
+      const [next] = this.#turnedAway
+      if (next !== undefined) this.#send(next)
     })
     this.#watch()
   }
@@ -217,11 +232,16 @@ export class Caller {
     else call.end(outcome)
   }
 
-  #repeat(call: Call, { code, message, details }: AskError): void {
-    call.isInDoubt = true
+  #repeat(call: Call, { code, message, details }: AskError, wasOnlyAttempt = false): void {
+    if (!call.lane.open.has(call)) return
+    const isTurnedAway = (details as Details | undefined)?.has_no_effect === true
+    if (isTurnedAway) this.#turnedAway.add(call)
+    // It starts afresh, so the entity needs no receipts to know that it is new.
+    if (isTurnedAway && wasOnlyAttempt) call.sentMs = undefined
+    else call.isInDoubt = true
     if (code !== 'TIMEOUT') call.why = String((details as Details | undefined)?.reason ?? message)
     call.pauseMs = Math.min(2 * call.pauseMs, PAUSE_MS_MAX)
-    const pauseMs = code === 'TIMEOUT' ? 0 : call.pauseMs
+    const pauseMs = code === 'TIMEOUT' ? 0 : call.pauseMs * (1 - this.#cx.random.next() / 2)
     this.#cx.after(`repeat ${++this.#serial}`, pauseMs, () => call.attempt ?? this.#send(call))
   }
 
@@ -232,9 +252,12 @@ export class Caller {
     this.#cx.after('watch', PATIENCE_MS / 2, () => {
       this.#isWatching = false
       const lateMs = this.#cx.monotonic() - PATIENCE_MS
-      for (const { attempt } of this.#calls())
-        if (attempt !== undefined && attempt.sinceMs <= lateMs)
-          this.#placement.check(attempt.host.pid)
+      for (const call of this.#calls()) {
+        if (call.attempt === undefined || call.attempt.sinceMs > lateMs) continue
+        this.#placement.check(call.attempt.host.pid)
+        // Its entity may hold it, and wait for one of the requests behind it.
+        if (this.#window.has(call)) this.#window.leave(call)
+      }
       if (this.#pending > 0) this.#watch()
     })
   }
@@ -289,7 +312,7 @@ function problemOf(
 
 function timeoutOf({ to, message, sentMs, why, lane, versionMin }: Call): AskError {
   const version = versionMin > 0 ? `version ${versionMin} of ` : ''
-  if (sentMs === undefined && lane.open.size < WINDOW)
+  if (sentMs === undefined && why === '' && lane.open.size < WINDOW)
     return {
       code: 'NO_ACTOR',
       message: `no node hosts ${version}the entity ${to.entity}, or their state has no quorum`,

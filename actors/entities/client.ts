@@ -1,5 +1,5 @@
 /** Entities for ordinary code: handles whose requests are promises. */
-import { DescribeHost, HOSTS_GROUP, INSPECT, REMOVE } from '../../protocol/entities.ts'
+import { DescribeHost, HOSTS_GROUP, INSPECT, PingCaller, REMOVE } from '../../protocol/entities.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import {
   type Actors,
@@ -100,7 +100,7 @@ interface Args {
   readonly attach: (caller: Caller) => void
 }
 
-const messages = [GroupChanged] as const
+const messages = [GroupChanged, PingCaller] as const
 
 const behaviour = table<{ placement: Placement; caller: Caller }, typeof messages, Args>({
   label: 'entity caller',
@@ -128,7 +128,10 @@ const behaviour = table<{ placement: Placement; caller: Caller }, typeof message
     attach(caller)
     return { placement, caller }
   },
-  handlers: { GROUP_CHANGED: ({ placement }, change) => placement.follow(change) },
+  handlers: {
+    GROUP_CHANGED: ({ placement }, change) => placement.follow(change),
+    PING_ENTITY_CALLER: (_state, _body, cx) => cx.reply({}),
+  },
   exited: ({ caller }, { reason }) =>
     caller.close({ code: 'DENIED', message: reason.detail ?? describe(reason) }),
 })

@@ -7,9 +7,9 @@ import {
   HOSTS_GROUP,
   ListStuck,
   MailStored,
+  PingCaller,
   RefreshStuck,
 } from '../../protocol/entities.ts'
-import { failure } from '../../protocol/errors.ts'
 import { LocateState } from '../../protocol/state.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import {
@@ -21,6 +21,7 @@ import {
   table,
 } from '../../src/runtime/index.ts'
 import { Activation, type Request } from './activation.ts'
+import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Caller } from './caller.ts'
 import { Crashes } from './crashes.ts'
 import { mailSweep } from './mail-sweep.ts'
@@ -60,6 +61,7 @@ class EntityHost implements Swept {
   readonly types: HostArgs['types']
   readonly state: Pid
   readonly storage: Storage
+  readonly answers: AnswerBudget
   readonly placement: Placement
   readonly caller: Caller
   readonly crashes: Crashes
@@ -89,6 +91,7 @@ class EntityHost implements Swept {
     this.types = args.types
     this.state = pid('state', cx.node)
     this.storage = new Storage(cx, this.state)
+    this.answers = new AnswerBudget(cx)
     this.placement = new Placement(cx, () => {
       this.caller.hostsChanged()
       this.release()
@@ -177,6 +180,7 @@ class EntityHost implements Swept {
 }
 
 const messages = [
+  PingCaller,
   AskEntity,
   DescribeHost,
   EntityChanged,
@@ -203,11 +207,11 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     ASK_ENTITY(host, attempt, cx) {
       const { to } = attempt
       const reason = idProblem(to.id) ?? objectionOf(host, to)
-      if (reason !== undefined)
-        return cx.refuse(failure('ENTITY_UNAVAILABLE', { entity: nameOf(to), reason }))
+      if (reason !== undefined) return cx.refuse(turnedAway(nameOf(to), reason))
       const request: Request = {
         attempt,
         held: cx.hold(),
+        from: cx.from,
         untilMs: cx.monotonic() + attempt.timeout_ms,
       }
       host.activate(to).ask(request)
@@ -230,6 +234,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     ENTITY_CHANGED(host, address) {
       if (host.owns(address)) host.activate(address).wake()
     },
+    PING_ENTITY_CALLER: (_host, _body, cx) => cx.reply({}),
     ENTITY_MAIL_STORED: (host) => host.mailTaken(),
     GROUP_CHANGED(host, change, cx) {
       const untilMs = cx.monotonic() + (change.unreachable ? UNREACHABLE_MS : LISTEN_MS)
@@ -243,6 +248,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
   },
   settled(host, cx) {
     host.storage.flush()
+    host.answers.flush()
     for (const receiver of host.receivers) cx.send(receiver, MailStored, {})
     host.receivers.clear()
     // A tenth at a time, because each search passes the entities that cannot be dropped.
@@ -260,6 +266,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
 function objectionOf(host: EntityHost, { entity }: EntityAddress): string | undefined {
   if (!host.types.has(entity)) return 'this node does not host its type'
   if (host.isStopping) return 'its node stops'
+  if (!host.answers.hasRoomFor(host.cx.from)) return 'too many answers are under way'
   return host.bytes.requests > REQUESTS_BYTES_MAX ? 'its node is too busy' : undefined
 }
 

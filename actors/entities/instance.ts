@@ -118,8 +118,14 @@ export class Instance {
     if (known === 'ended') return { unavailable: 'its caller has ended this request' }
     const keyed = key === undefined ? undefined : receipts.findKey(key, nowMs)
     if (known === null) return keyed?.answer ?? 'held'
-    if (known === 'forgotten' && keyed === undefined) {
+    if (known === 'expired' && keyed === undefined) {
       const message = `the request is too old to tell whether ${this.name} has taken it. Check the clocks`
+      return refusal({ code: 'TIMEOUT', message })
+    }
+    if (known === 'forgotten' && keyed === undefined) {
+      // Its caller knows whether there was another attempt.
+      if (!is_repeated) return { unavailable: 'it has too many callers' }
+      const message = `${this.name} has had too many callers to tell whether it has taken the request. A key avoids that`
       return refusal({ code: 'TIMEOUT', message })
     }
     if (!receipts.hasRoomFor(attempt)) return { unavailable: 'too many answers are under way' }

@@ -3,12 +3,16 @@
  *
  * A caller numbers its requests, and says in each which others it still waits for. The entity keeps only the
  * answers to those. Keys that users give are kept for a time instead, and move to pages when there are many.
+ *
+ * In a burst, callers must confirm some answers before they get more. But a caller that has ended confirms nothing.
+ * So if the record grows too large, the entity drops large old answers first, and forgets whole callers last.
  */
 import type { AskEntity, EntityAddress } from '../../protocol/entities.ts'
 import { TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
 import type { Payload } from '../../protocol/message.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Change } from './change.ts'
+import { encodeData } from './data.ts'
 import { type Caller, type EntityRecord, encodeStored, type Key, pageName } from './record.ts'
 
 export type Attempt = Payload<typeof AskEntity>
@@ -18,11 +22,24 @@ export type Identity = Pick<Attempt, 'caller' | 'number' | 'key'>
 /** How long a caller is remembered. The rest is for clocks that differ. */
 const CALLER_MS = 2 * TIMEOUT_MS_MAX
 const CALLERS_MAX = 256
+/** The active callers share this much room for answers. Each also has a little of its own, so that none starves. */
 const ANSWERS_BYTES_MAX = mebibyte
+const OWN_BYTES = 4096
+/** A caller counts as active for this long after a request. */
+const ACTIVE_MS = 5_000
+/** The most that the record keeps for idle callers, and for all. */
+const IDLE_BYTES_MAX = mebibyte / 2
+const KEPT_BYTES_MAX = ANSWERS_BYTES_MAX + IDLE_BYTES_MAX
 const PAGE_BYTES = 4096
 export const KEYS_BYTES_MAX = 16 * mebibyte
 /** What a caller, an answer or a key needs besides its content. */
 const ITEM_BYTES = 48
+
+/** Takes the place of an answer that was dropped. Only a caller that has missed the answer sees it. */
+const droppedAnswer = encodeData({
+  ok: false,
+  error: { code: 'TIMEOUT', message: 'the entity has taken the request, but its answer was lost' },
+})
 
 export class Receipts {
   readonly #address: EntityAddress
@@ -38,8 +55,14 @@ export class Receipts {
     for (const page of pages) this.#addPage(page)
   }
 
-  /** `ended`: its caller no longer waits. `forgotten`: it may or may not have taken effect. */
-  find(attempt: Attempt, nowMs: number): Uint8Array | null | 'new' | 'ended' | 'forgotten' {
+  /**
+   * `ended`: its caller no longer waits. `expired`: it is older than any receipt. `forgotten`: another attempt may
+   * have taken effect, and its receipt was dropped.
+   */
+  find(
+    attempt: Attempt,
+    nowMs: number,
+  ): Uint8Array | null | 'new' | 'ended' | 'expired' | 'forgotten' {
     const caller = this.#callerOf(attempt)
     if (caller !== undefined && attempt.serial > caller.serial) {
       caller.serial = attempt.serial
@@ -49,9 +72,10 @@ export class Receipts {
     if (caller !== undefined && !isOpen(caller, attempt.number)) return 'ended'
     const known = caller?.answers.find(([number]) => number === attempt.number)
     if (known !== undefined) return known[1]
+    if (attempt.sent_ms <= nowMs - CALLER_MS) return 'expired'
     const [anyMs, repeatedMs] = this.#record.forgotten_ms
     // A first attempt can have taken effect only as one of its repetitions.
-    const forgottenMs = Math.max(attempt.is_repeated ? anyMs : repeatedMs, nowMs - CALLER_MS)
+    const forgottenMs = attempt.is_repeated ? anyMs : repeatedMs
     return attempt.sent_ms <= forgottenMs ? 'forgotten' : 'new'
   }
 
@@ -63,7 +87,13 @@ export class Receipts {
   /** False while the caller has too many answers that it has not confirmed. */
   hasRoomFor(attempt: Attempt): boolean {
     const caller = this.#callerOf(attempt)
-    return caller === undefined || bytesOfCaller(caller) < ANSWERS_BYTES_MAX
+    // It cannot confirm a held request, and may need this request to end one.
+    const ownBytes = sum(caller?.answers ?? [], ([, answer]) =>
+      answer ? ITEM_BYTES + answer.length : 0,
+    )
+    if (ownBytes < OWN_BYTES) return true
+    const active = this.#record.callers.filter((each) => each === caller || isActive(each, attempt))
+    return sum(active, bytesOfCaller) < ANSWERS_BYTES_MAX
   }
 
   /** Whether the record and the pages have room for another key. */
@@ -97,9 +127,30 @@ export class Receipts {
     if (attempt.is_repeated) caller.has_repeated = true
     caller.answers.push([number, answer])
     if (callers.length === 1) return
-    const others = callers.filter((each) => each !== caller).sort((a, b) => a.sent_ms - b.sent_ms)
-    while (others.length >= CALLERS_MAX || sum(others, bytesOfCaller) > ANSWERS_BYTES_MAX / 2)
-      this.#forget(others.shift()!)
+    const others = () => callers.filter((each) => each !== caller)
+    const idle = others().filter((each) => !isActive(each, attempt) && !isWaiting(each))
+    this.#shrink(idle, IDLE_BYTES_MAX)
+    this.#shrink(others(), KEPT_BYTES_MAX - bytesOfCaller(caller))
+  }
+
+  /** Makes these callers fit into a size, and into their maximum number. Those with held requests do not count for that. */
+  #shrink(callers: Caller[], bytesMax: number): void {
+    let excessBytes = sum(callers, bytesOfCaller) - bytesMax
+    if (excessBytes <= 0 && callers.length < CALLERS_MAX) return
+    callers.sort((a, b) => a.sent_ms - b.sent_ms)
+    for (const receipt of callers.flatMap(({ answers }) => answers)) {
+      if (excessBytes <= 0) break
+      const savedBytes = (receipt[1]?.length ?? 0) - droppedAnswer.length
+      if (savedBytes <= 0) continue
+      receipt[1] = droppedAnswer
+      excessBytes -= savedBytes
+    }
+    const answered = callers.filter((each) => !isWaiting(each))
+    for (const [index, caller] of [...answered, ...callers.filter(isWaiting)].entries()) {
+      if (excessBytes <= 0 && answered.length - index < CALLERS_MAX) break
+      excessBytes -= bytesOfCaller(caller)
+      this.#forget(caller)
+    }
   }
 
   addKey(key: Key, change: Change): void {
@@ -171,6 +222,14 @@ export class Receipts {
 
 function isOpen({ open }: Caller, number: number): boolean {
   return open.some(([first, last]) => first <= number && number <= last)
+}
+
+function isActive({ sent_ms }: Caller, attempt: Attempt): boolean {
+  return sent_ms > attempt.sent_ms - ACTIVE_MS
+}
+
+function isWaiting({ answers }: Caller): boolean {
+  return answers.some(([, answer]) => answer === null)
 }
 
 function bytesOfCaller({ answers }: Caller): number {
