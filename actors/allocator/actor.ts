@@ -81,7 +81,10 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   },
   // Shares include offered resources as well as resources in use.
   USE_RESOURCES(state, { shares, answer_ms }, cx) {
-    for (const share of shares) useShare(state.cluster, share, cx.monotonic(), answer_ms)
+    for (const share of shares) {
+      const wanted = useShare(state.cluster, share, cx.monotonic(), answer_ms)
+      if (wanted !== undefined) offerFreed(state, [wanted], cx)
+    }
   },
   LEND_RESOURCES(state, { shares }, cx) {
     for (const share of shares) lendShare(state.cluster, share, cx.monotonic())

@@ -81,6 +81,8 @@ export interface Agent {
   run: number
   /** Monotonic ms at which a task last ended here, or an offer was lent. */
   freedMs: number
+  /** No offer of the agent has been made since then. */
+  hasUnoffered: boolean
   /** The waiting clients that have declined the agent since then, and the number of the run before. */
   declinedBy: Map<Client, number> | undefined
   /** Number of clients with lent offers of the agent. */
@@ -96,8 +98,8 @@ export interface Holding extends ChainLink<Agent> {
   readonly client: Client
   bundle: Bundle
   /**
-   * The bundle that was added last, and the number of the run that added it. 0: no run did, or it
-   * is in use.
+   * The bundle that was added last, and the number of the run that added it. 0: no run did, or its
+   * offer has ended.
    */
   latest: Bundle
   run: number

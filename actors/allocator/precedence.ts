@@ -89,6 +89,7 @@ export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs
 }
 
 export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: Occasion): void {
+  agent.hasUnoffered = false
   if (client.servedRun < cluster.roundRun) client.servedRun = run.number
   if (isWaiting(client) || !isFresh(agent, run.queuedMs)) return
   const restMs = Math.min(REST_MS_MAX, REST_FACTOR * Math.max(1, client.answerMs))
@@ -97,17 +98,20 @@ export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: O
 
 export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
   if (!isWaiting(client) && !client.isSlow && !isFresh(agent, nowMs)) return
+  if (isWaiting(client) && --client.declinesLeft === 0) updateWaiting(cluster, client)
+  // The client has not seen all that is free now.
+  if (agent.hasUnoffered) return
   // The map would otherwise keep the clients of ended frameworks for as long as the agent is idle.
   if (agent.declinedBy === undefined || agent.declinedBy.size > cluster.clients.length) {
     agent.declinedBy = new Map()
   }
   agent.declinedBy.set(client, cluster.runs)
-  if (isWaiting(client) && --client.declinesLeft === 0) updateWaiting(cluster, client)
 }
 
 /** The agent has resources that nobody has declined yet. */
 export function noteFreed(agent: Agent, nowMs: number): void {
   agent.freedMs = nowMs
+  agent.hasUnoffered = true
   agent.declinedBy = undefined
 }
 

@@ -15,17 +15,26 @@ import { isWanted, noteDecline, noteFreed, noteLaunch } from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/demand.ts'
 import { removeOffered } from './requests.ts'
 
-/** Marks an offered share as in use. Its offer had the age `answerMs`. */
-export function useShare(cluster: Cluster, share: Share, nowMs = 0, answerMs = 0): void {
+/**
+ * Marks an offered share as in use. Its offer had the age `answerMs`. Returns the agent if other
+ * resources of it should be offered at once.
+ */
+export function useShare(
+  cluster: Cluster,
+  share: Share,
+  nowMs = 0,
+  answerMs = 0,
+): Agent | undefined {
   const agent = agentOfShare(cluster, share)
   const client = clientOf(cluster, share)
-  if (agent === undefined || client === undefined) return
+  if (agent === undefined || client === undefined) return undefined
   use(agent, client)
   removeOffered(cluster, client, agent, share.resources)
   noteUse(cluster, client, agent, share.resources)
   noteLaunch(cluster, client, agent, nowMs)
   noteSettled(cluster, client, share.resources, answerMs)
   noteAnswer(cluster, client, answerMs, nowMs)
+  return agent.hasUnoffered ? agent : undefined
 }
 
 /** Frees the share of an offer that stays valid. It still counts towards the client's requests. */
@@ -76,7 +85,8 @@ export function recoverShares(
       if (used) noteFreed(agent, nowMs)
       if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)
       // Rescinded offers wait for the next run, because the master usually has a use for them.
-      if ((used || isAnswer) && isWanted(cluster, agent, nowMs)) wanted.push(agent)
+      const isDue = used ? !awaitsAnswer(agent) : isAnswer
+      if (isDue && isWanted(cluster, agent, nowMs)) wanted.push(agent)
       const refused = isRefusing ? partOf(cluster, held, share.resources) : EMPTY
       if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })
     }
@@ -98,7 +108,17 @@ function endOffer(
   if (lent) return removeLent(cluster, client, agent, resources)
   noteReturn(cluster, client, agent, resources, nowMs)
   noteSettled(cluster, client, resources)
-  return release(cluster, agent, client, resources)
+  const held = release(cluster, agent, client, resources)
+  use(agent, client)
+  return held
+}
+
+/**
+ * Whether a prompt client has the rest of the agent on offer. Freed resources then wait for its
+ * answer, because a large task would fit into neither of two offers.
+ */
+function awaitsAnswer({ holdings }: Agent): boolean {
+  return holdings.some(({ run, client }) => run > 0 && !client.isSlow && !client.requests)
 }
 
 /** The bundle of these resources. Most offers come back whole, and need no new one. */

@@ -102,6 +102,7 @@ test("a range declines only the framework's own offers from this master", async 
   const [own, other] = [await m.framework({ role: 'a' }), await m.framework({ role: 'b' })]
   for (const name of ['one', 'two']) await m.agent(name)
   const [{ id }, kept] = [await own.offer(), await other.offer()]
+  await other.call('SUPPRESS')
   const decline = (id_prefix: string, count = 1000) =>
     own.call('DECLINE', { decline: { offer_ranges: [{ id_prefix, first: 0, count }] } })
   const prefix = id.value.replace(/\d+$/, '')

@@ -42,12 +42,11 @@ async function cluster(rules: object = {}, exclusive_offers = true) {
   return { w, doctor, submit, reasons }
 }
 
-test('services and jobs start beside it, and the doctor names it', async () => {
-  const { w, doctor, submit } = await cluster({}, false)
+test('services and jobs start beside it', async () => {
+  const { w, submit } = await cluster({}, false)
   await submit()
   assert.equal((await w.call({ type: 'GET_QUEUE' })).get_queue.queue, [])
-  assert.is((await w.service('web')).reason, undefined)
-  assert.match((await doctor()).join(), 'the framework hoarder (f1) holds')
+  assert.match((await w.service('web')).reason, 'it ended by itself')
   await w.stop()
 })
 

@@ -96,7 +96,7 @@ test('a framework is removed when its failover time-out ends, and its id is refu
   const agent = await m.agent('a1')
   const framework = await m.framework({ failover_timeout: 30 })
   const offer = await framework.offer()
-  await framework.accept(offer, [launch(task('t1', offer))])
+  await framework.accept(offer, [launch(task('t1', offer))], 1)
   await framework.leave()
   await m.world.advance(16_000)
   assert.equal(await states(m), ['disconnected inactive'])

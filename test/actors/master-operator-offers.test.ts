@@ -5,9 +5,9 @@ import { assert, suite } from '../support/suite.ts'
 
 const test = suite('master: operators and offers')
 
-/** Two frameworks, each with an offer of one of two agents. */
+/** Two frameworks, each with an exclusive offer of one of two agents. */
 async function offered() {
-  const m = await masterWorld()
+  const m = await masterWorld({ exclusive_offers: true })
   const frameworks = [await m.framework({ role: 'a' }), await m.framework({ role: 'b' })]
   const agents = [await m.agent('one'), await m.agent('two')]
   const offers: Document[] = []

@@ -6,6 +6,7 @@ import {
   distinct,
   filter,
   isShared,
+  merge,
   type Resources,
   subtract,
 } from '../../../src/resources/index.ts'
@@ -101,7 +102,7 @@ export function takenOffer(state: MasterState, id: string): Offer | undefined {
 
 /** Whether the agent has these resources beside the ones that its tasks and executors use. */
 export function fitsBesideTasks(agent: Agent, wanted: Resources): boolean {
-  return contains(unusedOf(agent), distinct(wanted))
+  return contains(unusedOf(agent), merge(distinct(wanted)))
 }
 
 /** Shared volumes stay available while they are in use. */
