@@ -1,0 +1,97 @@
+/** Each rule about competing frameworks notices a bad history, and accepts a good one. */
+import { assert, suite } from '../../support/suite.ts'
+import { broken } from '../broken.ts'
+import { usableTogether } from '../offer-rules.ts'
+import { drawOffersPlan, type FrameworkPlan, type OffersPlan, type Size } from './plan.ts'
+import { checkIdle, checkRunning, Shares, type Task, type Waiting, Waits } from './rules.ts'
+
+const test = suite('rules of competing frameworks')
+
+const drawn = drawOffersPlan('rules')
+const quick: FrameworkPlan = { ...drawn.frameworks[0]!, habit: 'working', role: 'web', thinkMs: 0 }
+const gatherer: FrameworkPlan = { ...quick, habit: 'gathering' }
+const flood: FrameworkPlan = { ...quick, habit: 'flooding', role: 'flood' }
+const agent = { name: 'a', cpus: 4, mem: 1024, gpus: 1, offsetMs: 0, speed: 1 }
+const plan: OffersPlan = {
+  cluster: { ...drawn.cluster, agents: [agent] },
+  frameworks: [quick, gatherer, flood],
+  guarantees: new Map(),
+}
+const size: Size = { cpus: 1, mem: 128, gpus: 0 }
+
+function tasks(count: number, framework: FrameworkPlan, more: Partial<Size> = {}): Task[] {
+  return Array(count).fill({ id: 'task', framework, agent: 'a', size: { ...size, ...more } })
+}
+
+function wants(count: number, framework: FrameworkPlan): Waiting {
+  return { id: framework.role, framework, size, count }
+}
+
+function after(
+  ms: number,
+  waiting: Waiting[],
+  running: Task[],
+  rule: Waits | Shares = new Waits(plan),
+) {
+  rule.look(waiting, running, 0)
+  return broken(() => rule.look(waiting, running, ms))
+}
+
+test('a task that fits must start within seconds', () => {
+  assert.is(after(1000, [wants(1, quick)], []), undefined)
+  assert.is(after(10_000, [wants(1, quick)], []), 'O2')
+})
+
+test('a gang must start only if all of it fits', () => {
+  assert.is(after(600_000, [wants(3, gatherer)], tasks(1, quick)), 'O1')
+  assert.is(after(600_000, [wants(3, gatherer)], tasks(2, quick)), undefined)
+})
+
+test('a flood must give way to a gang, but only within its share', () => {
+  assert.is(after(600_000, [wants(2, gatherer)], tasks(4, flood)), 'O1')
+  assert.is(after(600_000, [wants(3, gatherer)], tasks(4, flood)), undefined)
+})
+
+test('no cpu, GPU or port serves two tasks', () => {
+  const check = (running: Task[]) => broken(() => checkRunning(plan, running))
+  assert.is(check(tasks(4, quick)), undefined)
+  for (const more of [{ cpus: 3 }, { gpus: 1 }, { port: 31_000 }])
+    assert.is(check(tasks(2, quick, more)), 'O3')
+})
+
+test('tasks stay within their limit, and leave room for guarantees', () => {
+  const guarantees = new Map([['web', 1]])
+  const check = (running: Task[]) => broken(() => checkRunning({ ...plan, guarantees }, running))
+  assert.is(check([...tasks(2, quick), ...tasks(2, flood)]), undefined)
+  assert.is(check(tasks(3, quick)), 'O4')
+  assert.is(check(tasks(4, flood)), 'O4')
+})
+
+test('an idle cluster makes few offers, and rescinds none', () => {
+  const check = (offers: number, rescinds: number) =>
+    broken(() => checkIdle(plan, 'idle', { offers, rescinds }, 10_000))
+  assert.equal([check(10, 0), check(100, 0), check(1, 1)], [undefined, 'O5', 'O5'])
+})
+
+test('two floods share the cluster', () => {
+  const other = { ...flood, role: 'other' }
+  const both = [wants(1, flood), wants(1, other)]
+  assert.is(after(60_000, both, [...tasks(2, flood), ...tasks(2, other)], new Shares()), undefined)
+  assert.is(after(60_000, both, tasks(4, flood), new Shares()), 'O7')
+})
+
+test('a lent offer may overlap only with the offers of other frameworks', () => {
+  const offer = { what: 'offer', role: '*', resources: [], createdMs: 0 }
+  const lent = { ...offer, framework_id: 'a', lent: true }
+  const own = { ...offer, framework_id: 'a' }
+  const foreign = { ...offer, framework_id: 'b' }
+  assert.equal(
+    [...usableTogether([lent, own, foreign]).values()],
+    [
+      [own, foreign],
+      [lent, own],
+    ],
+  )
+})
+
+test.run()
