@@ -184,6 +184,7 @@ export function isFree(cluster: Cluster): boolean {
       ({ tasks }) => ![...tasks.values()].some((task) => master.agents.has(task.agent_id.value)),
     ) &&
     [...allocation.agents.values()].every(({ holdings }) => holdings.length === 0) &&
+    master.offers.lent + allocation.lending.size + allocation.lending.acquisitions.size === 0 &&
     // This includes agents that the allocator has forgotten.
     allocation.clients.every((client) => client === undefined || client.agents.size === 0) &&
     agents.every((host) => agentStateOf(host)?.taskCount === 0) &&
