@@ -2,10 +2,13 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { createColors } from 'picocolors'
 import { run } from '../../src/cli/command-line.ts'
+import { readCatalog } from '../../src/cli/load.ts'
 import { killProcessesIn } from '../../src/host/up/leftovers.ts'
 import type { UpFile } from '../../src/host/up/up-file.ts'
+import { installedData } from '../../src/installed.ts'
 import type { Terminal } from '../../src/terminal/terminal.ts'
 import { mesetaCommand, userEnvironment } from './cluster.ts'
 import { isRunning } from './process.ts'
@@ -15,6 +18,10 @@ import { until } from './wait.ts'
 const root = resolve(import.meta.dirname, '..', '..')
 /** The sources are transpiled at each start, and several commands may start at once. */
 const exitTimeoutMs = 120_000
+
+const bundles = pathToFileURL(installedData('src/cli/bundles/'))
+/** With the build's catalog, a command line loads only its own command, as it does for users. */
+const catalog = existsSync(bundles) ? readCatalog(bundles) : undefined
 
 /** The result of a command. */
 export interface Ended {
@@ -89,7 +96,7 @@ async function runHere(args: readonly string[], env: NodeJS.ProcessEnv): Promise
     color: createColors(false),
     env: { ...userEnvironment(), ...env },
   }
-  const code = await run(args, terminal)
+  const code = await run(args, terminal, catalog)
   const [stdout, stderr] = [written.stdout, written.stderr].map(
     (parts) => `${Buffer.concat(parts)}`,
   )
