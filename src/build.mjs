@@ -230,8 +230,10 @@ function isProgram(path) {
       'commit-loop',
       'linked-node',
       'network-trial',
+      'shared-process',
     ],
   ]
+  if (path === join(root, 'test', 'run.ts')) return true
   return path.startsWith(join(root, 'test')) && names.includes(basename(path, '.ts'))
 }
 

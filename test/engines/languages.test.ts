@@ -1,4 +1,7 @@
-/** The example frameworks in Python, Java, C++ and Go. Each test runs them all at once. */
+/**
+ * The example frameworks in Python, Java, C++ and Go. Each test runs them all at once. CI runs only
+ * Python, which needs no compiler.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, readdirSync, writeFileSync } from 'node:fs'
@@ -10,7 +13,7 @@ import type { Document } from '../support/master-world.ts'
 import { allGone, meseta, Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
 import { brokerAddress, Secured } from '../support/secured.ts'
-import { assert, suite } from '../support/suite.ts'
+import { assert, isPartialRun, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 import { program } from './programs.ts'
@@ -20,7 +23,7 @@ const limit = { timeoutMs: 300_000 }
 const patience = { timeoutMs: 60_000, intervalMs: 50 }
 const run = promisify(execFile)
 const examples = resolve(import.meta.dirname, '..', '..', 'examples')
-const prefix = program('languages')
+const prefix = program(isPartialRun ? 'nats-py' : 'languages')
 const built = temporaryDirectory('languages')
 const thrifty = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto']
 const jars = join(prefix, 'jars', '*')
@@ -33,7 +36,7 @@ const commands = {
   go: [join(built, 'go-framework')],
 }
 type Language = keyof typeof commands
-const languages = Object.keys(commands) as Language[]
+const languages = (isPartialRun ? ['python'] : Object.keys(commands)) as Language[]
 const inEach = <T>(act: (language: Language) => Promise<T>) => Promise.all(languages.map(act))
 
 const secured = new Secured()
@@ -123,8 +126,11 @@ function work() {
 }
 
 // Before the hooks, whose time is limited: with an empty cache, Go first compiles its standard library.
-const go = join(program('go'), 'bin', 'go')
-await run(go, ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
+if (!isPartialRun) {
+  const go = join(program('go'), 'bin', 'go')
+  await run(go, ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
+  test.before(compile)
+}
 
 async function compile(): Promise<void> {
   const sources = join(examples, 'java', 'src', 'main', 'java')
@@ -133,8 +139,6 @@ async function compile(): Promise<void> {
   await run('cmake', ['-S', join(examples, 'cpp'), '-B', built])
   await run('cmake', ['--build', built])
 }
-
-test.before(compile)
 
 test.before(async () => {
   await secured.security('init', '--brokers', address, '--masters', 'm1,m2,m3', '--agents', 'a1')

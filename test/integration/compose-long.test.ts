@@ -49,6 +49,8 @@ onHost(
   },
 )
 
+test.leaveRestToRelease()
+
 /** Its `db` is not the guestbook's, and the file does not declare the port. */
 const blog = (check: string, restart = 'no') => `
 name: blog

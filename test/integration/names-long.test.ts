@@ -267,6 +267,8 @@ onHosts(
   },
 )
 
+test.leaveRestToRelease()
+
 onHosts('the rules return after a reload of firewalls that drop by default', slow, async () => {
   const open = 'iif lo accept; ct state established,related accept; iif eth0 accept'
   await h1.run('nft flush ruleset && iptables -P FORWARD DROP')

@@ -90,6 +90,8 @@ onHosts('a login for HTTP works at the gateways of all servers', slow, async () 
   })
 })
 
+test.leaveRestToRelease()
+
 onHosts('join says so if it reaches a server only by another address', slow, async () => {
   const block = (verb: string) => h6.run(`ip route ${verb} unreachable 10.99.0.0/30`)
   await h2.run('ip address add 10.99.0.102/24 dev eth0')

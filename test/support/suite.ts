@@ -17,7 +17,7 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { suite as uvuSuite } from 'uvu'
 import { fairTimeout } from './fair-time.ts'
-import { type Report, reportVariable } from './report.ts'
+import { partialVariable, type Report, reportVariable } from './report.ts'
 
 export * as assert from 'uvu/assert'
 
@@ -43,6 +43,8 @@ export interface Suite {
   only(name: string, body: Body): void
   /** Skips a test that this host cannot run, and says so. In CI it fails instead. */
   skip(name: string, ...rest: readonly unknown[]): void
+  /** CI leaves out the tests after this call, if `test/release/tests.txt` lists the file as `partly`. */
+  leaveRestToRelease(): void
   before: Hook
   after: Hook
   run(): void
@@ -57,11 +59,15 @@ const hooksTimeoutMs = 180_000
 const lingerMs = 5_000
 
 // Saved, because simulations may replace the globals.
-const { setTimeout, setImmediate } = globalThis
+const { setTimeout, clearTimeout, setImmediate } = globalThis
 
 const reportPath = process.env[reportVariable]
 // Processes started by a test, which may be test runs themselves, must not write to this journal.
 delete process.env[reportVariable]
+
+/** Whether this is CI's run of a file that runs whole only before a release. */
+export const isPartialRun = process.env[partialVariable] !== undefined
+delete process.env[partialVariable]
 
 const failures: string[] = []
 /** Names of suites that were created but have not run yet. */
@@ -72,6 +78,9 @@ let suiteCount = 0
 /** Errors that no code awaited, not yet attributed to a test. */
 let strays: unknown[] = []
 let onStray: ((error: unknown) => void) | undefined
+let lingerTimer: NodeJS.Timeout | undefined
+/** What earlier files of this process have used. */
+let spent = { wallMs: 0, cpuMs: 0 }
 
 /**
  * Starts a suite. Titles are sentences about behaviour.
@@ -89,6 +98,7 @@ export function suite(name: string): Suite {
   const afterEach: Body[] = []
   let planned = 0
   let skipped = 0
+  let isRestLeft = false
   let setUpFailure: unknown
   suiteCount++
   idle.set(inner, name)
@@ -120,6 +130,7 @@ export function suite(name: string): Suite {
     options: TestOptions | Body,
     body?: Body,
   ) => {
+    if (isRestLeft) return
     planned++
     if (typeof options === 'function') register(title, wrap(title, {}, options))
     else if (body) register(title, wrap(title, options, body))
@@ -145,6 +156,9 @@ export function suite(name: string): Suite {
         inner.skip(title)
         process.stdout.write(`skipped: ${name}: ${title}\n`)
         report({ type: 'skipped', name: `${name}: ${title}` })
+      },
+      leaveRestToRelease() {
+        isRestLeft = isPartialRun
       },
       before: Object.assign((body: Body) => void before.push(body), {
         each: (body: Body) => void beforeEach.push(body),
@@ -243,7 +257,8 @@ function cpuMs(): number {
 function ended(): void {
   outstanding--
   if (outstanding > 0) return
-  setTimeout(() => {
+  clearTimeout(lingerTimer)
+  lingerTimer = setTimeout(() => {
     // Another suite of the file may have begun after a wait at top level.
     if (outstanding > 0) return
     const open = process.getActiveResourcesInfo().join(', ')
@@ -253,6 +268,28 @@ function ended(): void {
     )
     process.exit(1)
   }, lingerMs).unref()
+}
+
+function reportEnd(): void {
+  const before = spent
+  spent = { wallMs: process.uptime() * 1000, cpuMs: cpuMs() }
+  report({ type: 'ended', wallMs: spent.wallMs - before.wallMs, cpuMs: spent.cpuMs - before.cpuMs })
+}
+
+/** Whether the file would pass if its process ended now. */
+export function hasFilePassed(): boolean {
+  const problems = failures.length + strays.length + idle.size + outstanding
+  return suiteCount > 0 && problems === 0 && !process.exitCode
+}
+
+/** Ends a file that has passed, so that this process can load another. */
+export function beginNextFile(): void {
+  reportEnd()
+  report({ type: 'next' })
+  clearTimeout(lingerTimer)
+  suiteCount = 0
+  // uvu keeps the suites that it has run, and would run them again.
+  Object.assign(globalThis, { UVU_QUEUE: [[null]] })
 }
 
 function stray(error: unknown): void {
@@ -280,5 +317,5 @@ process.on('exit', () => {
     process.exitCode = 1
     process.stderr.write(`failed:\n${failures.map((name) => `  ${name}\n`).join('')}`)
   }
-  report({ type: 'ended', cpuMs: cpuMs() })
+  reportEnd()
 })

@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { readTimes } from '../runner/times.ts'
 import { isRunning } from '../support/process.ts'
+import { programArgs } from '../support/program.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -16,14 +18,16 @@ const temp = pathToFileURL(join(support, 'temp.ts')).href
 async function run(files: Readonly<Record<string, string>>, ...options: string[]) {
   const directory = temporaryDirectory()
   writeFileSync(join(directory, 'package.json'), '{"type":"module"}')
-  mkdirSync(join(directory, 'deep'))
   for (const [name, body] of Object.entries(files)) {
-    writeFileSync(join(directory, name), `import { suite, assert } from '${harness}'\n${body}\n`)
+    const path = join(directory, name)
+    const imports = name.endsWith('.ts') ? `import { suite, assert } from '${harness}'\n` : ''
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, `${imports}${body}\n`)
   }
   const runner = join(import.meta.dirname, '../run.ts')
   const child = spawn(
     process.execPath,
-    ['--import', 'tsx', runner, '--in', directory, '--jobs', '2', ...options],
+    [...programArgs(runner), '--in', directory, '--jobs', '2', ...options],
     { env: { ...process.env, CI: '' }, stdio: ['ignore', 'pipe', 'pipe'] },
   )
   let output = ''
@@ -33,7 +37,7 @@ async function run(files: Readonly<Record<string, string>>, ...options: string[]
     })
   }
   const code = await new Promise((resolve) => child.once('close', resolve))
-  return { code, output, last: output.trimEnd().split('\n').at(-1) }
+  return { code, directory, output, last: output.trimEnd().split('\n').at(-1) }
 }
 
 const passing = (name: string) => `
@@ -110,20 +114,88 @@ test('a file that hangs is killed with everything it started', async () => {
   assert.is(result.code, 1)
 })
 
-test('long files run on request', async () => {
-  const files = { 'a.test.ts': passing('a'), 'b-long.test.ts': passing('b') }
-  const [short, long, all, named] = [
-    await run(files),
-    await run(files, '--long'),
-    await run(files, '--all'),
-    await run(files, 'b-'),
-  ]
-  assert.match(short.output, 'a.test.ts')
-  assert.not.match(short.output, 'b-long')
-  assert.match(long.output, 'b-long.test.ts')
-  assert.not.match(long.output, 'a.test')
-  assert.is(all.last, '4 passed, 0 failed, 0 skipped')
-  assert.is(named.last, '2 passed, 0 failed, 0 skipped')
+test('long files run on request, and CI leaves out those listed for releases', async () => {
+  const files = {
+    'a.test.ts': passing('a'),
+    'b-long.test.ts': passing('b'),
+    'c-long.test.ts': passing('c'),
+    'release/tests.txt': '# A comment\nc-long.test.ts\n',
+  }
+  const ran = async (...options: string[]) => {
+    const { output } = await run(files, ...options)
+    return output
+      .match(/(?<=^✓ .*\/)\w(?=(-long)?\.test\.ts)/gm)
+      ?.sort()
+      .join('')
+  }
+  assert.is(await ran(), 'a')
+  assert.is(await ran('--long'), 'bc')
+  assert.is(await ran('--all'), 'abc')
+  assert.is(await ran('--ci'), 'ab')
+  assert.is(await ran('c-long'), 'c')
+})
+
+test('only CI leaves the rest of a file to releases, and only if the file is listed', async () => {
+  const body = passing('a').replace("test('two'", "test.leaveRestToRelease(); test('two'")
+  const files = {
+    'listed-long.test.ts': body,
+    'unlisted-long.test.ts': body,
+    'release/tests.txt': 'listed-long.test.ts  partly\n',
+  }
+  const { output } = await run(files, '--ci')
+  assert.match(output, '/listed-long.test.ts  1 passed')
+  assert.match(output, '/unlisted-long.test.ts  2 passed')
+  assert.is((await run(files, '--all')).last, '4 passed, 0 failed, 0 skipped')
+})
+
+test('unit tests share a process until one fails, and no file runs twice', async () => {
+  const nthOfProcess = (count: number) => `
+    globalThis.loaded = (globalThis.loaded ?? 0) + 1
+    const test = suite('place')
+    test('in its process', () => assert.is(globalThis.loaded, ${count}))
+    test.run()`
+  const { code, output, last } = await run({
+    'unit/a.test.ts': `console.log('output of a'); ${nthOfProcess(1)}`,
+    'unit/b.test.ts': nthOfProcess(2),
+    'unit/c.test.ts': `console.log('output of c'); ${nthOfProcess(99)}`,
+    'unit/d.test.ts': nthOfProcess(1),
+  })
+  assert.equal([code, last], [1, '3 passed, 1 failed, 0 skipped'])
+  assert.match(output, /^failed: .*unit.c.test.ts: place: in its process$/m)
+  assert.equal(output.match(/output of \w/g), ['output of c'])
+})
+
+test('in a shared process, each kind of failure is blamed on its own file', async () => {
+  const faults = {
+    crash: 'process.kill(process.pid, "SIGKILL")',
+    empty: '',
+    exit: 'process.exit(0)',
+    idle: `${passing('a')}; suite('never run')`,
+    late: `${passing('a')}; process.once('beforeExit', () => Promise.reject(new Error('late')))`,
+    leak: `${passing('a')}; setInterval(() => {}, 1000)`,
+    load: 'throw new Error("at load")',
+  }
+  const files = Object.entries(faults).flatMap(([name, body]) => [
+    [`unit/${name}-before.test.ts`, passing(name)],
+    [`unit/${name}.test.ts`, body],
+  ])
+  const { output } = await run(Object.fromEntries(files))
+  assert.equal(output.match(/(?<=^✘ .*unit\/)[\w-]+/gm), Object.keys(faults))
+  assert.is(output.match(/^✓ .*-before/gm)?.length, Object.keys(faults).length)
+})
+
+test('recording updates files that passed, keeps the others, and forgets deleted ones', async () => {
+  const files = {
+    'fails.test.ts': '',
+    'passes.test.ts': passing('a'),
+    'times.txt': '900 800 deleted.test.ts\n900 800 fails.test.ts\n900 800 passes.test.ts\n',
+  }
+  const { directory } = await run(files, '--record')
+  const times = readTimes(join(directory, 'times.txt'))
+  const former = { wallMs: 900_000, cpuMs: 800_000 }
+  assert.equal([...times.keys()], ['fails.test.ts', 'passes.test.ts'])
+  assert.equal(times.get('fails.test.ts'), former)
+  assert.not.equal(times.get('passes.test.ts'), former)
 })
 
 test('skipped tests are counted in the closing line', async () => {

@@ -1,0 +1,168 @@
+/** `npm run release-checks`, with shell commands as the checks of a small repository. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Check } from '../release/check.ts'
+import { checks as realChecks } from '../release/checks.ts'
+import { releaseChecks } from '../release/command.ts'
+import {
+  findTests,
+  isEngine,
+  isLong,
+  project,
+  releaseTests,
+  selectTests,
+} from '../runner/selection.ts'
+import { isRunning } from '../support/process.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('checks of a release')
+const commitCommand =
+  'git -c user.name=test -c user.email=test@localhost -c commit.gpgsign=false commit -qm test --allow-empty'
+
+/** @param scripts by the name of their check */
+function repositoryWith(scripts: Record<string, string>) {
+  const repository = temporaryDirectory('release')
+  const shell = (script: string) =>
+    execFileSync('sh', ['-ec', script], { cwd: repository, encoding: 'utf8', stdio: 'pipe' })
+  writeFileSync(join(repository, '.gitignore'), 'reports\n')
+  shell(`git init -q; git add .; ${commitCommand}; mkdir reports; touch reports/started`)
+  const checks = Object.entries(scripts).map(
+    ([name, script]): Check => ({
+      name,
+      command: ['sh', '-c', `echo ${name} >>reports/started; ${script}`],
+    }),
+  )
+  return {
+    shell,
+    checks,
+    started: () => readFileSync(join(repository, 'reports', 'started'), 'utf8').match(/.+/g) ?? [],
+    async run(args: string[] = [], signal = new AbortController().signal) {
+      const lines: string[] = []
+      const print = (text: string) => void lines.push(text)
+      const code = await releaseChecks(args, { checks, repository, signal, print, note: print })
+      return { code, output: lines.join('\n').replaceAll(/[ │]+/g, ' '), last: lines.at(-1) }
+    },
+  }
+}
+
+test('a failure stops no other check, and one table has all results', async () => {
+  const { run, shell, checks } = repositoryWith({
+    bad: 'echo the cause >&2; exit 3',
+    good: 'test "$CI" = true && echo 7 passed, 0 failed, 0 skipped',
+  })
+  checks.push({ name: 'missing', command: ['./missing'] })
+  const { code, output, last } = await run()
+  assert.match(output, /bad failed [\d.]+ exit code 3/)
+  assert.match(output, /good passed [\d.]+ 7 passed, 0 failed, 0 skipped/)
+  assert.match(output, /missing failed [\d.]+ .*ENOENT/)
+  assert.equal([code, last], [1, '1 passed, 2 failed, 0 not run'])
+  assert.is(shell('cat reports/release/*/bad.1.log'), 'the cause\n')
+})
+
+test('a second run repeats only what failed, and says that it did', async () => {
+  const { run, shell, started } = repositoryWith({ good: 'true', flaky: 'test -e reports/luck' })
+  await run()
+  shell('touch reports/luck')
+  const { code, output } = await run()
+  assert.equal(started(), ['good', 'flaky', 'flaky'])
+  assert.match(output, 'flaky passed on attempt 2')
+  assert.is(code, 0)
+})
+
+test('results count only for their commit', async () => {
+  const { run, shell, started } = repositoryWith({ good: 'true' })
+  await run()
+  shell(commitCommand)
+  await run()
+  assert.equal(started(), ['good', 'good'])
+})
+
+test('uncommitted changes are refused', async () => {
+  const { run, shell, started } = repositoryWith({ good: 'true' })
+  shell('touch new.ts')
+  const { code, output } = await run()
+  assert.match(output, /commit or stash.*\n.*new\.ts/)
+  assert.equal([code, started()], [2, []])
+})
+
+test('a check does not count if the commit changes while it runs', async () => {
+  const { run, shell } = repositoryWith({ moving: commitCommand })
+  assert.is((await run()).code, 2)
+  shell('git reset -q HEAD~')
+  assert.is((await run(['--status'])).last, '0 passed, 0 failed, 1 not run')
+})
+
+test('an interruption ends the processes of the check, and the next run resumes with it', async () => {
+  const { run, shell, started } = repositoryWith({
+    first: 'true',
+    slow: 'test -e reports/pid || { sleep 1000 & echo $! >reports/pid; wait; }',
+    last: 'true',
+  })
+  const interruption = new AbortController()
+  const running = run([], interruption.signal)
+  const pid = await until(() => Number(shell('cat reports/pid')), { what: 'the slow check' })
+  interruption.abort()
+  const { code, last } = await running
+  assert.equal([code, last], [130, '1 passed, 0 failed, 2 not run'])
+  assert.not.ok(isRunning(pid))
+  assert.is((await run()).code, 0)
+  assert.equal(started(), ['first', 'slow', 'slow', 'last'])
+})
+
+test('a check that hangs fails', async () => {
+  const { code, output } = await repositoryWith({ hangs: 'exec sleep 1000' }).run([
+    '--timeout',
+    '0.001',
+  ])
+  assert.match(output, /hangs failed [\d.]+ timed out/)
+  assert.is(code, 1)
+})
+
+test('patterns choose checks, and the status shows what is left', async () => {
+  const { run, started } = repositoryWith({ kafka: 'true', spark: 'true' })
+  assert.is((await run(['spa'])).code, 0)
+  const { code, output } = await run(['--status'])
+  assert.match(output, 'kafka not run')
+  assert.equal([code, started()], [1, ['spark']])
+})
+
+test('bad usage is named, and runs nothing', async () => {
+  const { run, started } = repositoryWith({ good: 'true' })
+  for (const args of [['good', 'nosuch'], ['--nosuch'], ['--timeout', 'nosuch']]) {
+    const { code, output } = await run(args)
+    assert.match(output, 'nosuch')
+    assert.is(code, 2)
+  }
+  assert.equal(started(), [])
+})
+
+test('every test file runs whole, either in CI or as a check of a release', () => {
+  const listed = releaseTests('test')
+  const inCi = selectTests('test', { suite: 'ci', patterns: [], added: [] }).filter(
+    (file) => !listed.has(file),
+  )
+  const inRelease = realChecks.flatMap(
+    ({ command }) => /^test\/(.*\.test\.ts)$/.exec(command.at(-1)!)?.[1] ?? [],
+  )
+  assert.equal([...inCi, ...inRelease].sort(), findTests('test'))
+})
+
+test('CI runs all that `npm test` runs', () => {
+  assert.equal(
+    [...releaseTests('test').keys()].filter((file) => !isLong(file) && !isEngine(file)),
+    [],
+  )
+})
+
+test('the real checks have distinct names, and their programs exist', () => {
+  assert.is(new Set(realChecks.map(({ name }) => name)).size, realChecks.length)
+  for (const path of realChecks.flatMap(({ command }) =>
+    command.filter((word) => word.endsWith('.ts')),
+  ))
+    assert.ok(existsSync(join(project, path)), path)
+})
+
+test.run()

@@ -1,0 +1,32 @@
+/** The recorded cost of each test file. It decides only when a file starts. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+
+export interface Cost {
+  readonly wallMs: number
+  /** Includes the processes that the file started and waited for. */
+  readonly cpuMs: number
+}
+
+export type Times = ReadonlyMap<string, Cost>
+
+const heading = '# Seconds of wall time and of CPU time. `npm test -- --record` writes this file.\n'
+
+export function readTimes(path: string): Times {
+  const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
+  const times = new Map<string, Cost>()
+  for (const [, wall, cpu, file = ''] of text.matchAll(/^ *([\d.]+) +([\d.]+) +(.+)$/gm)) {
+    times.set(file, { wallMs: Number(wall) * 1000, cpuMs: Number(cpu) * 1000 })
+  }
+  return times
+}
+
+/** Updates the measured files, and forgets those that are not among `existing`. */
+export function recordTimes(path: string, measured: Times, existing: readonly string[]): void {
+  const recorded = readTimes(path)
+  const column = (ms: number) => (ms / 1000).toFixed(1).padStart(6)
+  const lines = existing.flatMap((file) => {
+    const cost = measured.get(file) ?? recorded.get(file)
+    return cost ? `${column(cost.wallMs)} ${column(cost.cpuMs)}  ${file}\n` : []
+  })
+  writeFileSync(path, heading + lines.join(''))
+}
