@@ -32,23 +32,6 @@ test('processes share the seeds, and the summary has the figures', {
   assert.match(renderSummary(summary), 'simulated minutes per cpu minute in chaos')
 })
 
-test('a campaign ends after the given number of cluster hours', {
-  timeoutMs: 120_000,
-}, async () => {
-  const one = { ...options, from: 3, until: 5, jobs: 1 }
-  const { summary } = await campaign({ ...one, hours: 0.001 })
-  assert.is(summary.toJSON().runs, 1)
-  assert.ok(summary.simulatedHours > 0.001)
-})
-
-test('simulated clusters end early on request', { timeoutMs: 120_000 }, async () => {
-  const { summary, code } = await campaign({ ...options, from: 3, seeds: 2, until: 5, jobs: 1 })
-  assert.is(code, 0)
-  const { simulated_hours, live_heap } = summary.toJSON()
-  assert.ok(Math.abs(simulated_hours * 3600 - 10) < 1, `${simulated_hours} h`)
-  assert.is(live_heap, undefined)
-})
-
 test('an interrupted campaign reports finished work, and does not count the rest', {
   timeoutMs: 120_000,
 }, async () => {
@@ -62,31 +45,6 @@ test('an interrupted campaign reports finished work, and does not count the rest
   assert.is(summary.toJSON().interrupted, true)
   assert.match(renderSummary(summary), /^interrupted/)
 })
-
-for (const args of [['--world', 'calm', '--hours', '100', '--jobs', '2'], ['--mutants']]) {
-  for (const signal of interruptions) {
-    test(`${signal} ends simulate ${args.join(' ')} with all its processes, and it reports finished work`, {
-      timeoutMs: 120_000,
-    }, async () => {
-      const main = join(import.meta.dirname, 'main.ts')
-      const child = spawn(process.execPath, [...programArgs(main), ...args], { detached: true })
-      const printed = text(child.stdout)
-      const complained = text(child.stderr)
-      const pid = child.pid ?? 0
-      const exited = once(child, 'exit')
-      // The compiler is a process too, which exists before there is anything to interrupt.
-      const begun = () => childrenOf(pid).filter(simulates)
-      await until(() => begun().length > 0, { what: 'its processes' })
-      const children = begun()
-      // Signals the whole group, as a terminal does, whatever the processes are doing.
-      process.kill(-pid, signal)
-      assert.equal(await exited, [interruptedCode, null])
-      assert.match(await printed, 'interrupted')
-      assert.is(await complained, '')
-      await until(() => !children.some(isRunning), { what: 'the end of its processes' })
-    })
-  }
-}
 
 function simulates(pid: number): boolean {
   // The process may have ended in the meantime.
@@ -119,5 +77,49 @@ test('a calm seed draws hours at the pace of real clusters, few others do', () =
 test('an unknown plan is refused with the names of the existing ones', () => {
   assert.throws(() => readPlan('nosuch'), /no plan 'nosuch': .*kept are: acceptance-comes-twice, /)
 })
+
+test.leaveRestToRelease()
+
+test('a campaign ends after the given number of cluster hours', {
+  timeoutMs: 120_000,
+}, async () => {
+  const one = { ...options, from: 3, until: 5, jobs: 1 }
+  const { summary } = await campaign({ ...one, hours: 0.001 })
+  assert.is(summary.toJSON().runs, 1)
+  assert.ok(summary.simulatedHours > 0.001)
+})
+
+test('simulated clusters end early on request', { timeoutMs: 120_000 }, async () => {
+  const { summary, code } = await campaign({ ...options, from: 3, seeds: 2, until: 5, jobs: 1 })
+  assert.is(code, 0)
+  const { simulated_hours, live_heap } = summary.toJSON()
+  assert.ok(Math.abs(simulated_hours * 3600 - 10) < 1, `${simulated_hours} h`)
+  assert.is(live_heap, undefined)
+})
+
+for (const args of [['--world', 'calm', '--hours', '100', '--jobs', '2'], ['--mutants']]) {
+  for (const signal of interruptions) {
+    test(`${signal} ends simulate ${args.join(' ')} with all its processes, and it reports finished work`, {
+      timeoutMs: 120_000,
+    }, async () => {
+      const main = join(import.meta.dirname, 'main.ts')
+      const child = spawn(process.execPath, [...programArgs(main), ...args], { detached: true })
+      const printed = text(child.stdout)
+      const complained = text(child.stderr)
+      const pid = child.pid ?? 0
+      const exited = once(child, 'exit')
+      // The compiler is a process too, which exists before there is anything to interrupt.
+      const begun = () => childrenOf(pid).filter(simulates)
+      await until(() => begun().length > 0, { what: 'its processes' })
+      const children = begun()
+      // Signals the whole group, as a terminal does, whatever the processes are doing.
+      process.kill(-pid, signal)
+      assert.equal(await exited, [interruptedCode, null])
+      assert.match(await printed, 'interrupted')
+      assert.is(await complained, '')
+      await until(() => !children.some(isRunning), { what: 'the end of its processes' })
+    })
+  }
+}
 
 test.run()

@@ -18,6 +18,8 @@ test('a task that stays staging breaks a rule, and a break starts its time anew'
   assert.throws(() => history.look([task], 240_000), /web stays staging on a1/)
 })
 
+test.leaveRestToRelease()
+
 test('frameworks launch under the id of a task whose end they have just acknowledged', {
   timeoutMs: 240_000,
 }, async () => {

@@ -32,55 +32,6 @@ test('one bit of one message between nodes is flipped, and no other', () => {
   assert.equal(data, new Uint8Array(100))
 })
 
-test('a frame changed on its way is refused', async () => {
-  const plan = calm('flip', 'steady')
-  const weather = { ...plan.weather, flip: 0.01 }
-  const { failure, situations } = await run({ ...plan, weather })
-  assert.is(failure, undefined)
-  assert.ok((situations.get('refused a frame') ?? 0) > 0)
-})
-
-test('frameworks with requests are offered only matching resources, under all faults', async () => {
-  const plan = drawPlan('more requests')
-  const frameworks = plan.frameworks.map((each) => ({ ...each, habit: 'requesting' as const }))
-  const { failure, situations } = await run({ ...plan, frameworks })
-  assert.is(failure, undefined)
-  assert.ok((situations.get('TASK_FINISHED') ?? 0) > 0)
-})
-
-test('frameworks see the same offers with compact ones as without, while messages are lost (A9)', async () => {
-  const plan = calm('compact', 'steady')
-  const frameworks = [0, 1, 1000].map((offerCacheSize, index) => ({
-    ...plan.frameworks[0]!,
-    ...{ name: `framework-${index + 1}`, offerCacheSize },
-  }))
-  // With fewer losses, a subscriber that ignored gaps in the sequence would pass.
-  const weather = { ...plan.weather, drop: 0.1, duplicate: 0.02 }
-  const { failure, situations } = await run({ ...plan, frameworks, weather })
-  assert.is(failure, undefined)
-  for (const seen of ['whole offers', 'compact offers', 'compact offers with changes'])
-    assert.ok(situations.has(seen), seen)
-})
-
-test('executors of frameworks run tasks and groups, and come and go', async () => {
-  const plan = calm('executors', 'executing')
-  const kill = { type: 'kill', forMs: 500 } as const
-  const faults = plan.agents.map(({ name }, index) => ({ ...kill, node: name, at: 10_000 * index }))
-  const { failure, situations } = await run({ ...plan, faults })
-  assert.is(failure, undefined)
-  for (const situation of [
-    'an executor is subscribed',
-    'an executor is asked to subscribe again',
-    'an executor is told to shut down',
-    'an executor is told something by its framework',
-    'an executor is said to have ended',
-    'a group comes to its executor',
-    'TASK_FINISHED',
-    'TASK_KILLED',
-  ])
-    assert.ok((situations.get(situation) ?? 0) > 0, `never: ${situation}`)
-})
-
 test('a starting or running program is not started twice, and a killed one is started again', async () => {
   const clock = virtualClock()
   let lives = 0
@@ -137,6 +88,57 @@ async function latenciesOf(framework: string, plan: Plan): Promise<number[]> {
   assert.is(failure, undefined)
   return latencies.sort((a, b) => a - b)
 }
+
+test.leaveRestToRelease()
+
+test('a frame changed on its way is refused', async () => {
+  const plan = calm('flip', 'steady')
+  const weather = { ...plan.weather, flip: 0.01 }
+  const { failure, situations } = await run({ ...plan, weather })
+  assert.is(failure, undefined)
+  assert.ok((situations.get('refused a frame') ?? 0) > 0)
+})
+
+test('frameworks with requests are offered only matching resources, under all faults', async () => {
+  const plan = drawPlan('more requests')
+  const frameworks = plan.frameworks.map((each) => ({ ...each, habit: 'requesting' as const }))
+  const { failure, situations } = await run({ ...plan, frameworks })
+  assert.is(failure, undefined)
+  assert.ok((situations.get('TASK_FINISHED') ?? 0) > 0)
+})
+
+test('frameworks see the same offers with compact ones as without, while messages are lost (A9)', async () => {
+  const plan = calm('compact', 'steady')
+  const frameworks = [0, 1, 1000].map((offerCacheSize, index) => ({
+    ...plan.frameworks[0]!,
+    ...{ name: `framework-${index + 1}`, offerCacheSize },
+  }))
+  // With fewer losses, a subscriber that ignored gaps in the sequence would pass.
+  const weather = { ...plan.weather, drop: 0.1, duplicate: 0.02 }
+  const { failure, situations } = await run({ ...plan, frameworks, weather })
+  assert.is(failure, undefined)
+  for (const seen of ['whole offers', 'compact offers', 'compact offers with changes'])
+    assert.ok(situations.has(seen), seen)
+})
+
+test('executors of frameworks run tasks and groups, and come and go', async () => {
+  const plan = calm('executors', 'executing')
+  const kill = { type: 'kill', forMs: 500 } as const
+  const faults = plan.agents.map(({ name }, index) => ({ ...kill, node: name, at: 10_000 * index }))
+  const { failure, situations } = await run({ ...plan, faults })
+  assert.is(failure, undefined)
+  for (const situation of [
+    'an executor is subscribed',
+    'an executor is asked to subscribe again',
+    'an executor is told to shut down',
+    'an executor is told something by its framework',
+    'an executor is said to have ended',
+    'a group comes to its executor',
+    'TASK_FINISHED',
+    'TASK_KILLED',
+  ])
+    assert.ok((situations.get(situation) ?? 0) > 0, `never: ${situation}`)
+})
 
 test('hostile frameworks hardly slow down another one (X1)', async () => {
   const { agents, frameworks, ...drawn } = calm('latency', 'steady')

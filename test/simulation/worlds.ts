@@ -20,6 +20,9 @@ const simulators: Readonly<Record<string, string>> = {
   entities: 'entities/simulator.ts',
   'entities:large': 'entities/simulator.ts',
   'entities:long': 'entities/simulator.ts',
+  'entities:full': 'entities/simulator.ts',
+  'entities:revert': 'entities/simulator.ts',
+  'entities:update': 'entities/simulator.ts',
   'entities:split': 'entities/simulator.ts',
 }
 

@@ -12,13 +12,6 @@ const slow = { timeoutMs: 200_000 }
 const steps = (data: Dataset, ...types: Array<DataAction['type']>): DataAction[] =>
   types.map((type) => ({ type, data, pauseMs: 15_000 }))
 
-for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
-  test(`the data of seed ${seed} breaks no rule`, slow, async () => {
-    const { failure } = await runData(drawDataPlan(seed))
-    assert.is(failure, undefined, `npm run simulate -- --seed data:${seed}`)
-  })
-}
-
 test('named storage and the volume of an instance are moved, saved and loaded', slow, async () => {
   for (const data of ['v', 'own'] as const) {
     const { failure, done } = await runData(steps(data, 'start', 'move', 'save', 'restart', 'load'))
@@ -50,6 +43,15 @@ const guards = [
     without: { claimsOn: () => [] },
   },
 ]
+
+test.leaveRestToRelease()
+
+for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
+  test(`the data of seed ${seed} breaks no rule`, slow, async () => {
+    const { failure } = await runData(drawDataPlan(seed))
+    assert.is(failure, undefined, `npm run simulate -- --seed data:${seed}`)
+  })
+}
 
 for (const { rule, name, plan, owner, without } of guards) {
   test(`a rule is broken without ${name}, and only then`, slow, async () => {

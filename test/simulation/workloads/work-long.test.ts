@@ -7,11 +7,15 @@ import { runWork } from './run.ts'
 const test = suite('the scheduler in simulation')
 const slow = { timeoutMs: 400_000 }
 
-for (const seed of [`calm:${testSeed}`, `${testSeed}.1`]) {
+function testWork(seed: string): void {
   test(`the services and jobs of seed ${seed} break no rule`, slow, async () => {
     const { failure } = await runWork(drawWorkPlan(seed))
     assert.is(failure, undefined, `npm run simulate -- --seed work:${seed}`)
   })
 }
+
+testWork(`calm:${testSeed}`)
+test.leaveRestToRelease()
+testWork(`${testSeed}.1`)
 
 test.run()
