@@ -180,6 +180,11 @@ export function takesOffers({ subscribed, suppressed, framework }: Client): bool
   return subscribed && framework.active && !suppressed
 }
 
+/** False if the client has offers for all that it requested. */
+export function wantsMore({ requests }: Client): boolean {
+  return requests === undefined || requests.left.some((count) => count > 0)
+}
+
 /** The protection of a slow client. Resources are thousandths, indexed by the number of the name. */
 export interface Protection {
   period: Period | undefined

@@ -7,7 +7,8 @@
  * once, and an idle cluster still makes one offer for each agent and interval.
  */
 import type { Cluster } from './cluster.ts'
-import { type Agent, type Client, takesOffers } from './model.ts'
+import { isProtected } from './lending/protection.ts'
+import { type Agent, type Client, takesOffers, wantsMore } from './model.ts'
 
 /** Bits, so that a number can hold a set of tiers. */
 export const Tier = {
@@ -57,10 +58,9 @@ export function isWanted(cluster: Cluster, agent: Agent, nowMs: number): boolean
 }
 
 /** Whether the waiting clients have offers for all that they requested. */
-export function isDemandMet({ waiting }: Cluster): boolean {
-  for (const { requests, isSlow } of waiting) {
-    if (isSlow) continue
-    if (requests === undefined || requests.left.some((count) => count > 0)) return false
+export function isDemandMet(cluster: Cluster): boolean {
+  for (const client of cluster.waiting) {
+    if (wantsMore(client) && (!client.isSlow || isProtected(cluster, client))) return false
   }
   return true
 }

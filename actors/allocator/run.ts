@@ -22,7 +22,7 @@ import { makeLentOffer } from './lending/lent-offers.ts'
 import { protectedPart } from './lending/protected-offers.ts'
 import { beginPeriod, isProtected } from './lending/protection.ts'
 import { addMillis } from './lending/state.ts'
-import { type Agent, type Client, NEVER, takesOffers } from './model.ts'
+import { type Agent, type Client, NEVER, takesOffers, wantsMore } from './model.ts'
 import { isDemandMet, isWanted, noteOffer, type Occasion, Tier, tierOf } from './precedence.ts'
 import { changeOffers } from './preemption/demand.ts'
 import { unclaimed } from './preemption/rooms.ts'
@@ -115,7 +115,10 @@ export class Run implements Visitor, Occasion {
     // Lent offers take nothing from others, so they come first. But protected offers are better.
     for (const client of lending.slow) {
       if (!takesOffers(client) || !(this.isGeneral || client.askedRun === this.number)) continue
-      const stage = { serve: (agent: Agent) => this.#offerLent(agent, client) }
+      const stage = {
+        serve: (agent: Agent) => this.#offerLent(agent, client),
+        isComplete: () => !wantsMore(client),
+      }
       if (isProtected(cluster, client)) stages.push(stage)
       else stages.unshift(stage)
     }
@@ -261,7 +264,7 @@ export class Run implements Visitor, Occasion {
 
   visit(leaf: number): Verdict {
     const client = this.#cluster.clients[leaf]!
-    if (client.opened <= this.#passedBy) return NEXT
+    if (client.opened <= this.#passedBy || !wantsMore(client)) return NEXT
     if (client.isSlow && !isProtected(this.#cluster, client)) return NEXT
     const tier = this.#tier && tierOf(this.#cluster, client, this.#agent!, this)
     if (tier !== this.#tier) {

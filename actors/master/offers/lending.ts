@@ -18,15 +18,18 @@ export function awaitOverdue(state: MasterState, cx: Context): void {
   const { offers, options } = state
   if (options.exclusive_offers || state.awaitsOverdue || offers.lent === offers.size) return
   state.awaitsOverdue = true
+  const dueMs = cx.monotonic() + CHECK_MS
   cx.after('overdue offers', CHECK_MS, () => {
     state.awaitsOverdue = false
-    if (state.frameworks.size > 1 && offers.lent < offers.size) lendOverdue(state, cx)
+    if (state.frameworks.size > 1 && offers.lent < offers.size) lendOverdue(state, dueMs, cx)
     awaitOverdue(state, cx)
   })
 }
 
-function lendOverdue(state: MasterState, cx: Context): void {
+function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
   const nowMs = cx.monotonic()
+  // If this check is late, the master has stalled, and answers may be waiting to be read.
+  const stallMs = nowMs - dueMs
   const oldest = state.offers.oldestByFramework()
   const frameworks = [...state.frameworks.values()]
   const [quickest, second] = frameworks
@@ -39,7 +42,8 @@ function lendOverdue(state: MasterState, cx: Context): void {
   const patienceWith = (holder: Framework) => {
     const rival = quickest?.framework === holder ? second : quickest
     if (rival === undefined) return Number.POSITIVE_INFINITY
-    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS, PATIENCE_FACTOR * rival.answerMs))
+    const patienceMs = PATIENCE_FACTOR * (rival.answerMs + stallMs)
+    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS, patienceMs))
   }
   lendOffers(state, state.offers.overdue(nowMs, patienceWith), cx)
   // A framework whose ACCEPT waits for an agent has answered, however slow it was.
