@@ -15,7 +15,16 @@ import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
-import { asksForMore, checkNeed, documentOf, type Need, type Unsatisfiable } from './needs.ts'
+import {
+  asksForMore,
+  checkNeed,
+  type Demand,
+  demandOf,
+  documentOf,
+  type Need,
+  sameDemands,
+  type Unsatisfiable,
+} from './needs.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
@@ -46,6 +55,9 @@ export class Driver {
   #needs: readonly Need[] | undefined
   /** The needs of `want`, until the author suppresses or revives by hand. */
   #wanted: readonly Need[] | undefined
+  #demands: readonly Demand[] = []
+  /** The needs of the last `want`, until the master answers or another call follows. */
+  #unanswered: Need[] | undefined
   #wantsWholeOffers = false
   #turn = false
   #enter: RunInTurn | undefined
@@ -151,14 +163,23 @@ export class Driver {
    */
   want(needs: readonly Need[], { wholeOffers = false } = {}): void {
     for (const need of needs) checkNeed(need, this.#roles)
-    const before = this.#wanted ?? []
+    const before = this.#wanted ? this.#demands : []
     const wanted = needs.filter(({ count = 1 }) => count > 0).map((need) => ({ ...need }))
+    const demands = wanted.map(demandOf)
+    const isRepeated = wholeOffers === this.#wantsWholeOffers && sameDemands(demands, before)
+    if (isRepeated && this.#unanswered !== undefined) {
+      // A master that is behind must not get more work for it. Its answer serves both calls.
+      Object.assign(this.#unanswered, wanted)
+      return
+    }
     this.#wanted = wanted
+    this.#demands = demands
     // First, because a role without a request is offered everything.
     this.#suppressIdle()
     this.request(wanted, { wholeOffers })
     // REVIVE clears the filters, so for the same needs it would only bring back declined offers.
-    this.#reviveFor(wanted.filter((need) => asksForMore(need, before)))
+    this.#reviveFor(wanted.filter((_, at) => asksForMore(demands[at]!, before)))
+    this.#unanswered = wanted
   }
 
   #suppressIdle(): void {
@@ -194,6 +215,7 @@ export class Driver {
    */
   request(needs: readonly Need[], { dryRun = false, wholeOffers = false } = {}): void {
     if (!dryRun) {
+      this.#unanswered = undefined
       // Nothing else would lift the restriction of the last needs.
       const isRestricted = this.streamId !== undefined && this.requests.length > 0
       if (wholeOffers && isRestricted) this.request([])
@@ -318,9 +340,11 @@ export class Driver {
   /** Sends a call as a request. Without an answer there will soon be a new subscription. */
   #ask(call: Call, then: (reply: Partial<ErrorReply>) => void): void {
     if (this.ended) return
+    this.#unanswered = undefined
     this.inTurn(() => {
       const options = { timeoutMs: REQUEST_TIMEOUT_MS }
       this.#cx.request(this.#callSubject, this.#encode(call), options, (outcome) => {
+        this.#unanswered = undefined
         const reply = outcome.ok ? decode(outcome.value) : undefined
         if (reply?.ok && !this.ended)
           this.asTurn(() => then(reply.value.value as Partial<ErrorReply>))
@@ -341,6 +365,7 @@ export class Driver {
   /** Sends any call, as a document. */
   call(call: Call): void {
     if (this.ended) return
+    if (call.type !== 'ACKNOWLEDGE') this.#unanswered = undefined
     this.inTurn(() => this.#cx.publish(this.#callSubject, this.#encode(call)))
   }
 

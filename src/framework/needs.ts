@@ -46,12 +46,34 @@ export function checkNeed(need: Need, roles: readonly string[]): void {
     throw new TypeError(`the role of a need must be one of ${roles.join(', ')}, not ${role}`)
 }
 
-/** Whether no earlier need has as many tasks of this kind. */
-export function asksForMore(need: Need, before: readonly Need[]): boolean {
-  const kindOf = (each: Need) => JSON.stringify(documentOf({ ...each, count: 1 }))
-  const countOf = ({ count = Number.POSITIVE_INFINITY }: Need) => count
-  const kind = kindOf(need)
-  return !before.some((each) => countOf(each) >= countOf(need) && kindOf(each) === kind)
+/** What a need asks for, in a form that is cheap to compare. */
+export interface Demand {
+  readonly kind: string
+  readonly count: number
+}
+
+export function demandOf(need: Need): Demand {
+  const { cpus, mem, disk = 0, gpus = 0, ports = 0, volumes = [], publish = [] } = need
+  const { revocable = false, on = {}, notOn = {}, agentId, together, role } = need
+  const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable]
+  const hosts = publish.map(({ host }) => host).filter((host) => host !== undefined)
+  const ids = volumes.map(({ id }) => id)
+  return {
+    kind: JSON.stringify([amounts, hosts, ids, on, notOn, agentId, together, role]),
+    count: need.count ?? Number.POSITIVE_INFINITY,
+  }
+}
+
+/** Whether no earlier demand has as many tasks of this kind. */
+export function asksForMore({ kind, count }: Demand, before: readonly Demand[]): boolean {
+  return !before.some((each) => each.count >= count && each.kind === kind)
+}
+
+export function sameDemands(these: readonly Demand[], those: readonly Demand[]): boolean {
+  return (
+    these.length === those.length &&
+    these.every(({ kind, count }, at) => count === those[at]!.count && kind === those[at]!.kind)
+  )
 }
 
 export function documentOf(need: Need): Document {

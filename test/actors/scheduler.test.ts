@@ -615,6 +615,20 @@ test('wanting nothing suppresses, wanting more revives, and wanting less keeps t
   await w.stop()
 })
 
+test('the same needs are not sent again while the master has yet to answer', async () => {
+  const { w, master, turn } = await setUp()
+  await w.settle()
+  master.calls.length = 0
+  await turn((driver) => {
+    for (const count of [2, 2, 2, 1, 1]) driver.want([{ ...worker, count }])
+    driver.suppress()
+    driver.want([{ ...worker, count: 1 }])
+  })
+  const calls = ['REQUEST 2', 'REVIVE *', 'REQUEST 1', 'SUPPRESS', 'REQUEST 1', 'REVIVE *']
+  assert.equal(callsForOffers(master), calls)
+  await w.stop()
+})
+
 test('a role that wants nothing stays suppressed under a new leader', async () => {
   const capabilities = [{ type: 'MULTI_ROLE' as const }]
   const framework = {
