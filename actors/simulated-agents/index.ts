@@ -21,7 +21,8 @@ import { type Script, simulatedAgent } from './agent.ts'
 const STARTS_MAX = 250
 
 interface Args {
-  readonly script: Script
+  /** The agents take them in turn. */
+  readonly scripts: readonly Script[]
   readonly count: number
 }
 
@@ -33,10 +34,10 @@ interface State {
 const behaviour = table<State, typeof detectorToOwner, Args>({
   label: 'simulated agents',
   messages: detectorToOwner,
-  init: ({ count, script }, cx) => ({
+  init: ({ count, scripts }, cx) => ({
     detector: cx.spawn(detector({ owner: cx.self })),
     agents: Array.from({ length: count }, (_, index) =>
-      cx.spawn(simulatedAgent(`${cx.node}-${index}`, script)),
+      cx.spawn(simulatedAgent(`${cx.node}-${index}`, scripts[index % scripts.length]!)),
     ),
   }),
   handlers: {
@@ -57,13 +58,21 @@ const behaviour = table<State, typeof detectorToOwner, Args>({
   },
 })
 
+function resourcesOf(text: string): Script['resources'] {
+  const parsed = parseResources(text)
+  if (!parsed.ok) throw new Error(`resources: ${formatFault(parsed.error)}`)
+  const wire = toWire(resources(parsed.value), 'post')
+  if (!wire.ok) throw new Error(`resources: ${formatFault(wire.error)}`)
+  return wire.value
+}
+
 export default nodeModule({
   name: 'simulated-agents',
   summary: 'Agents that speak the protocol and run nothing, for benchmarks.',
   options: Type.Object({
     count: Type.Integer({ description: 'number of agents', default: 100, minimum: 1 }),
     resources: Type.String({
-      description: 'what each of them has',
+      description: 'what each of them has; they take several sizes, separated by "|", in turn',
       default: 'cpus:24;mem:4096;disk:4096;ports:[31000-32000]',
     }),
     task_ms: Type.Integer({
@@ -94,23 +103,21 @@ export default nodeModule({
   }),
   async children(options, { node, cluster, ports }): Promise<ChildSpec[]> {
     const { count, resources: text, task_ms, registration_backoff_ms, frameworks, tasks } = options
-    const parsed = parseResources(text)
-    if (!parsed.ok) throw new Error(`resources: ${formatFault(parsed.error)}`)
-    const wire = toWire(resources(parsed.value), 'post')
-    if (!wire.ok) throw new Error(`resources: ${formatFault(wire.error)}`)
-    const script: Script = {
-      resources: wire.value,
-      taskMs: task_ms,
-      backoffMs: registration_backoff_ms,
-      ...(frameworks > 0 && { inventory: { frameworks, tasks } }),
-    }
-    const fleet = (count: number) => [
-      child({ id: 'fleet', behaviour, args: { script, count }, restart: 'permanent' }),
-    ]
-    if (!options.own_nodes) return fleet(count)
+    const scripts = text.split('|').map(
+      (size): Script => ({
+        resources: resourcesOf(size),
+        taskMs: task_ms,
+        backoffMs: registration_backoff_ms,
+        ...(frameworks > 0 && { inventory: { frameworks, tasks } }),
+      }),
+    )
+    const fleet = (args: Args) => [child({ id: 'fleet', behaviour, args, restart: 'permanent' })]
+    if (!options.own_nodes) return fleet({ scripts, count })
     // They end with the process. With `onReplaced`, they look for namesakes like any other node.
-    const start = (index: number) =>
-      startNode({ name: `${node}-${index}`, cluster, ports, children: fleet(1), onReplaced() {} })
+    const start = (index: number) => {
+      const children = fleet({ scripts: [scripts[index % scripts.length]!], count: 1 })
+      return startNode({ name: `${node}-${index}`, cluster, ports, children, onReplaced() {} })
+    }
     for (let at = 0; at < count; at += STARTS_MAX) {
       const length = Math.min(STARTS_MAX, count - at)
       await Promise.all(Array.from({ length }, (_, index) => start(at + index)))

@@ -1,5 +1,5 @@
 /** Draws a chart of bars as the text of an SVG file. */
-import { drawPage, margin, text, width } from './svg.ts'
+import { drawNotes, drawPage, letterWidth, linePitch, margin, text, width } from './svg.ts'
 
 export interface BarChart {
   readonly title: string
@@ -28,9 +28,6 @@ const barHeight = 22
 const barPitch = 27
 const firstGroup = 88
 const groupGap = 42
-/** A little more than the average of common fonts. */
-const letterWidth = 9.5
-const linePitch = 23
 
 const style = `
   .reference + text { fill: #59636e }
@@ -67,16 +64,9 @@ export function drawBars({ title, subtitle, groups, notes = [] }: BarChart): str
   }
   const letters = Math.max(subtitle.length, ...groups.map(({ name }) => name.length))
   const wide = Math.max(width, Math.ceil(2 * margin + letters * letterWidth))
-  const wrapped = new RegExp(
-    `\\S.{0,${Math.floor((wide - 2 * margin) / letterWidth) - 1}}(?= |$)`,
-    'g',
-  )
-  for (const note of notes) {
-    for (const [line] of note.matchAll(wrapped)) {
-      lines.push(text(margin, y + 14, 'note', line))
-      y += linePitch
-    }
-    y += 10
-  }
-  return drawPage({ title, subtitle, width: wide, height: y, style }, lines)
+  const below = drawNotes(notes, y, wide)
+  return drawPage({ title, subtitle, width: wide, height: below.bottom, style }, [
+    ...lines,
+    ...below.elements,
+  ])
 }

@@ -10,8 +10,13 @@ export const entitiesModule = installedFile('actors/bench-entities/index')
 
 /** A process to start. It has only numbers, so that no order can make a host run anything else. */
 export type Launch =
-  | { readonly part: 'master'; readonly intervalMs: number }
-  | { readonly part: 'agents'; readonly count: number; readonly taskMs: number }
+  | { readonly part: 'master'; readonly intervalMs?: number | undefined }
+  | {
+      readonly part: 'agents'
+      readonly count: number
+      readonly taskMs: number
+      readonly agentCpus?: readonly number[] | undefined
+    }
   | { readonly part: 'gateway'; readonly port: number }
   | { readonly part: 'publisher'; readonly bytes: number }
   | { readonly part: 'peer' }
@@ -46,6 +51,10 @@ export interface LocalOptions {
 /** The only master has no successor, and must not step down because the load delays it. */
 const leaseMs = 60_000
 
+function resourcesFor(cpus: number): string {
+  return `cpus:${cpus};mem:${cpus * 4096};disk:${cpus * 16_384};ports:[31000-32000]`
+}
+
 export function localHost(processes: Processes, { url, broker, profile }: LocalOptions): BenchHost {
   const running: Array<readonly [Launch['part'], BenchProcess]> = []
   let started = 0
@@ -58,7 +67,7 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
       case 'master':
         return node('master', 'master', {
           'work-dir': processes.directory(),
-          'allocation-interval-ms': launch.intervalMs,
+          ...(launch.intervalMs && { 'allocation-interval-ms': launch.intervalMs }),
           'lease-ms': leaseMs,
         })
       case 'agents':
@@ -66,6 +75,7 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
           count: launch.count,
           'task-ms': launch.taskMs,
           'registration-backoff-ms': 0,
+          ...(launch.agentCpus && { resources: launch.agentCpus.map(resourcesFor).join('|') }),
         })
       case 'gateway':
         return node('gateway', 'gateway', {

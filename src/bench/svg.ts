@@ -6,6 +6,9 @@
 // In pixels of an unscaled image. Text of 17 is still legible when a phone shows it 360 wide.
 export const width = 560
 export const margin = 16
+/** A little more than the average of common fonts. */
+export const letterWidth = 9.5
+export const linePitch = 23
 
 const baseStyle = `
   text { font: 17px -apple-system, "Segoe UI", "Noto Sans", Helvetica, Arial, sans-serif; fill: #1f2328 }
@@ -49,6 +52,26 @@ export function drawPage(
 
 export function text(x: number, y: number, kind: string, content: string): string {
   return `<text class="${kind}" x="${x}" y="${y}">${escaped(content)}</text>`
+}
+
+/** Paragraphs from `top` downwards, wrapped to the width of the page. */
+export function drawNotes(
+  notes: readonly string[],
+  top: number,
+  wide = width,
+): { readonly elements: string[]; readonly bottom: number } {
+  const letters = Math.floor((wide - 2 * margin) / letterWidth)
+  const wrapped = new RegExp(`\\S.{0,${letters - 1}}(?= |$)`, 'g')
+  const elements: string[] = []
+  let y = top
+  for (const note of notes) {
+    for (const [line] of note.matchAll(wrapped)) {
+      elements.push(text(margin, y + 14, 'note', line))
+      y += linePitch
+    }
+    y += 10
+  }
+  return { elements, bottom: y }
 }
 
 function escaped(content: string): string {

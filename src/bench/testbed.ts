@@ -136,7 +136,10 @@ export const agentsPerProcess = 5000
 
 export interface SimulatedCluster {
   readonly agents: number
-  readonly intervalMs: number
+  /** The sizes that the agents take in turn. By default they are all alike. */
+  readonly agentCpus?: readonly number[]
+  /** Default: the master's own default. */
+  readonly intervalMs?: number
   /** How long a task runs; -1: until it is killed. */
   readonly taskMs: number
   /** Where a gateway listens on loopback of this host, if there is one. */
@@ -154,7 +157,7 @@ export interface Registration {
 /** Starts a master and simulated agents. Resolves when all have registered. */
 export async function startCluster(
   testbed: Testbed,
-  { agents, intervalMs, taskMs, httpPort }: SimulatedCluster,
+  { agents, agentCpus, intervalMs, taskMs, httpPort }: SimulatedCluster,
 ): Promise<Registration> {
   const { hosts, nats, progress } = testbed
   const masterBytes = async () =>
@@ -166,7 +169,12 @@ export async function startCluster(
   const starts: Array<Promise<void>> = []
   for (let left = agents; left > 0; left -= agentsPerProcess)
     starts.push(
-      hosts.agents.start({ part: 'agents', count: Math.min(left, agentsPerProcess), taskMs }),
+      hosts.agents.start({
+        part: 'agents',
+        count: Math.min(left, agentsPerProcess),
+        taskMs,
+        agentCpus,
+      }),
     )
   if (httpPort !== undefined) starts.push(hosts.here.start({ part: 'gateway', port: httpPort }))
   await Promise.all([...starts, reach(testbed, 'registering agents', () => seen.added, agents)])

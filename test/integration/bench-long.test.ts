@@ -3,6 +3,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import type { CaseResult } from '../../src/bench/plan.ts'
+import { sum } from '../../src/bench/workload/jobs.ts'
+import type { WorkloadResult } from '../../src/bench/workload/run.ts'
 import { Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -108,6 +110,25 @@ test('tasks finish over HTTP', slow, async () => {
     'tasks --agents 5 --in-flight 10 --transport protobuf --duration 200ms --runs 1 -o json'
   const { results } = await new Bench(line).document()
   checkFigures(results[0], 'agents broker frameworks gateway master')
+})
+
+test('a workload accounts for every task, also after Ctrl-C', slow, async () => {
+  const chart = join(temporaryDirectory('svg'), 'waits.svg')
+  const cluster = '--agents 8 --frameworks 2 --load 400% --slow 1 --think 50ms --idle 1'
+  const bench = new Bench(`workload ${cluster} --warm-up 0 --duration 1h -o json --chart ${chart}`)
+  await bench.says(/measuring: .* [1-9]\d* % busy, [1-9][\d,]* tasks wait/)
+  bench.child.kill('SIGINT')
+  const { cpus, roles, counts, utilisation, cpu }: WorkloadResult = await bench.document(130)
+  assert.is(cpus, 2 * (8 + 16 + 24 + 48))
+  assert.equal(
+    roles.map(({ role }) => role),
+    ['team-1', 'team-2', 'slow'],
+  )
+  const tasks = sum(roles.map((role) => role.tasks))
+  assert.ok(tasks >= counts.tasks_submitted && counts.tasks_started > 0 && utilisation > 0)
+  assert.is(tasks, counts.tasks_started + sum(roles.map((role) => role.not_started)))
+  assert.is(Object.keys(cpu).join(' '), 'agents broker frameworks master')
+  assert.match(readFileSync(chart, 'utf8'), /^<svg .*>8 agents with 192 CPUs.*>not started</s)
 })
 
 test('actors exchange messages and requests between two nodes', slow, async () => {

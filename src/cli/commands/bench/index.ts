@@ -12,6 +12,7 @@ import {
   offersSettings,
   outputSetting,
   tasksSettings,
+  workloadSettings,
 } from './settings.ts'
 
 /** The benchmarks stay out of the bundle, which every other command reads when it starts. */
@@ -58,6 +59,23 @@ const tasks = command({
   shared,
   own: tasksSettings,
   run: lazily((runs) => runs.tasks),
+})
+
+const workload = command({
+  name: 'workload',
+  summary: 'Measure how long tasks wait on a busy, shared cluster.',
+  about:
+    'Frameworks in several roles get jobs of mixed sizes at random times, and run them on simulated agents of four sizes. The master allocates with its default settings. The wait is the time from the submission of a job to TASK_RUNNING; a task that never starts counts with its wait so far. It starts its own broker and processes, and removes them at the end.',
+  examples: [
+    ['meseta bench workload', '200 agents that are 70% busy'],
+    ['meseta bench workload --slow 1 --think 10s', 'beside a slow framework'],
+    ['meseta bench workload --idle 12 --frozen 1', 'beside frameworks that launch nothing'],
+    ['meseta bench workload --load 150%', 'fairness when roles compete'],
+    ['meseta bench workload --chart waits.svg -o json', 'a chart, and figures for scripts'],
+  ],
+  shared: outputSetting,
+  own: workloadSettings,
+  run: lazily((runs) => runs.workload),
 })
 
 const actors = command({
@@ -113,6 +131,6 @@ const worker = command({
 
 export const benchCommand = noun(
   'bench',
-  'Measure offers, tasks, actors, entities or your own framework.',
-  [offers, tasks, actors, entities, framework, worker],
+  'Measure offers, tasks, waits, actors, entities or your framework.',
+  [offers, tasks, workload, actors, entities, framework, worker],
 )

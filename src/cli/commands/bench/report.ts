@@ -47,7 +47,7 @@ export function reportOf(
   return { benchmark: plan.benchmark, version, hosts, results, ...ofSaved, warnings }
 }
 
-type Screen = Pick<Terminal, 'color' | 'columns'>
+export type Screen = Pick<Terminal, 'color' | 'columns'>
 
 /** What a benchmark counts, and where its latency begins and ends. */
 const wording = {
@@ -149,7 +149,7 @@ function cpuText(cpu: Cpu | undefined): string {
   return `${rounded(cpu.microseconds_each)} µs (${percent(cpu.cores)})`
 }
 
-function rounded(value: number): string {
+export function rounded(value: number): string {
   return value >= 1000 ? figure(value) : value.toLocaleString('en', { maximumSignificantDigits: 3 })
 }
 

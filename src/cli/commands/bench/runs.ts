@@ -1,6 +1,5 @@
 /** What the commands of `meseta bench` do. */
-import { accessSync, constants, statSync, writeFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { type CaseResult, type Plan, type RunEvent, runPlan } from '../../../bench/plan.ts'
 import { inRounds, mediansOf } from '../../../bench/repeats.ts'
@@ -10,6 +9,7 @@ import { freePort } from '../../../host/up/occupied.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Invocation, Outcome } from '../../options/command.ts'
 import { readSaved } from './comparison.ts'
+import { checkWritable } from './files.ts'
 import { untilInterrupted } from './interruption.ts'
 import { namesOf } from './names.ts'
 import { runOnCluster } from './on-cluster.ts'
@@ -20,6 +20,7 @@ import type { CommonOptions } from './settings.ts'
 
 export { framework } from './own-framework.ts'
 export { worker } from './worker.ts'
+export { workload } from './workload.ts'
 
 type Common = ConnectionOptions & CommonOptions
 
@@ -78,16 +79,5 @@ async function run(plan: Plan, { options, terminal, sources }: Invocation<Common
       if (options.chart !== '') writeFileSync(options.chart, drawReport(report))
       if (options.save !== '') writeFileSync(options.save, renderJson(report))
     }
-  }
-}
-
-/** Before the run, which may be long. */
-function checkWritable(flag: string, path: string): void {
-  try {
-    const found = statSync(path, { throwIfNoEntry: false })
-    if (found?.isDirectory()) throw new Error('it is a directory')
-    accessSync(found ? path : dirname(resolve(path)), constants.W_OK)
-  } catch (error) {
-    throw usage(`${flag}: cannot write ${path}: ${(error as Error).message}`)
   }
 }

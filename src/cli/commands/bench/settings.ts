@@ -23,6 +23,11 @@ export const outputSetting = {
   }),
 }
 
+const files = {
+  chart: option.text('also write the chart to this SVG file', 'FILE'),
+  save: option.text('also write the result to this JSON file', 'FILE'),
+}
+
 const ofAll = (duration: string, sweep: string) => ({
   duration: time('how long each measurement lasts', duration),
   runs: option.integer('how often each combination is measured; the median run counts', usualRuns, {
@@ -30,8 +35,7 @@ const ofAll = (duration: string, sweep: string) => ({
     maximum: 25,
   }),
   sweep: option.flag(`measure with ${sweep}`),
-  chart: option.text('also write the chart to this SVG file', 'FILE'),
-  save: option.text('also write the result to this JSON file', 'FILE'),
+  ...files,
   compare: option.text('compare with the result in this file, from --save or -o json', 'FILE'),
   on_cluster: option.flag('run the parts as tasks on different hosts of the cluster'),
 })
@@ -74,6 +78,40 @@ export const entitiesSettings = {
   bytes: list('size of a state, up to 65536', '1024'),
   in_flight: list('number of requests that wait for their answer', '256'),
   ...ofAll('10s', `--entities ${sweeps.entities}`),
+}
+
+const more = (description: string) => option.integer(description, 0, { minimum: 0, maximum: 100 })
+
+export const workloadSettings = {
+  agents: option.text('number of simulated agents, up to 50k', 'NUMBER', { default: '200' }),
+  load: option.text('share of the CPUs that the jobs ask for, up to 400%', 'PERCENT', {
+    default: '70%',
+  }),
+  frameworks: option.integer('number of frameworks that answer offers at once', 20, {
+    minimum: 1,
+    maximum: 200,
+  }),
+  roles: option.integer('number of their roles, at most one for each', 5, {
+    minimum: 1,
+    maximum: 200,
+  }),
+  style: Type.Enum(['want', 'mesos'], {
+    description: 'want: they describe their next tasks; mesos: they suppress and revive offers',
+    default: 'want',
+    placeholder: 'want|mesos',
+  }),
+  slow: more('add this many frameworks that think before they answer an offer'),
+  think: time('how long a slow framework keeps each offer', '10s'),
+  idle: more('add this many frameworks that decline every offer'),
+  frozen: more('add this many frameworks that never answer an offer'),
+  warm_up: time('how long jobs arrive before the measurement', '10s'),
+  duration: time('how long the measurement lasts', '30s'),
+  grace: time(
+    'how long tasks may still start after it; default: 10s, plus 3 times --think with --slow',
+    '',
+  ),
+  seed: option.integer('the same seed gives the same jobs', 1, { minimum: 0 }),
+  ...files,
 }
 
 export const frameworkSettings = {
