@@ -297,6 +297,22 @@ export interface FrameworkView extends FrameworkRow {
   readonly constraints: readonly string[]
   readonly amounts: readonly Amount[]
   readonly rows: readonly TaskRow[]
+  /** Its unanswered offers that others may use, and all that it has lost under this leader. */
+  readonly offersLent: number
+  readonly offersTaken: number
+  readonly taken: readonly TakenOffer[]
+}
+
+/** An offer that a slow framework has lost. */
+export interface TakenOffer {
+  readonly from: { readonly id: string; readonly name: string }
+  /** Absent if the login may not see that framework, or if a quota was used up. */
+  readonly by?: TakenOffer['from']
+  readonly agent: string
+  readonly host: string
+  readonly cpus: number
+  readonly mem: number
+  readonly at: number
 }
 
 /** Why a framework is offered agents or not, with the number of agents for each reason. */
@@ -409,6 +425,7 @@ export interface OffersView extends Pagination {
   readonly page: 'offers'
   readonly series: readonly Series[]
   readonly rows: readonly OfferRow[]
+  readonly taken: readonly TakenOffer[]
 }
 
 export interface RoleRow {

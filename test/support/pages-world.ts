@@ -124,6 +124,14 @@ function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): 
       ...(index % 101 === 7 && { deactivated: true }),
     }
   })
+  const taken = agentList.slice(0, 3).map(({ agent_info }, index) => ({
+    agent_id: agent_info.id!,
+    hostname: agent_info.hostname,
+    role: 'eng/web',
+    resources: [scalar('cpus', 4), scalar('mem', 8192)],
+    time: nanoseconds((3 - index) * 20_000),
+    ...(index > 0 && { by: { framework_id: { value: 'f-0' }, name: name + frameworkNames[0] } }),
+  }))
   const frameworks = frameworkNames.map(
     (each, index): FrameworkState => ({
       framework_info: {
@@ -142,6 +150,7 @@ function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): 
         scalar('mem', ofFrameworks[index]!.mem),
       ],
       offered_resources: [],
+      ...(index === 1 && { lending: { offers_lent: 12, offers_taken: 40, taken } }),
     }),
   )
   return {

@@ -17,6 +17,8 @@ export function metricValues({ get_metrics }: Reply<typeof GetMetrics>): MetricV
 
 /** Maximum number of roles with their own series. The others are summed up as `other`. */
 const rolesMax = 200
+/** Maximum number of frameworks with their own series. Those with the highest values get one. */
+const frameworksMax = 200
 
 const liveStates = ['staging', 'starting', 'running', 'killing', 'unreachable']
 const endStates = 'finished failed killed error lost dropped gone gone_by_operator'.split(' ')
@@ -75,6 +77,7 @@ export function clusterFamilies(values: MetricValues): Family[] {
       declined: master('offers_declined'),
       rescinded: master('offers_rescinded'),
     }),
+    ...lendingFamilies(values),
     single(
       'gauge',
       'meseta_preemptions_pending',
@@ -143,6 +146,28 @@ function resourceFamilies(values: MetricValues): Family[] {
       return { name: `meseta_resources_${name}${unit}`, type: 'gauge', help, samples }
     }),
   )
+}
+
+function lendingFamilies(values: MetricValues): Family[] {
+  const total = (name: string, help: string) =>
+    single('counter', `meseta_${name}_total`, help, values.get(`master/${name}`))
+  const losses = [...values].flatMap(([name, value]) => {
+    const [, id] = /^master\/frameworks\/(.+)\/offers_taken$/.exec(name) ?? []
+    return id === undefined ? [] : [[id, value] as const]
+  })
+  losses.sort(([, left], [, right]) => right - left)
+  return [
+    total('offers_lent', 'Offers of slow frameworks whose resources others were allowed to use.'),
+    total('offers_taken', 'Lent offers that were rescinded because others used their resources.'),
+    total('accepts_conflicted', 'Accepts of lent offers whose tasks no longer fitted.'),
+    byLabel(
+      'counter',
+      'meseta_framework_offers_taken_total',
+      'Lent offers that a framework has lost to others.',
+      'framework',
+      Object.fromEntries(losses.slice(0, frameworksMax)),
+    ),
+  ]
 }
 
 function callFamilies(values: MetricValues): Family[] {

@@ -124,7 +124,21 @@ export class FilteredMirror extends Mirror {
           ...framework,
           allocated_resources: [...usedBy(id, contents)],
         })
+    for (const frameworks of [contents.frameworks, contents.completedFrameworks])
+      for (const [id, framework] of frameworks)
+        frameworks.set(id, this.#withSeenLosses(framework, contents))
     return contents
+  }
+
+  /** Hides the taken offers of other teams' roles, and the takers that the login does not see. */
+  #withSeenLosses(framework: FrameworkState, seen: Contents): FrameworkState {
+    const { lending } = framework
+    if (lending === undefined) return framework
+    const isSeen = (id: string) => seen.frameworks.has(id) || seen.completedFrameworks.has(id)
+    const taken = lending.taken
+      .filter(({ role }) => this.#may('use_role', role))
+      .map(({ by, ...offer }) => (by && isSeen(by.framework_id.value) ? { ...offer, by } : offer))
+    return { ...framework, lending: { ...lending, taken } }
   }
 
   /** Equal for equal agents, so that readers can detect changes. */

@@ -5,6 +5,7 @@ import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { type MasterCall, validateMasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { extended } from '../../../src/base/extended.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { refusalOfLogin } from '../../../src/security/acl/index.ts'
@@ -166,7 +167,12 @@ function carryOut(
       })
     case 'GET_OFFERS':
       return list({
-        get_offers: { offers: entries(seenOffers(state.offers.values(), may), offerDocument) },
+        get_offers: {
+          offers: entries(seenOffers(state.offers.values(), may), (offer) =>
+            // The framework's own copy names the role only if it has MULTI_ROLE.
+            extended(offerDocument(offer), { allocation_info: { role: offer.share.role } }),
+          ),
+        },
       })
     case 'GET_OPERATIONS':
       return list({ get_operations: { operations: operationsDocument(state, may) } })

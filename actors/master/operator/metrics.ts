@@ -102,6 +102,7 @@ function metrics(
     ...state.registryWrites.gauges('registrar/state_store_ms'),
     ...agentGauges(state, usage),
     ...frameworkGauges(state),
+    ...offersTaken(state),
     ...taskGauges(usage),
     ...gauges,
   }
@@ -122,6 +123,13 @@ function agentGauges(
     'master/slaves_unreachable': state.registry.unreachable.size,
     'master/slaves_recovered': state.registry.admitted.size - state.agents.size,
   }
+}
+
+function offersTaken({ frameworks }: MasterState): Record<string, number> {
+  const affected = [...frameworks.values()].filter(({ offersTaken }) => offersTaken > 0)
+  return Object.fromEntries(
+    affected.map(({ id, offersTaken }) => [`master/frameworks/${id}/offers_taken`, offersTaken]),
+  )
 }
 
 function frameworkGauges(state: MasterState): Record<string, number> {

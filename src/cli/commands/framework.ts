@@ -24,6 +24,7 @@ import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
 import { runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
+import { lendingFacts } from '../../terminal/lending.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
@@ -103,6 +104,7 @@ const info = clusterCommand({
       ['registered', timestamp(timeMs(framework.registered_time))],
       ['used', amountsText(framework.allocated_resources)],
       ['offered', amountsText(framework.offered_resources)],
+      ...lendingFacts(framework),
       ['tasks', tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-'],
     ])
   },
@@ -113,7 +115,7 @@ const why = clusterCommand({
   operands: '<id>',
   summary: 'Explain why agents are or are not offered to a framework.',
   about:
-    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on.',
+    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. If the framework is slow to answer, it also shows which offers others have taken.',
   examples: [
     ['meseta framework why 3f', 'all agents'],
     ['meseta framework why 3f --agent host7', 'one agent'],
@@ -124,7 +126,8 @@ const why = clusterCommand({
     agent: option.text('only this agent: host name, id, or a prefix of the id', 'AGENT'),
   },
   async run({ client, options, operands, terminal }) {
-    const id = idOf(await findRunningFramework(client, operands[0]!))
+    const row = await findRunningFramework(client, operands[0]!)
+    const id = idOf(row)
     const agent = options.agent === '' ? undefined : await findAgent(client, options.agent)
     const agent_id = agent?.agent_info.id
     const { explain_offers } = await client.master(ExplainOffers, {
@@ -135,6 +138,11 @@ const why = clusterCommand({
     const forPeople = options.output === 'table' || options.output === 'wide'
     if (forPeople && explanations.length > 0) {
       terminal.out(terminal.color.dim(`${summaryOf(explanations)}\n`))
+    }
+    const lending = lendingFacts(row.framework, agent_id?.value)
+    if (forPeople && lending.length > 0) {
+      terminal.out('\n')
+      printFacts(terminal, lending)
     }
   },
 })

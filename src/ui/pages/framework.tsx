@@ -9,12 +9,13 @@ import {
   resourceNames,
   Usage,
 } from '../components.tsx'
-import { duration, percent, plural, sentence, stateLabel } from '../format.ts'
+import { count, duration, percent, plural, sentence, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { Time } from '../times.tsx'
 import type { FrameworkView } from '../view-models.ts'
 import { activeTasks } from './framework-list.tsx'
 import { WhyPanel } from './offer-reasons.tsx'
+import { TakenOffers } from './taken-offers.tsx'
 import { OwnTasks } from './task-list.tsx'
 
 export function FrameworkPage({ view }: { view: FrameworkView }) {
@@ -62,6 +63,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
         <div>
           <h2>Tasks</h2>
           <OwnTasks rows={rows} of="framework" id={id} name={name} />
+          <TakenOffers rows={view.taken} />
         </div>
         <aside class="side">
           <Facts
@@ -79,6 +81,8 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
                 (each) =>
                   [resourceNames[each.name], !isOver && <Usage key="of" of={each} />] as const,
               ),
+              ['Offers lent', !isOver && view.offersLent > 0 && count(view.offersLent)],
+              ['Offers taken', view.offersTaken > 0 && count(view.offersTaken)],
               ['Constraints', constraints.join('; ')],
               ['Failover time', duration(view.failoverSeconds * 1000)],
             ]}

@@ -6,6 +6,7 @@ import { href } from '../location.ts'
 import { may } from '../permissions.ts'
 import { agentColumn, type Column, Facets, Filter, Table, TableFooter } from '../table.tsx'
 import type { OfferRow, OffersView } from '../view-models.ts'
+import { TakenOffers } from './taken-offers.tsx'
 
 const columns: readonly Column<OfferRow>[] = [
   {
@@ -63,6 +64,7 @@ export function OffersPage({ view, location }: PageProps<OffersView>) {
         command="meseta offer ls"
         rows={view.rows}
       />
+      <TakenOffers rows={view.taken} />
     </>
   )
 }

@@ -54,6 +54,25 @@ test('hidden frameworks and tasks appear neither in lists nor in sums', async ()
   assert.is((await seenBy('ops').read()).tasks.size, 2)
 })
 
+test('a taken offer names its taker only to those who see that framework', async () => {
+  const { whole, seenBy } = scene()
+  const offer = {
+    agent_id: { value: 'A' },
+    hostname: 'a',
+    role: 'lab',
+    resources: [],
+    time: { nanoseconds: 1 },
+  }
+  const taken = [{ ...offer, by: { framework_id: { value: 'F-root' }, name: 'root' } }]
+  const lending = { offers_lent: 0, offers_taken: 1, taken }
+  whole.contents.frameworks.set('F-web', { ...framework('web'), lending })
+  const takenIn = async (mirror: Mirror) =>
+    (await mirror.read()).frameworks.get('F-web')?.lending?.taken
+  assert.equal(await takenIn(seenBy('ops')), taken)
+  assert.equal(await takenIn(seenBy('web')), [offer])
+  assert.equal(await takenIn(new FilteredMirror(whole, (_, role) => role !== 'lab')), [])
+})
+
 test('reservations for hidden roles appear neither in lists nor in events', async () => {
   const all = new Contents()
   const cpus = (role: string) => ({

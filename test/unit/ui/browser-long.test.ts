@@ -117,6 +117,17 @@ if (chromium === undefined) {
     },
   )
 
+  test('taken offers lead to their holder, their taker and their agent', slow, async () => {
+    const { page } = await open(at('/'))
+    for (const address of ['/offers', '/frameworks/f-1']) {
+      await go(page, address)
+      const newest = page.getByRole('table', { name: 'Offers taken' }).locator('tbody tr').first()
+      const links = await newest.getByRole('link').all()
+      const targets = await Promise.all(links.map((link) => link.getAttribute('href')))
+      assert.equal(targets, ['#/frameworks/f-1', '#/frameworks/f-0', '#/agents/a-2'])
+    }
+  })
+
   test('the tasks of an agent or framework stay clear of the side column', slow, async () => {
     const { page } = await open(at('/'))
     for (const address of ['/agents/a-1', '/frameworks/f-1']) {

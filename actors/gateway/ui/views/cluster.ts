@@ -22,12 +22,14 @@ import { clusterSums, frameworkName, rounded, sumsOf } from '../rows.ts'
 import { downsample } from './overview.ts'
 import { shareChart } from './shares.ts'
 import type { Page } from './sources.ts'
+import { takenOffers } from './taken-offers.ts'
 
 const offerRates = {
   Made: 'master/offers_made',
   Accepted: 'master/calls/accept',
   Declined: 'master/offers_declined',
   Rescinded: 'master/offers_rescinded',
+  Taken: 'master/offers_taken',
 }
 
 export async function offersView(page: Page): Promise<OffersView> {
@@ -54,6 +56,11 @@ export async function offersView(page: Page): Promise<OffersView> {
     ...part,
     facets: [facetOf('framework', 'Framework', frameworks, (id) => frameworkName(id, contents))],
     series: seesMetrics(context) ? Object.entries(offerRates).map(series) : [],
+    taken: takenOffers(
+      [...contents.frameworks].flatMap(([id, each]) =>
+        framework === '' || framework === id ? each : [],
+      ),
+    ),
     rows: offers.slice(part.from, part.from + part.size).map((offer) => {
       const { cpus, mem, disk } = sumsOf(offer.resources)
       const info = contents.frameworks.get(offer.framework_id.value)?.framework_info
@@ -62,7 +69,7 @@ export async function offersView(page: Page): Promise<OffersView> {
         id: offer.id.value,
         framework: offer.framework_id.value,
         frameworkName: frameworkName(offer.framework_id.value, contents),
-        role: offer.allocation_info?.role ?? offer.resources?.[0]?.allocation_info?.role ?? '*',
+        role: offer.allocation_info?.role ?? info?.role ?? '*',
         agent: offer.agent_id.value,
         host: offer.hostname,
         cpus: rounded(cpus),

@@ -9,6 +9,7 @@ import { byText, textFilter } from '../pagination.ts'
 import { mayInterfere } from '../permissions.ts'
 import { amountsOf, clusterSums, frameworkRow, frameworkSums, sumsOf } from '../rows.ts'
 import type { Page } from './sources.ts'
+import { takenOffers } from './taken-offers.ts'
 import { latestTasks } from './tasks.ts'
 
 /** Use the search to find more. */
@@ -49,7 +50,7 @@ export function frameworkView({ path, contents, context }: Page): FrameworkView 
       text: `The master has no registered or ended framework ${wanted}.`,
     }
   }
-  const { framework_info: info, offered_resources, offer_constraints } = framework
+  const { framework_info: info, offered_resources, offer_constraints, lending } = framework
   const { total } = clusterSums(contents)
   const row = frameworkRow(framework, contents, total, active === undefined)
   return {
@@ -69,6 +70,9 @@ export function frameworkView({ path, contents, context }: Page): FrameworkView 
     ),
     amounts: amountsOf(total, frameworkSums(framework), sumsOf(offered_resources)),
     rows: latestTasks(contents, ({ framework: id }) => id === row.id, tasksShown),
+    offersLent: lending?.offers_lent ?? 0,
+    offersTaken: lending?.offers_taken ?? 0,
+    taken: takenOffers([framework]),
     ...defined({
       host: info.hostname || undefined,
       principal: info.principal,
