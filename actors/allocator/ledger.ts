@@ -156,7 +156,7 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
  */
 function difference(more: Bundle, less: Bundle): Float64Array {
   if (less === EMPTY) return more.millis
-  const result = more.millis.slice()
-  for (let i = 0; i < less.millis.length; i++) result[i]! -= less.millis[i]!
+  const result = new Float64Array(more.millis.length)
+  for (let i = 0; i < result.length; i++) result[i] = more.millis[i]! - (less.millis[i] ?? 0)
   return result
 }

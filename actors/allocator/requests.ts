@@ -104,15 +104,20 @@ function cut(
     wanted[names.number(resource.name)]! -= quantityMillis(resource)
   }
   let isCut = false
-  const parts = bundle.resources.flatMap((resource) => {
-    if (whole.has(resource)) return [resource]
+  const parts: Resource[] = []
+  for (const resource of bundle.resources) {
+    if (whole.has(resource)) {
+      parts.push(resource)
+      continue
+    }
     const isDivided = isPlain(resource) && resource.disk === undefined
-    const has = quantityMillis(resource)
-    const part = isDivided ? Math.min(has, wanted[names.number(resource.name)] ?? 0) : 0
-    if (isDivided && part === has) return [resource]
-    isCut = true
-    return part > 0 ? [withScalar(resource, fromMillis(part))] : []
-  })
+    const part = isDivided ? (wanted[names.number(resource.name)] ?? 0) : 0
+    if (isDivided && part >= quantityMillis(resource)) parts.push(resource)
+    else {
+      isCut = true
+      if (part > 0) parts.push(withScalar(resource, fromMillis(part)))
+    }
+  }
   return isCut ? bundleOf(merge(parts), names) : bundle
 }
 
@@ -149,16 +154,20 @@ export function clearOffered(cluster: Cluster, client: Client, agent: Agent): vo
 function changeOffered(requests: Requests, agent: Agent, change: Float64Array, sign: 1 | -1): void {
   const { needs, left, offered } = requests
   const before = offered.get(agent)
-  for (const [index, tasks] of before?.tasks.entries() ?? []) left[index]! += tasks
-  const length = Math.max(change.length, before?.millis.length ?? 0)
-  const millis = Float64Array.from({ length }, (_, i) =>
-    Math.max(0, (before?.millis[i] ?? 0) + sign * (change[i] ?? 0)),
-  )
-  if (millis.every((amount) => amount === 0)) {
+  before?.tasks.forEach((tasks, index) => {
+    left[index]! += tasks
+  })
+  const millis = new Float64Array(Math.max(change.length, before?.millis.length ?? 0))
+  let total = 0
+  for (let i = 0; i < millis.length; i++) {
+    millis[i] = Math.max(0, (before?.millis[i] ?? 0) + sign * (change[i] ?? 0))
+    total += millis[i]!
+  }
+  if (total === 0) {
     offered.delete(agent)
     return
   }
-  const rest = millis.slice()
+  const rest = new Float64Array(millis)
   const tasks = needs.map((need, index) => {
     if (need.amounts.length === 0 || !admits(need, agent)) return 0
     const count = need.amounts.reduce(

@@ -5,6 +5,7 @@ import { ResourceNames } from './bundle.ts'
 import { type Cluster, newCluster } from './cluster.ts'
 import type { Timings } from './metrics.ts'
 import type { Agent, Settings } from './model.ts'
+import { FIRST_PORTION } from './portions.ts'
 import type { Run, Stage } from './run.ts'
 
 export interface AllocatorArgs {
@@ -41,6 +42,8 @@ export interface AllocatorState {
   queuedMs: number | undefined
   /** The next run also serves idle clients. */
   isGeneral: boolean
+  /** The size of the next run's portion: see portions.ts. */
+  portion: number
   /** A run is planned for the waiting clients that quotas may have held back. */
   isQuotaRunPlanned: boolean
   /** The next run is the periodic one over all agents. */
@@ -60,6 +63,12 @@ export interface RunUnderWay {
   readonly stages: Stage[]
   /** Number of agents that this stage has processed. */
   done: number
+  /** Each stage ends after this many offers. */
+  readonly portion: number
+  /** Number of offers that this stage has made. */
+  offered: number
+  /** Whether a stage has left out agents because its portion was full. */
+  isPartial: boolean
   /** Working time so far. */
   ms: number
   /** The value of `ms` when the master last got shares. */
@@ -81,6 +90,7 @@ export function newState(
     candidates: new Set(),
     queuedMs: undefined,
     isGeneral: false,
+    portion: FIRST_PORTION,
     isQuotaRunPlanned: false,
     intervalDue: false,
     dueMs: cx.monotonic(),

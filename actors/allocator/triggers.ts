@@ -13,6 +13,7 @@ import { drawNext } from './draw.ts'
 import { reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
+import { FIRST_PORTION, offersMax, PORTION_GROWTH, PORTION_PAUSE_MS } from './portions.ts'
 import { advanceRound } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
 import { grantRooms } from './preemption/rooms.ts'
@@ -108,11 +109,24 @@ export function beginRun(state: AllocatorState, cx: Context): void {
     grantRooms(cluster, cluster.preemption, beganMs, run.grant.bind(run))
   const { agents, shuffled } = orderOf(cluster, candidates)
   const stages = run.stages(candidates === 'all')
-  state.current = { run, agents, shuffled, stages, done: 0, ms: 0, sentMs: 0, ofInterval }
+  state.current = {
+    run,
+    agents,
+    shuffled,
+    stages,
+    done: 0,
+    portion: offersMax(cluster, run, state.portion),
+    offered: 0,
+    isPartial: false,
+    ms: 0,
+    sentMs: 0,
+    ofInterval,
+  }
   state.timings.latency.add(beganMs - queuedMs)
   state.candidates = new Set()
   state.queuedMs = undefined
   state.isGeneral = false
+  state.portion = FIRST_PORTION
   state.intervalDue = false
   runSlice(state, beganMs, cx)
 }
@@ -163,12 +177,19 @@ function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolea
     while (current.done < agents.length) {
       // The order is drawn step by step, because a run for waiting clients usually ends early.
       if (current.done < shuffled) drawNext(agents, current.done, shuffled, cx.random)
+      const { made } = run
       if (!stage.serve(agents[current.done++]!)) continue
       if (stage.isComplete?.()) break
+      current.offered += run.made - made
+      if (current.offered >= current.portion) {
+        current.isPartial = true
+        break
+      }
       if (++walked % AGENTS_PER_LOOK > 0) continue
       if (run.made >= SHARES_PER_SLICE || cx.monotonic() >= deadlineMs) return false
     }
     current.done = 0
+    current.offered = 0
   }
   return true
 }
@@ -182,6 +203,13 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
   if (ofInterval) {
     awaitInterval(state, cx)
     startReview(state, cx)
+  }
+  if (current.isPartial) {
+    cx.after('next portion', PORTION_PAUSE_MS, () => {
+      if (state.cluster.waiting.size === 0) return
+      state.portion = PORTION_GROWTH * current.portion
+      serveWaiting(state, cx)
+    })
   }
   if (state.queuedMs !== undefined) cx.send(cx.self, RunAllocation, {})
 }
