@@ -274,6 +274,11 @@ export class NatsClient extends ProtocolHandler {
 
   // ---- called by the library
 
+  /** The library would allocate memory outside the heap for each line. `Buffer` takes it from a pool. */
+  override sendCommand(line: string | Uint8Array, ...payloads: Uint8Array[]): void {
+    super.sendCommand(typeof line === 'string' ? Buffer.from(line) : line, ...payloads)
+  }
+
   /** After each login, which may have another inbox than the last one. */
   override sendSubscriptions(): void {
     for (const subscription of this.subscriptions.all()) {
