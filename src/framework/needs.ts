@@ -56,10 +56,9 @@ export function demandOf(need: Need): Demand {
   const { cpus, mem, disk = 0, gpus = 0, ports = 0, volumes = [], publish = [] } = need
   const { revocable = false, on = {}, notOn = {}, agentId, together, role } = need
   const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable]
-  const hosts = publish.map(({ host }) => host).filter((host) => host !== undefined)
   const ids = volumes.map(({ id }) => id)
   return {
-    kind: JSON.stringify([amounts, hosts, ids, on, notOn, agentId, together, role]),
+    kind: JSON.stringify([amounts, hostPortsOf(need), ids, on, notOn, agentId, together, role]),
     count: need.count ?? Number.POSITIVE_INFINITY,
   }
 }
@@ -96,22 +95,27 @@ export function documentOf(need: Need): Document {
 
 function resourcesOf(need: Need): Resource[] {
   const { cpus, mem, disk = 0, gpus = 0, ports = 0, revocable, volumes = [], publish = [] } = need
-  const hosts = publish.flatMap(({ host }) => host ?? [])
+  const resources: Resource[] = []
+  for (const [name, value] of Object.entries({ cpus, mem, disk, gpus })) {
+    if (value > 0)
+      resources.push(revocable ? { ...scalar(name, value), revocable: {} } : scalar(name, value))
+  }
+  const hosts = hostPortsOf(need)
   const any = ports + publish.length - hosts.length
-  const amounts = Object.entries({ cpus, mem, disk, gpus }).filter(([, value]) => value > 0)
-  return [
-    ...amounts.map(([name, value]) => ({
-      ...scalar(name, value),
-      ...(revocable && { revocable: {} }),
-    })),
-    ...(any > 0 ? [scalar('ports', any)] : []),
-    ...hosts.map((port) => ({
+  if (any > 0) resources.push(scalar('ports', any))
+  for (const port of hosts)
+    resources.push({
       name: 'ports',
-      type: 'RANGES' as const,
+      type: 'RANGES',
       ranges: { range: [{ begin: port, end: port }] },
-    })),
-    ...volumes.map(({ id }) => ({ ...scalar('disk', 0), disk: { persistence: { id } } })),
-  ]
+    })
+  for (const { id } of volumes)
+    resources.push({ ...scalar('disk', 0), disk: { persistence: { id } } })
+  return resources
+}
+
+function hostPortsOf({ publish = [] }: Need): number[] {
+  return publish.map(({ host }) => host ?? undefined).filter((host) => host !== undefined)
 }
 
 function scalar(name: string, value: number) {

@@ -27,7 +27,8 @@ export function requestResources(
   const requests = given.some(isOpenEnded) ? [] : given
   const problem = requestsProblem(framework.roles, requests)
   if (problem !== undefined) return answer(invalid(`request.${problem}`))
-  const body = defined({ framework_id: framework.id, requests, dry_run, waiting })
+  // Frozen, so that the requests are not copied. The master does not keep them.
+  const body = Object.freeze(defined({ framework_id: framework.id, requests, dry_run, waiting }))
   cx.ask(state.allocator, RequestResources, body, {}, (outcome) => {
     if (!outcome.ok) return answer(fail('INTERNAL', { reason: outcome.error.message }))
     const { unsatisfiable } = outcome.value
