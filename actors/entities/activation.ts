@@ -14,6 +14,7 @@ import {
 } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import type { AskError, Pid, ReplyTo } from '../../src/runtime/index.ts'
+import { keepFailing, type Slots, wantedRuns } from './attempts.ts'
 import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
@@ -28,6 +29,7 @@ import { type Attempt, type Identity, sum } from './receipts.ts'
 import { dueName, ENTITY_PREFIX, encodeStored, messageIdOf, nameOf } from './record.ts'
 import type { Commit, Loaded, Storage } from './storage.ts'
 import { type InvocationEvent, ITEMS_MAX, type Turn } from './turn.ts'
+import type { Command } from './xstate/exchange.ts'
 
 /** Timers further ahead are found again by a sweep. */
 export const HORIZON_MS = 5_000
@@ -53,6 +55,7 @@ export interface Home extends Opener {
   /** By the name of their entity. */
   readonly mailboxes: Map<string, Mailbox>
   readonly storage: Storage
+  readonly slots: Slots
   readonly answers: AnswerBudget
   readonly placement: Placement
   /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
@@ -84,6 +87,8 @@ export class Activation {
   #change: Change | undefined
   #isCommitting = false
   #invocations: Invocations | undefined
+  /** What the turns of the last commit have done to invocations. */
+  #commands: Command[] = []
   #isArmed = false
   #isDropped = false
 
@@ -286,6 +291,11 @@ export class Activation {
     if (message === INSPECT)
       return encodeData({ ok: true, value: inspect(instance, this.#deliveries, cx.node) })
     if (message === RETRY) mailboxes.get(this.name)?.retrySoon()
+    if (message === RETRY && instance.record.failing && !instance.problem) {
+      delete instance.record.failing
+      this.#open().isWrite = true
+      this.#invocations?.retryNow()
+    }
     if (message === REMOVE && crashes.setAside.has(this.name))
       this.#open().effects.push(() => crashes.forget(this.name))
     return this.#run(`${caller} ${number}`, message, (change) => instance.serve(attempt, change))
@@ -334,8 +344,9 @@ export class Activation {
   }
 
   #hear(instance: Instance, heard: InvocationEvent): void {
-    if (!this.#run(heard.run, heard.event.type, (change) => instance.hear(heard, change)))
-      this.#invocations?.fail(heard.run, this.#home.cx.now())
+    this.#run(heard.run, heard.event.type, (change) =>
+      instance.hear(heard, change, this.#invocations!),
+    )
   }
 
   #taken({ answers, mail, sent, toInvocations }: Turn, { effects }: Change): void {
@@ -350,7 +361,7 @@ export class Activation {
     for (const [to] of mail) effects.push(() => home.mailStored(to))
     for (const [to, message, body] of sent)
       effects.push(() => this.#guard(() => home.cx.send(to, message, decodeData(body))))
-    for (const event of toInvocations) effects.push(() => this.#invocations?.send(event))
+    for (const command of toInvocations) effects.push(() => this.#commands.push(command))
   }
 
   #guard(run: () => void): void {
@@ -404,8 +415,8 @@ export class Activation {
         this.#isCommitting = false
         if (this.#isDropped) return
         if (this.#change !== undefined) this.#offer()
-        this.#invoke(instance, record)
         for (const effect of change.effects) effect()
+        this.#invoke(instance, record)
         this.#pump()
         this.#settle(instance, change)
       },
@@ -416,7 +427,7 @@ export class Activation {
     receipts.expire(this.#home.cx.now(), change)
     // An entity with invocations is always due, so that a node resumes them after any failure.
     const times = [
-      ...record.running.map(() => 0),
+      ...wantedRuns(record).map(() => 0),
       ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
     ]
     const dueMs = Math.ceil(Math.min(receipts.dueMs ?? Number.POSITIVE_INFINITY, ...times))
@@ -435,19 +446,27 @@ export class Activation {
   }
 
   #invoke(instance: Instance, record: Instance['record']): void {
-    const { cx, crashes } = this.#home
-    const wanted = instance.problem || !this.#home.owns(this.address) ? [] : record.running
-    if (wanted.length > 0)
-      this.#invocations ??= new Invocations((heard) => {
+    if (!this.#invocations?.size && this.#commands.length + record.running.length === 0) return
+    const { cx, crashes, slots } = this.#home
+    const commands = this.#commands.splice(0)
+    if (instance.problem || !this.#home.owns(this.address)) return void this.abortInvocations()
+    const guard = (run: string, code: () => void) =>
+      this.#guard(() => crashes.during(this.name, run, 'an invoked actor', code))
+    this.#invocations ??= new Invocations({
+      cx,
+      slots,
+      guard,
+      entity: this.name,
+      restore: (committed) => instance.restore(committed),
+      hear: (heard) => {
         if (this.#isDropped) return
         if (this.#queue.length < QUEUE_MAX) this.#queue.push(heard)
-        else this.#invocations?.fail(heard.run, cx.now())
+        else
+          keepFailing(instance.record, this.#invocations?.fail(heard.run, 'too many events wait'))
         crashes.outside(() => cx.after(`heard ${this.name}`, 0, () => this.#pump()))
-      })
-    if (this.#invocations === undefined) return
-    const keep = () =>
-      this.#invocations?.keep(wanted, cx.now(), (run) => instance.invocation(record, run))
-    this.#guard(() => crashes.during(this.name, wanted.at(-1) ?? '', 'an invoked actor', keep))
+      },
+    })
+    guard(record.running.at(-1) ?? '', () => this.#invocations?.follow(record, commands))
   }
 
   #settle(instance: Instance, change: Change): void {

@@ -3,7 +3,7 @@ import { AskEntity, type EntityAddress, INSPECT, TIMEOUT_MS_MAX } from '../../pr
 import { advice, type Details } from '../../protocol/errors.ts'
 import type { Message } from '../../protocol/message.ts'
 import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
-import { decodeData, encodeData } from './data.ts'
+import { decodeData, encodeBody } from './data.ts'
 import type { EntityRequestOptions } from './definition.ts'
 import type { Inspection } from './inspection.ts'
 import { type Declarations, type Stamp, stampOf } from './messages.ts'
@@ -85,7 +85,7 @@ export class Caller {
   ): Promise<never> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
-      const encoded = encodeData(body)
+      const encoded = encodeBody(body)
       const refusal = this.#closed ?? problemOf(to, message, body, encoded, key, timeoutMs)
       if (refusal !== undefined) throw errorOf(refusal)
       if (this.#pending >= PENDING_MAX)

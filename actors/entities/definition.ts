@@ -120,12 +120,22 @@ type SnapshotOf<Machine extends MachineLike> = Machine extends AnyStateMachine
 type ContextOf<Machine extends MachineLike> =
   SnapshotOf<Machine> extends { readonly context: infer Context } ? Context : never
 
+/** For one promise, callback or observable of a machine. Without them, there is no limit. */
+export interface InvokeLimits {
+  /** It is given up after this many failures that the machine has not handled. */
+  readonly attemptsMax?: number
+  /** Each node runs at most this many at once. */
+  readonly runningMax?: number
+}
+
 export interface MachineEntityOptions<Machine extends MachineLike, Ms extends readonly Message[]>
   extends CommonOptions<Ms> {
   /** Its input is an `EntityInput`. A message is the event `{ type, body, from }`. */
   readonly machine: Machine
   /** The answer to a request that the turn has neither answered nor held. */
   readonly answer?: (snapshot: SnapshotOf<Machine>, message: Ms[number]['name']) => unknown
+  /** By a name from `setup({ actors })`, or by the `id` of an `invoke`. */
+  readonly invokes?: Readonly<Record<string, InvokeLimits>>
   /** For messages that the machine does not see. They get the `state` of its context, or else all of that. */
   readonly handlers?: Partial<
     EntityHandlers<

@@ -6,11 +6,12 @@
  * - One whose turn throws is tried again, and later ones pass it.
  * - One that the state does not accept, or that has no attempts left, goes to the list of given-up messages.
  */
+
+import { backoffMs } from './attempts.ts'
 import { type Change, EXCESS } from './change.ts'
 import { decodeData } from './data.ts'
 import { encodeGivenUp, givenUpName } from './given-up.ts'
 import type { Instance } from './instance.ts'
-import { backoffMs } from './invocations.ts'
 import type { Hold, Mailbox } from './mailbox.ts'
 import { fitMessage, type MessageEvent, reasonOf, type StampedMessage } from './messages.ts'
 import { type Deferred, nameOf, type Timer } from './record.ts'

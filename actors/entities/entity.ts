@@ -10,10 +10,10 @@ import type {
   MachineState,
   TableEntityOptions,
 } from './definition.ts'
-import { type Handler, MachineLogic } from './machine.ts'
+import { Losses } from './losses.ts'
+import { type Handler, MachineLogic, machineProblem } from './machine.ts'
 import { migrationsProblem } from './messages.ts'
-import { stateWithTwins } from './stored-invokes.ts'
-import { type Hosted, type Logic, requireNoPromise } from './turn.ts'
+import { type Hosted, type Logic, requireNoPromise, type Turn } from './turn.ts'
 
 const DAY_MS = 86_400_000
 const checkAddress = checker('address', EntityAddress)
@@ -52,12 +52,9 @@ export function entity(given: object): EntityType {
   let logic: Logic
   if (typeof options.machine?.getInitialSnapshot === 'function') {
     const machine = options.machine as AnyStateMachine
-    const state = machine.root && stateWithTwins(machine.root)
-    if (state)
-      throw refuse(
-        `give each invoke of the state ${state} an id, because only their order tells them apart`,
-      )
-    logic = new MachineLogic(machine, handlers, options.answer)
+    const unfit = machineProblem(machine, options.invokes)
+    if (unfit !== undefined) throw refuse(unfit)
+    logic = new MachineLogic(machine, handlers, options.answer, options.invokes)
   } else if (options.machine === undefined && typeof options.init === 'function') {
     const unhandled = messages.find(({ name }) => !handlers.has(name))
     if (unhandled !== undefined) throw refuse(`${unhandled.name} has no handler`)
@@ -81,18 +78,23 @@ function tableLogic(
   init: NonNullable<Options['init']>,
   handlers: ReadonlyMap<string, Handler>,
 ): Logic {
+  const losses = new Losses()
+  const store = (turn: Turn, state: unknown) => {
+    turn.snapshot = encodeData(state)
+    if (losses.isSearchDue()) losses.search(turn.cx, state)
+  }
   return {
     create(turn) {
       const state = requireNoPromise(init(turn.self.id, turn.cx))
       if (typeof state !== 'object' || state === null)
         throw new TypeError('init must return an object, which the handlers change in place')
-      turn.snapshot = encodeData(state)
+      store(turn, state)
     },
     take(turn, { type, body }) {
       const state = decodeData(turn.snapshot!, turn.cx)
       requireNoPromise(handlers.get(type)?.(state, body, turn.cx))
       if (turn.raised.length > 0) throw new TypeError('cx.raise needs a machine')
-      turn.snapshot = encodeData(state)
+      store(turn, state)
       return 'accepted'
     },
     adopt(turn) {

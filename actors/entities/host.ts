@@ -21,6 +21,7 @@ import {
   table,
 } from '../../src/runtime/index.ts'
 import { Activation, type Request } from './activation.ts'
+import { Slots } from './attempts.ts'
 import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Caller } from './caller.ts'
 import { Crashes } from './crashes.ts'
@@ -64,6 +65,7 @@ class EntityHost implements Swept {
   readonly answers: AnswerBudget
   readonly placement: Placement
   readonly caller: Caller
+  readonly slots = new Slots()
   readonly crashes: Crashes
   readonly troubles: Troubles
   readonly mailboxes = new Map<string, Mailbox>()

@@ -18,6 +18,7 @@ export type {
   EntityRequestOptions,
   EntityType,
   HeldRequest,
+  InvokeLimits,
   MachineEntityOptions,
   MachineState,
   TableEntityOptions,

@@ -7,6 +7,8 @@ import { messageIdOf } from './record.ts'
 
 /** Fewer failures than these may well pass by themselves. */
 const FAILURES_MIN = 3
+/** An invocation that has not failed for twice the longest pause is running again. */
+const RECOVERED_MS = 600_000
 
 /** What `INSPECT` answers. */
 export interface Inspection {
@@ -24,6 +26,13 @@ export interface Inspection {
     readonly error?: string
   }>
   readonly invocations: number
+  /** Those among them that have failed, if any. */
+  readonly failing_invocations?: ReadonlyArray<{
+    readonly id: string
+    readonly failures: number
+    readonly error: string
+    readonly is_given_up: boolean
+  }>
   readonly deferred: readonly string[]
 }
 
@@ -40,7 +49,7 @@ export function inspect(instance: Instance, { misfits }: Deliveries, node: strin
   return {
     node,
     version: record.version,
-    state,
+    ...(state !== undefined && { state }),
     ...(problem && { problem: problem.message }),
     ...(problem?.code === 'ENTITY_SET_ASIDE' && { is_set_aside: true }),
     timers: record.timers.flatMap(({ id, at_ms, event, failures, error: thrown }) => {
@@ -49,12 +58,18 @@ export function inspect(instance: Instance, { misfits }: Deliveries, node: strin
       return { id, at_ms, ...(failures && { failures }), ...(error && { error }) }
     }),
     invocations: record.running.length,
+    ...(record.failing && {
+      failing_invocations: record.failing.map(({ run, failed_ms, ...shown }) => shown),
+    }),
     deferred: record.deferred.map(({ type }) => type),
   }
 }
 
 /** What is stuck in the record of an entity. */
-export function troublesOf({ record, problem }: Instance, { misfits }: Deliveries): Trouble[] {
+export function troublesOf(
+  { record, problem, nowMs }: Instance,
+  { misfits }: Deliveries,
+): Trouble[] {
   if (problem?.code === 'ENTITY_UNREADABLE')
     return [{ kind: 'unreadable', reason: (problem.details as { reason: string }).reason }]
   if (problem !== undefined) return []
@@ -69,6 +84,11 @@ export function troublesOf({ record, problem }: Instance, { misfits }: Deliverie
       reason,
       ...(isMessage(timer) && { message: messageIdOf(timer) }),
     })
+  }
+  for (const { id, failures, failed_ms, error, is_given_up } of record.failing ?? []) {
+    const reason = `${id} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`
+    if (is_given_up || (failures >= FAILURES_MIN && nowMs < failed_ms + RECOVERED_MS))
+      troubles.push({ kind: 'failing', reason })
   }
   for (const deferred of record.deferred) {
     const misfit = misfits.get(deferred.event)?.misfit

@@ -2,16 +2,17 @@
  * An entity in memory: its record, and the turns that change it. Nothing here waits or touches the world. Each
  * turn adds to a `Change`, whose effects happen once it is committed.
  */
-import { crc32 } from 'node:zlib'
 import { DISCARD, type EntityAddress, REMOVE, RETRY } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import { defined } from '../../src/base/defined.ts'
 import type { AskError } from '../../src/runtime/index.ts'
+import { keepFailing } from './attempts.ts'
 import { type Change, EXCESS } from './change.ts'
-import { decodeData, encodeData } from './data.ts'
+import { checksumOf, decodeData, encodeData, UnstorableError } from './data.ts'
 import type { HeldRequest } from './definition.ts'
 import { revealsCreation } from './first-turn.ts'
-import type { Invocation, MachineLogic } from './machine.ts'
+import type { Invocations } from './invocations.ts'
+import type { MachineLogic } from './machine.ts'
 import { fitMessage, type MessageEvent, Refusal, reasonOf } from './messages.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from './receipts.ts'
 import {
@@ -33,6 +34,7 @@ import {
   type Surroundings,
   Turn,
 } from './turn.ts'
+import type { Tree } from './xstate/tree.ts'
 
 /** A migration may put a state over its limit by this factor, so that the entity can still shrink. */
 const MIGRATION_SLACK = 1.5
@@ -105,6 +107,7 @@ export class Instance {
         `its migrated state has ${bytesOf(turn)} bytes, of at most ${STATE_BYTES_MAX}`,
       )
     const { snapshot, timers, running } = turn
+    if (record.version < version) delete record.failing
     Object.assign(record, { version, snapshot, timers, running })
   }
 
@@ -209,18 +212,29 @@ export class Instance {
     return this.attempt(timer.id, change, (turn) => this.#machine.fire(turn, timer))
   }
 
-  /** Returns false if the turn has thrown. */
-  hear(heard: InvocationEvent, change: Change): boolean {
-    if (!this.record.running.includes(heard.run)) return true
-    const error = this.attempt(heard.event.type, change, (turn) => this.#machine.hear(turn, heard))
-    return error === undefined
+  /** Takes the event of an invocation. If that turn throws, the invocation fails. */
+  hear(heard: InvocationEvent, change: Change, invocations: Invocations): void {
+    const { record } = this
+    if (!record.running.includes(heard.run)) return void invocations.noteDropped(heard)
+    try {
+      const turn = this.begin()
+      this.#machine.hear(turn, heard)
+      this.#finish(turn, change)
+    } catch (error) {
+      this.#failureOf(error, heard.event.type)
+      const isUnstorable = error instanceof UnstorableError || error instanceof LimitError
+      const failed = invocations.fail(heard.run, reasonOf(error), heard.isResult && isUnstorable)
+      keepFailing(record, failed)
+      change.allow(EXCESS.background)
+      change.isWrite = true
+    }
   }
 
-  /** @param record as it was committed */
-  invocation(record: EntityRecord, run: string): Invocation {
+  /** Its machine, only for reading. @param record as it was committed */
+  restore(record: EntityRecord): Tree {
     const turn = new Turn(this.#address, record, this.#around)
     turn.isOver = true
-    return this.#machine.invocation(turn, run)
+    return this.#machine.restore(turn)
   }
 
   /** Only a machine has invocations, and timers with a source. */
@@ -241,7 +255,7 @@ export class Instance {
     if (admission === 'refused')
       throw new Refusal('NOT_ACCEPTED', `${name} does not accept ${type} in its current state`)
     if (!isNew || admission === 'deferred') return admission
-    const isIdle = turn.timers.length + turn.running.length + turn.mail.length === 0
+    const isIdle = turn.timers.length + turn.toInvocations.length + turn.mail.length === 0
     const isQuestion = isIdle && isSame(initial, turn.snapshot)
     if (isQuestion && !revealsCreation(turn, message, logic, this.#around))
       turn.snapshot = undefined
@@ -281,6 +295,7 @@ export class Instance {
     record.snapshot = snapshot
     record.timers = timers as Timer[]
     record.running = running as string[]
+    if (record.failing) keepFailing(record)
     record.deferred = deferred
     for (const [request, answer] of answers) this.receipts.settle(request, answer)
     for (const [to, event] of mail)
@@ -294,6 +309,7 @@ export class Instance {
 
   #remove(turn: Turn): void {
     Object.assign(turn, { snapshot: undefined, timers: [], running: [] })
+    turn.toInvocations.length = 0
     const removed = refusal({ code: 'ACTOR_DIED', message: `${this.name} was removed` })
     if (turn.answer === null) turn.answer = removed
     for (const held of this.receipts.held) turn.answers.push([held, removed])
@@ -332,18 +348,6 @@ function repeat(attempt: Attempt, { key, checksum, answer }: Key) {
   if (checksum === checksumOf(attempt)) return { answer, hasEffect: false }
   const message = `the key ${key} was used for another message or body`
   return { answer: refusal({ code: 'CONFLICT', message }), hasEffect: false }
-}
-
-/** The order of fields does not count. */
-function checksumOf({ message, body }: Attempt): number {
-  const sorted = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.map(sorted)
-    if (value?.constructor !== Object) return value
-    return Object.keys(value)
-      .sort()
-      .map((key) => [key, sorted(value[key as never])])
-  }
-  return crc32(encodeData(sorted(decodeData(body))), crc32(message))
 }
 
 function refusal(error: AskError): Uint8Array {

@@ -1,14 +1,14 @@
 /**
- * Entities that are XState machines. Each turn restores the machine from its snapshot, and persists it again, so
+ * Entities that are XState machines. Each turn restores the machine from its snapshot, and stores it again, so
  * an entity that has just moved behaves like one that has not.
  */
-import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate'
+import { defined } from '../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../src/runtime/actor/accepted.ts'
-import type { EntityContext } from './definition.ts'
+import { decodeData, encodeData } from './data.ts'
+import type { EntityContext, InvokeLimits } from './definition.ts'
+import { Losses } from './losses.ts'
 import type { Timer } from './record.ts'
-import { fitInvokes } from './stored-invokes.ts'
-import { fitHistory, fitTimers } from './stored-states.ts'
-import { AFTER, type Event, isEnd, Tree } from './tree.ts'
 import {
   type InvocationEvent,
   type Logic,
@@ -16,113 +16,151 @@ import {
   requireNoPromise,
   type Turn,
 } from './turn.ts'
+import { fitInvokes, requireInvokes, stateWithTwins } from './xstate/fit-invokes.ts'
+import { fitTimers } from './xstate/fit-timers.ts'
+import { activeStates, type Event } from './xstate/internals.ts'
+import { checksumOfDefinition, machineOf, machinesIn, outlineOf } from './xstate/outline.ts'
+import { imported } from './xstate/outside.ts'
+import { isStoredReference, replaced } from './xstate/references.ts'
+import { restoreTree, withActors } from './xstate/restore.ts'
+import { saveTree } from './xstate/save.ts'
+import { needsStandIn } from './xstate/stand-in.ts'
+import type { StoredTree } from './xstate/stored.ts'
+import { type Definition, Tree } from './xstate/tree.ts'
 
 export type Handler = (state: unknown, body: unknown, cx: EntityContext) => unknown
-
-export interface Invocation {
-  readonly id: string
-  readonly logic: AnyActorLogic
-  readonly input: unknown
-  readonly syncSnapshot: boolean
-}
+type Answer = (snapshot: never, message: string) => unknown
+type Invokes = Readonly<Record<string, InvokeLimits>>
 
 export class MachineLogic implements Logic {
-  readonly #machine: AnyStateMachine
+  readonly #definition: Definition
   readonly #handlers: ReadonlyMap<string, Handler>
-  readonly #answer: ((snapshot: never, message: string) => unknown) | undefined
+  readonly #answer: Answer | undefined
 
   constructor(
     machine: AnyStateMachine,
     handlers: ReadonlyMap<string, Handler>,
-    answer: ((snapshot: never, message: string) => unknown) | undefined,
+    answer?: Answer,
+    invokes: Invokes = {},
   ) {
-    this.#machine = machine
+    this.#definition = {
+      machine,
+      checksum: checksumOfDefinition(machineOf(machine)!),
+      limits: new Map(Object.entries(invokes).map(([name, limits]) => [name, { ...limits }])),
+      losses: new Losses(),
+    }
     this.#handlers = handlers
     this.#answer = answer
   }
 
   create(turn: Turn): void {
-    new Tree(this.#machine, turn).save()
+    const tree = new Tree(this.#definition, turn)
+    tree.start()
+    saveTree(tree)
+  }
+
+  restore(turn: Turn): Tree {
+    return restoreTree(this.#definition, turn)
   }
 
   take(turn: Turn, message: MessageEvent): Admission {
-    const tree = new Tree(this.#machine, turn)
-    const before = tree.snapshot
+    const tree = this.restore(turn)
+    const { snapshot } = tree
     const handler = this.#handlers.get(message.type)
-    const admission = admit(before, message, handler !== undefined)
+    const admission = admit(snapshot, message, handler ? undefined : () => tree.offer(message))
     if (admission !== 'accepted') return admission
-    if (handler === undefined) tree.root.send(message)
-    else {
-      const state = 'state' in Object(before.context) ? before.context.state : before.context
-      requireNoPromise(handler(state, message.body, turn.cx))
+    if (handler !== undefined) {
+      const state = 'state' in Object(snapshot.context) ? snapshot.context.state : snapshot.context
+      tree.handle(() => requireNoPromise(handler(state, message.body, turn.cx)))
     }
-    tree.save()
+    saveTree(tree)
     if (turn.request !== undefined && turn.answer === undefined && this.#answer !== undefined)
       turn.cx.reply(requireNoPromise(this.#answer(tree.snapshot as never, message.type)))
     return admission
   }
 
   defers(turn: Turn, message: MessageEvent): boolean {
-    const snapshot = new Tree(this.#machine, turn).snapshot
-    return admit(snapshot, message, this.#handlers.has(message.type)) === 'deferred'
+    const { snapshot } = this.restore(turn)
+    const takes = this.#handlers.has(message.type) ? undefined : () => snapshot.can(message)
+    return (
+      admissionOf(snapshot, message.type) === 'deferred' &&
+      admit(snapshot, message, takes) === 'deferred'
+    )
   }
 
   shown(state: unknown): unknown {
-    const { status, value, context, output } = state as AnyMachineSnapshot
-    return { status, value, context, output }
+    const { status, value, context, output } = state as StoredTree
+    const shown = defined({ status, value, context, output })
+    return replaced(shown, isStoredReference, ({ session, ...reference }) => reference)
   }
 
   fire(turn: Turn, timer: Timer): void {
-    const tree = new Tree(this.#machine, turn)
-    const { at_ms, failures, error, ...fired } = timer
-    const set = tree.timers.get(timer)
-    tree.timers.delete(timer)
-    if (set !== undefined && timer.id.startsWith(AFTER)) tree.timers.set(fired, set)
-    if (set?.target.getSnapshot().status === 'active')
-      set.target.send(tree.decode(timer.event) as Event)
-    tree.save()
+    const tree = this.restore(turn)
+    const fired = tree.scheduler.spend(timer)
+    const event = decodeData(timer.event, turn.cx, tree.root) as Event
+    fired?.target.send(withActors(tree, fired.source, event))
+    saveTree(tree)
   }
 
-  hear(turn: Turn, { run, event }: InvocationEvent): void {
-    const tree = new Tree(this.#machine, turn)
-    const standIn = tree.standIn(run)
-    if (isEnd(event)) standIn?.send(event)
-    else standIn?._parent.send(event)
-    tree.save()
-  }
-
-  invocation(turn: Turn, run: string): Invocation {
-    const standIn = new Tree(this.#machine, turn).standIn(run)!
-    const { id, logic, _syncSnapshot = false } = standIn
-    return {
-      id,
-      logic: logic.real!,
-      input: standIn.getSnapshot().input,
-      syncSnapshot: _syncSnapshot,
-    }
+  hear(turn: Turn, heard: InvocationEvent): void {
+    const tree = this.restore(turn)
+    tree.find(heard.to)?.send(imported(tree, heard))
+    saveTree(tree)
   }
 
   adopt(turn: Turn, isOlder: boolean): void {
-    fitHistory(this.#machine, turn)
-    fitInvokes(this.#machine, turn, isOlder)
-    const tree = new Tree(this.#machine, turn)
-    tree.requireInvokes()
-    for (const actor of tree.actors().keys()) fitTimers(tree, actor)
-    tree.save()
+    const { machine, checksum } = this.#definition
+    const stored = decodeData(turn.snapshot!, turn.cx) as StoredTree
+    if (stored.definition === checksum && !isOlder) return
+    delete stored.order
+    fitInvokes(machineOf(machine)!, stored, turn, isOlder)
+    turn.snapshot = encodeData(stored)
+    const tree = this.restore(turn)
+    requireInvokes(tree, stored)
+    for (const actor of tree.running()) fitTimers(tree.scheduler, actor)
+    saveTree(tree)
   }
 }
 
-/** A machine without lists in `meta` accepts what it has a transition or a handler for. */
+/** Why this cannot be the machine of an entity, with these limits. */
+export function machineProblem(logic: unknown, invokes: Invokes = {}): string | undefined {
+  const machine = machineOf(logic)
+  if (machine === undefined) return 'its machine must come from createMachine'
+  const state = stateWithTwins(machine)
+  if (state)
+    return `give each invoke of the state ${state} an id, because only their order tells them apart`
+  for (const [name, limits] of Object.entries(invokes)) {
+    if (!machinesIn(machine).some((each) => hasInvocation(each, name)))
+      return `invokes.${name} must name a promise, callback or observable, by its src or the id of its invoke`
+    const isLimit = ([key, value]: [string, number]) =>
+      ['attemptsMax', 'runningMax'].includes(key) && Number.isSafeInteger(value) && value >= 1
+    if (typeof limits !== 'object' || !Object.entries(defined(limits)).every(isLimit))
+      return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ...`
+  }
+  return undefined
+}
+
+function hasInvocation(machine: AnyStateMachine, name: string): boolean {
+  const { states, actors } = outlineOf(machine)
+  const invoke = [...states.values()].flatMap(({ invoke }) => invoke).find(({ id }) => id === name)
+  const logic = actors.get(name) ?? actors.get(invoke?.src as string)
+  return logic !== undefined && needsStandIn(logic)
+}
+
+/**
+ * A machine without lists in `meta` accepts what it has a transition or a handler for.
+ * @param takes tells whether it has a transition. Absent if the message has a handler
+ */
 function admit(
   snapshot: AnyMachineSnapshot,
   message: MessageEvent,
-  hasHandler: boolean,
+  takes?: () => boolean,
 ): Admission {
-  const hasMeta = snapshot._nodes.some(({ meta }) => meta !== undefined)
+  const states = activeStates(snapshot)
+  const hasMeta = states.some(({ meta }) => meta !== undefined)
   const listed = hasMeta ? admissionOf(snapshot, message.type) : 'refused'
   const isActive = snapshot.status === 'active'
-  const isAllowed = listed === 'accepted' || !snapshot._nodes.some(({ meta }) => meta?.accepts)
-  if (isAllowed && (hasHandler ? listed !== 'deferred' : isActive && snapshot.can(message)))
-    return 'accepted'
+  const isAllowed = listed === 'accepted' || !states.some(({ meta }) => meta?.accepts)
+  if (isAllowed && (takes ? isActive && takes() : listed !== 'deferred')) return 'accepted'
   return listed === 'deferred' && isActive ? 'deferred' : 'refused'
 }

@@ -6,7 +6,7 @@
  * `select`, and then all at once.
  */
 import type { EntityAddress } from '../../protocol/entities.ts'
-import { backoffMs } from './invocations.ts'
+import { backoffMs } from './attempts.ts'
 import { sentMsOfMail } from './record.ts'
 
 /** Beyond this number of held messages, all later ones wait too. */

@@ -1,4 +1,5 @@
 /** Fits a message to the version of its receiver. Any version of the type may have written it, earlier or later. */
+import { format } from 'node:util'
 import type { EntityAddress } from '../../protocol/entities.ts'
 import type { MessageMigrations } from './definition.ts'
 
@@ -113,6 +114,7 @@ function migrated(body: unknown, type: string, { version, migrate }: Step): unkn
   }
 }
 
+/** Code can throw anything, also an object that `String` refuses. */
 export function reasonOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, 2000)
+  return format(error instanceof Error ? error.message : error).slice(0, 2000)
 }

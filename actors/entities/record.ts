@@ -30,6 +30,8 @@ const Timer = Type.Object({
   target: Type.Optional(Type.String()),
   /** The path of the state of an `after`. */
   state: Type.Optional(Type.Array(Type.String())),
+  /** Its source has used its id for another timer. */
+  is_uncancellable: Type.Optional(Type.Boolean()),
   /** How often its turn has thrown, and what it threw last. */
   failures: Type.Optional(Type.Integer()),
   error: Type.Optional(Type.String()),
@@ -59,6 +61,17 @@ const Key = Type.Object({
 })
 export type Key = Static<typeof Key>
 
+const FailingRun = Type.Object({
+  run: Type.String(),
+  /** Of the actor. */
+  id: Type.String(),
+  failures: Type.Integer(),
+  failed_ms: Type.Number(),
+  error: Type.String(),
+  is_given_up: Type.Boolean(),
+})
+export type FailingRun = Static<typeof FailingRun>
+
 const EntityRecord = Type.Object({
   /** Of the entity's type. */
   version: Type.Integer(),
@@ -67,6 +80,8 @@ const EntityRecord = Type.Object({
   timers: Type.Array(Timer),
   /** The ids of its invocations. */
   running: Type.Array(Type.String()),
+  /** Those among them that have failed. */
+  failing: Type.Optional(Type.Array(FailingRun)),
   /** Messages without a caller that wait for a later state. */
   deferred: Type.Array(Type.Object({ type: Type.String(), event: Bytes })),
   /** The time in the name of its `@due` variable. */

@@ -5,6 +5,7 @@
 import type { EntityAddress } from '../../protocol/entities.ts'
 import { type Check, checker, type Message } from '../../protocol/message.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
+import { defined } from '../../src/base/defined.ts'
 import type { Admission } from '../../src/runtime/actor/accepted.ts'
 import {
   type AskError,
@@ -15,11 +16,12 @@ import {
   parsePid,
   type Random,
 } from '../../src/runtime/index.ts'
-import { encodeData, STANDS_FOR } from './data.ts'
+import { encodeBody, encodeData, STANDS_FOR } from './data.ts'
 import type { EntityContext, HeldRequest } from './definition.ts'
 import { type Declarations, type MessageEvent, type StampedMessage, stampOf } from './messages.ts'
 import { type Identity, sum } from './receipts.ts'
 import { type EntityRecord, idProblem, nameOf, type Timer } from './record.ts'
+import type { Command, Sent } from './xstate/exchange.ts'
 
 /** The state of an entity, with its timers and deferred messages. */
 export const STATE_BYTES_MAX = mebibyte
@@ -34,9 +36,8 @@ const STAMP_BYTES = 32
 export type { MessageEvent }
 
 /** What an invoked promise or callback has sent. */
-export interface InvocationEvent {
+export interface InvocationEvent extends Sent {
   readonly run: string
-  readonly event: { readonly type: string }
 }
 
 /** A machine or a handler table. Each function reads the state from the turn, and leaves the new one there. */
@@ -86,7 +87,7 @@ export class Turn {
   readonly answers: Array<readonly [Identity, Uint8Array]> = []
   readonly mail: Array<readonly [to: EntityAddress, event: Uint8Array]> = []
   readonly sent: Array<readonly [to: Pid, message: Message, body: Uint8Array]> = []
-  readonly toInvocations: InvocationEvent[] = []
+  readonly toInvocations: Command[] = []
   readonly raised: Array<{ readonly type: string }> = []
   isRemoved = false
   isOver = false
@@ -142,9 +143,7 @@ function sizeOfEvent({ length }: Uint8Array): number {
 export function requireNoPromise<T>(result: T): T {
   if (!(result instanceof Promise)) return result
   result.catch(() => undefined)
-  throw new TypeError(
-    'a handler or action cannot be async: invoke a promise in a state of a machine',
-  )
+  throw new TypeError('a handler cannot be async: invoke a promise in a state of a machine')
 }
 
 export function requireDelay(delayMs: number): number {
@@ -164,7 +163,7 @@ function requireSize(what: string, bytes: number, limit: number): void {
 }
 
 export function encodeOutcome(outcome: Outcome<unknown>): Uint8Array {
-  const bytes = encodeData(outcome)
+  const bytes = encodeData(defined(outcome))
   requireSize('an answer', bytes.length, BODY_BYTES_MAX)
   return bytes
 }
@@ -242,7 +241,7 @@ class TurnContext implements EntityContext {
     if (typeof error?.code !== 'string' || typeof error.message !== 'string')
       throw new TypeError('a refusal must be { code, message }, both strings')
     const { code, message, details } = error
-    this.#respond(held, { ok: false, error: { code, message, details } })
+    this.#respond(held, { ok: false, error: defined({ code, message, details }) })
   }
 
   send(to: EntityAddress | Pid, message: Message, body: unknown): void {
@@ -250,7 +249,7 @@ class TurnContext implements EntityContext {
     if (typeof to === 'string') {
       parsePid(to)
       requireValid(message.check(body))
-      turn.sent.push([to, message, encodeData(body)])
+      turn.sent.push([to, message, encodeBody(body)])
     } else {
       const event = this.#eventOf(to, message, body, turn.self)
       turn.mail.push([{ entity: to.entity, id: to.id }, event])
@@ -318,7 +317,7 @@ class TurnContext implements EntityContext {
       throw new TypeError(`${message?.name} is not in the messages of ${to.entity}`)
     requireValid(idProblem(to.id) ?? message.check(body))
     const stamp = stampOf(type, message.name)
-    const event = encodeData({ type: message.name, body, from, ...stamp } satisfies StampedMessage)
+    const event = encodeBody({ type: message.name, body, from, ...stamp } satisfies StampedMessage)
     requireSize('a message', sizeOfEvent(event), BODY_BYTES_MAX)
     return event
   }

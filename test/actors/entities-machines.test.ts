@@ -3,8 +3,12 @@ import Type from 'typebox'
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup, stopChild } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
+import { CommitVariables } from '../../protocol/state.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
+import { albumMachine } from './xstate/album.ts'
+import album from './xstate/album-0.5.0.json' with { type: 'json' }
 
 const test = suite('entities that are machines')
 
@@ -500,6 +504,31 @@ test('an invoked promise can ask another entity', async () => {
   await e.w.stop()
 })
 
+test('a guard runs once for each message', async () => {
+  let calls = 0
+  const machine = createMachine({ on: { PAY: { guard: () => ++calls === 1, actions: () => {} } } })
+  const e = await entityWorld([order(machine)])
+  assert.equal([await e.ask('x', Pay), await e.ask('x', Pay), calls], [{}, 'NOT_ACCEPTED', 2])
+  await e.w.stop()
+})
+
+test('the children that release 0.5.0 has stored go on, also with a changed definition', async () => {
+  const [Add, List] = ['ADD', 'LIST'].map((name) => message(name, 'A step.', Type.Unknown()))
+  const inputs = []
+  const upload = ({ input }) => new Promise(() => inputs.push(input))
+  const typeOf = (id?: string) =>
+    entity({ label: 'album', messages: [Add, List], machine: albumMachine(upload, id) })
+  const e = await entityWorld([typeOf()])
+  const store = [{ name: '@entity/album/x', value: Buffer.from(album.record, 'base64') }]
+  await e.probe.ask(pid('state', 'a'), CommitVariables, { expect: [], store })
+  await e.ask('x', Add, '1.renamed')
+  await e.restart('a', [typeOf('renamed')])
+  await e.ask('x', List)
+  assert.equal((await stateOf(e)).context.names, ['cover.jpg', '001.jpg', '1.renamed'])
+  assert.equal(inputs, ['a key', 'a key'])
+  await e.w.stop()
+})
+
 test('entities do not share a context that is written as an object', async () => {
   const machine = createMachine({ context: { items: [] } })
   const e = await entityWorld([
@@ -524,7 +553,7 @@ test('a child that is spawned without a name is refused', async () => {
   await e.w.stop()
 })
 
-test('a loop, an async action or a missing answer fails only its turn', async () => {
+test('a loop or a missing answer fails only its turn', async () => {
   const Count = message('COUNT', 'Counts.', Empty, Type.Integer())
   const machine = createMachine({
     initial: 'calm',
@@ -532,7 +561,6 @@ test('a loop, an async action or a missing answer fails only its turn', async ()
       calm: {
         on: {
           OPEN: 'there',
-          PAY: { actions: async () => Promise.reject(new Error('late')) },
           COUNT: 'counted',
         },
       },
@@ -541,10 +569,9 @@ test('a loop, an async action or a missing answer fails only its turn', async ()
       counted: {},
     },
   })
-  const e = await entityWorld([entity({ label: 'order', messages: [Open, Pay, Count], machine })])
+  const e = await entityWorld([entity({ label: 'order', messages: [Open, Count], machine })])
   for (const [request, expected] of [
     [Open, /100000 steps/],
-    [Pay, /cannot be async/],
     [Count, /did not reply/],
   ])
     assert.match(

@@ -179,6 +179,11 @@ function factsOf(found: Inspection): Array<readonly [string, string]> {
         : ''
     return oneLine(`${id} at ${new Date(at_ms).toJSON()}${failed}`)
   })
+  const failing = (found.failing_invocations ?? []).map(({ id, failures, error, is_given_up }) =>
+    oneLine(
+      `${id} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`,
+    ),
+  )
   return [
     ['node', found.node],
     ['version', String(found.version)],
@@ -187,7 +192,7 @@ function factsOf(found: Inspection): Array<readonly [string, string]> {
       : [[found.is_set_aside ? 'set aside' : 'unreadable', oneLine(found.problem)] as const]),
     ['state', renderJson(found.state ?? null).trimEnd()],
     ['timers', timers.join('\n') || '-'],
-    ['invocations', String(found.invocations)],
+    ['invocations', [found.invocations, ...failing].join('\n')],
     ['deferred', oneLine(found.deferred.join(', ')) || '-'],
   ]
 }

@@ -14,6 +14,10 @@ export function reaching(options: ServiceOptions, use: (reach: Reach) => Outcome
 export function jsonOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
   if (value instanceof Date) return value.toJSON()
+  if (value instanceof Error) {
+    const { name, message, code, ...fields } = value as Error & { code?: unknown }
+    return jsonOf({ name, message, code, ...fields })
+  }
   if (value instanceof Map && [...value.keys()].every((key) => typeof key === 'string'))
     return jsonOf(Object.fromEntries(value))
   if (Symbol.iterator in value)

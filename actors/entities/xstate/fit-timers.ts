@@ -1,46 +1,25 @@
 /**
- * Fits what is stored about the states of a machine to its present code. XState names timers and history by the ids
- * of states, and those change with the id of the machine, with a new `id` and with a new name.
+ * Fits the stored timers of a machine to a changed definition. XState names them by the ids of states, and those
+ * change with the id of the machine, with a new `id` and with a new name.
  */
 import type { AnyStateMachine } from 'xstate'
-import { decodeData, encodeData } from './data.ts'
-import type { Timer } from './record.ts'
-import { type Actor, AFTER, type Tree } from './tree.ts'
-import { requireDelay, type Turn } from './turn.ts'
-
-type State = AnyStateMachine['root']
-type History = Record<string, ReadonlyArray<{ readonly id: string }>>
-
-function stateAt({ root }: AnyStateMachine, path: readonly string[]): State | undefined {
-  return path.reduce<State | undefined>((state, key) => state?.states[key], root)
-}
-
-/** A state without an `id` of its own is named by its machine's id and its path. */
-export function stateWithId(machine: AnyStateMachine, id: string): State | undefined {
-  const { idMap } = machine as unknown as { readonly idMap: ReadonlyMap<string, State> }
-  const [, ...path] = id.split('.')
-  return idMap.get(id) ?? (path.length > 0 ? stateAt(machine, path) : undefined)
-}
-
-export function fitHistory(machine: AnyStateMachine, turn: Turn): void {
-  const stored = decodeData(turn.snapshot!, turn.cx) as { readonly historyValue?: History }
-  const present = (id: string) => stateWithId(machine, id)?.id ?? id
-  const entries = Object.entries(stored.historyValue ?? {}).map(([id, states]) => [
-    present(id),
-    states.map((state) => ({ id: present(state.id) })),
-  ])
-  if (entries.length > 0)
-    turn.snapshot = encodeData({ ...stored, historyValue: Object.fromEntries(entries) })
-}
+import type { Timer } from '../record.ts'
+import { requireDelay } from '../turn.ts'
+import { type Actor, AFTER, activeStates, type State } from './internals.ts'
+import { stateAt, stateWithId } from './outline.ts'
+import type { Timers } from './timers.ts'
 
 /** Leaves one timer for each `after` of the active states. It counts from when its state was entered. */
-export function fitTimers(tree: Tree, actor: Actor): void {
-  const { _nodes: states = [], machine, context, status } = actor.getSnapshot()
-  const own = [...tree.timers].flatMap(([timer, { source }]) =>
-    source === actor && timer.id.startsWith(AFTER) ? timer : [],
-  )
-  const outdated = new Set(own)
-  for (const [state, timers] of timersByState(machine, status === 'active' ? states : [], own)) {
+export function fitTimers(scheduler: Timers, actor: Actor): void {
+  const snapshot = actor.getSnapshot()
+  const { machine, context } = snapshot
+  const own: Timer[] = []
+  for (const each of scheduler.all) {
+    if (each.source !== actor || !each.timer.id.startsWith(AFTER)) continue
+    scheduler.all.delete(each)
+    own.push(each.timer)
+  }
+  for (const [state, timers] of timersByState(machine, activeStates(snapshot), own)) {
     const spent = timers.filter((timer) => timer.at_ms === undefined && !hasDelayOf(state, timer))
     for (const type of new Set(state.after.map(({ eventType }) => eventType))) {
       const transitions = state.after.filter(({ eventType }) => eventType === type)
@@ -55,19 +34,17 @@ export function fitTimers(tree: Tree, actor: Actor): void {
       if (former === undefined) {
         const delayMs =
           typeof given === 'function' ? given({ context, event } as never, undefined) : given
-        tree.schedule(actor, actor, event, delayMs as number, type, timers[0]?.set_ms)
+        const known = typeof delayMs === 'number' ? delayMs : undefined
+        scheduler.schedule(actor, actor, event, known, type, timers[0]?.set_ms)
         continue
       }
-      const timer: Timer = { ...former, id: type, event: encodeData(event), state: state.path }
+      const timer: Timer = { ...former, id: type }
       // A function may depend on the event that entered the state, or on chance.
       if (typeof given === 'number' && timer.at_ms !== undefined && !timer.failures)
         timer.at_ms = timer.set_ms + requireDelay(given)
-      const isSame = former.id === type && String(former.state) === String(state.path)
-      if (isSame && former.at_ms === timer.at_ms) outdated.delete(former)
-      else tree.timers.set(timer, { source: actor, target: actor })
+      scheduler.all.add({ timer, source: actor, target: actor, event })
     }
   }
-  for (const timer of outdated) tree.timers.delete(timer)
 }
 
 /** The timers of a state that is gone go to the most similar one without timers: `migrate` has renamed it. */

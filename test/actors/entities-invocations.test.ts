@@ -1,0 +1,190 @@
+/** Promises and callbacks of entities where XState is no guide: failures, limits, and results that cannot be stored. */
+import Type from 'typebox'
+import { assign, createMachine, emit, fromCallback, fromPromise, sendTo, setup } from 'xstate'
+import { entity } from '../../actors/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('the invocations of entities')
+
+const messages = ['CALL', 'READ', 'LEAVE'].map((name) => message(name, 'A step.', Type.Object({})))
+const [Call, Read, Leave] = messages
+const inspect = (e) => e.outcome(e.get('x').inspect())
+const logOf = (e) =>
+  e.w
+    .ports('a')
+    .log.lines.map((line) => line.message)
+    .join('\n')
+
+function caller(call, { onDone, ...options } = {}) {
+  const machine = setup({ actors: { call: fromPromise(call) } }).createMachine({
+    context: ({ input }) => ({ id: input.id }),
+    initial: 'idle',
+    states: {
+      idle: { on: { CALL: 'calling' } },
+      calling: {
+        invoke: { id: 'hook', src: 'call', input: ({ context }) => context.id, onDone },
+        on: {
+          LEAVE: 'idle',
+          READ: { actions: ({ self }) => self.getSnapshot().children.hook.getSnapshot().output },
+        },
+      },
+    },
+  })
+  return entity({ label: 'caller', messages, machine, ...options })
+}
+
+for (const [name, result, reason] of [
+  ['cannot be stored', new URL('a:b'), /URL cannot be stored at context.result/],
+  ['is too large', 'x'.repeat(2 ** 21), /its state has \d+ bytes/],
+]) {
+  test(`a result that ${name} reaches onDone, and cannot be read later`, async () => {
+    let calls = 0
+    const onDone = { actions: assign({ isSame: ({ event }) => event.output === result }) }
+    const e = await entityWorld([caller(async () => ++calls && result, { onDone })])
+    await e.ask('x', Call)
+    await e.w.advance(5000)
+    assert.equal([calls, (await inspect(e)).state.context.isSame], [1, true])
+    assert.is(await e.ask('x', Read), 'ENTITY_FAILED')
+    assert.match(logOf(e), 'the output of hook lasted only for its own turn')
+    await e.w.stop()
+  })
+
+  test(`if the machine keeps a result that ${name}, only a new version calls again`, async () => {
+    let calls = 0
+    const call = async () => ++calls && result
+    const onDone = { actions: assign({ result: ({ event }) => event.output }) }
+    const e = await entityWorld([caller(call, { onDone })])
+    await e.ask('x', Call)
+    await e.w.advance(5000)
+    await e.restart()
+    assert.match((await inspect(e)).failing_invocations[0].error, reason)
+    await e.w.advance(5000)
+    assert.is(calls, 1)
+    await e.restart('a', [caller(call, { onDone: 'idle', version: 2 })])
+    await inspect(e)
+    await e.w.until(() => calls === 2)
+    await e.w.advance(1000)
+    const { state, failing_invocations } = await inspect(e)
+    assert.equal([state.value, failing_invocations], ['idle', undefined])
+    await e.w.stop()
+  })
+}
+
+test('attemptsMax counts failures through a crash, until an operator retries', async () => {
+  let calls = 0
+  const call = () => Promise.reject(new Error(`refusal ${++calls}`))
+  const e = await entityWorld([caller(call, { invokes: { hook: { attemptsMax: 3 } } })])
+  await e.ask('x', Call)
+  await e.w.advance(1100)
+  await e.restart()
+  await e.w.advance(30_000)
+  const [{ error, ...failing }] = (await inspect(e)).failing_invocations
+  assert.equal([calls, failing], [3, { id: 'hook', failures: 3, is_given_up: true }])
+  assert.match(error, 'refusal 3')
+  await e.w.run(e.repairs.retry(await e.stuck()))
+  await e.w.advance(30_000)
+  assert.is(calls, 6)
+  await e.w.stop()
+})
+
+test('a promise can reject with an object that has no text', async () => {
+  const e = await entityWorld([caller(() => Promise.reject(Object.create(null)))])
+  await e.ask('x', Call)
+  await e.w.advance(100)
+  assert.match((await inspect(e)).failing_invocations[0].error, 'null prototype')
+  await e.w.stop()
+})
+
+test('promises that fail together start again at different times', async () => {
+  const starts = []
+  const e = await entityWorld([
+    caller(() => new Promise((_, reject) => starts.push({ reject, atMs: e.w.clock.now() }))),
+  ])
+  for (const id of 'abcdefghij') await e.ask(id, Call)
+  for (const { reject } of starts.splice(0)) reject(new Error('down'))
+  await e.w.advance(1100)
+  assert.is(starts.length, 10)
+  assert.ok(new Set(starts.map(({ atMs }) => atMs)).size > 7)
+  await e.w.stop()
+})
+
+test('runningMax holds for all entities of a node, and every kind of end frees a slot', async () => {
+  const calls = new Map()
+  const call = ({ input }) =>
+    new Promise((resolve, reject) => calls.set(input, { resolve, reject }))
+  const e = await entityWorld([caller(call, { invokes: { call: { runningMax: 2 } } })])
+  for (const id of 'abcdefgh') await e.ask(id, Call)
+  for (const [act, started] of [
+    [() => e.ask('d', Leave), 'ab'],
+    [() => calls.get('a').resolve(), 'abc'],
+    [() => calls.get('b').reject(new Error('down')), 'abce'],
+    [() => e.ask('c', Leave), 'abcef'],
+    [() => e.outcome(e.get('e').remove()), 'abcefg'],
+    [() => e.w.crash(e.nodes.get('a')), 'abcefg'],
+  ]) {
+    await act()
+    await e.w.advance(100)
+    assert.is([...calls.keys()].join(''), started)
+  }
+  await e.w.stop()
+})
+
+test('limits must name an invocation, and be whole numbers', () => {
+  const typeWith = (invokes) => () => caller(async () => {}, { invokes })
+  assert.throws(typeWith({ other: { runningMax: 1 } }), /invokes.other must name a promise/)
+  for (const call of [{ runningMax: 0 }, { attempts: 3 }, 3])
+    assert.throws(typeWith({ call }), /invokes.call takes attemptsMax and runningMax/)
+})
+
+test('a callback answers the sender of an event, and its cleanup cannot end the node', async () => {
+  const echo = fromCallback(({ receive }) => {
+    receive(({ sender }) => sender.send({ type: 'echo' }))
+    return () => assert.unreachable('a faulty cleanup')
+  })
+  const machine = createMachine({
+    initial: 'open',
+    states: {
+      open: {
+        invoke: { id: 'echo', src: echo },
+        on: {
+          CALL: { actions: sendTo('echo', ({ self }) => ({ type: 'call', sender: self })) },
+          echo: 'closed',
+        },
+      },
+      closed: {},
+    },
+  })
+  const e = await entityWorld([entity({ label: 'caller', messages, machine })])
+  await e.ask('x', Call)
+  await e.w.advance(100)
+  assert.is((await inspect(e)).state.value, 'closed')
+  assert.match(logOf(e), 'dropped the event xstate.error.actor.echo')
+  await e.w.stop()
+})
+
+test('the log tells of a late event, a failed async action, a listener and an emitted event', async () => {
+  const late = async ({ self }) => {
+    self.getSnapshot().children.child.subscribe(() => {})
+    await undefined
+    self.send({ type: 'late' })
+    throw new Error('on purpose')
+  }
+  const machine = createMachine({
+    invoke: { id: 'child', src: createMachine({}) },
+    on: { CALL: { actions: [late, emit({ type: 'called' })] } },
+  })
+  const e = await entityWorld([entity({ label: 'caller', messages, machine })])
+  assert.is(await e.ask('x', Call), undefined)
+  for (const line of [
+    'dropped the event late',
+    'action failed: on purpose',
+    'child.subscribe()',
+    'emit called',
+  ])
+    assert.match(logOf(e), line)
+  await e.w.stop()
+})
+
+test.run()
