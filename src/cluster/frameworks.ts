@@ -54,17 +54,16 @@ export function runningFrameworks<C extends Candidate & { readonly row: ListedFr
   candidates: readonly C[],
 ): C[] {
   const live = candidates.filter(({ row }) => !row.completed)
-  const ended = candidates.filter((each) => each.row.completed && fits(each, given))
-  if (ended[0] === undefined || live.some((each) => fits(each, given))) return live
+  // A script that removes `web` twice must not remove `web-admin`.
+  const named = candidates.filter(({ id, names }) => id === given || names?.includes(given))
+  const meant =
+    named.length > 0 ? named : candidates.filter(({ id }) => given !== '' && id.startsWith(given))
+  if (meant[0] === undefined || meant.some(({ row }) => !row.completed)) return live
   throw new CommandError(
     'NOT_FOUND',
     `the framework ${given} has ended`,
-    `To see its tasks: meseta framework info ${ended[0].id}`,
+    `To see its tasks: meseta framework info ${meant[0].id}`,
   )
-}
-
-function fits({ id, names }: Candidate, given: string): boolean {
-  return given !== '' && (id.startsWith(given) || names?.includes(given) === true)
 }
 
 /** All frameworks, including ended ones, by id and name. */
@@ -72,8 +71,6 @@ export async function frameworkCandidates(client: ClusterClient) {
   return (await frameworksOf(client)).map((row) => ({
     id: idOf(row),
     names: [row.framework.framework_info.name],
-    // Masters end an id with a number, and the scheduler begins one with a digest.
-    ...(!/^[0-9a-f]{8}|-\d{4,}$/.test(idOf(row)) && { chosen: idOf(row) }),
     row,
   }))
 }

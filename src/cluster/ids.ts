@@ -189,5 +189,9 @@ export function notFound(
     typeof each === 'string' ? each : [...(each.names ?? []), each.id],
   )
   const { message } = failure('NOT_FOUND', { kind, id: given })
-  return new CommandError('NOT_FOUND', message, didYouMean(given, names) ?? advice('NOT_FOUND'))
+  // If a name begins like this, the command has refused a prefix, and must not advise one.
+  const longer = given === '' ? undefined : names.find((name) => name.startsWith(given))
+  const next =
+    longer === undefined ? advice('NOT_FOUND') : `Give the whole name, such as ${longer}.`
+  return new CommandError('NOT_FOUND', message, didYouMean(given, names) ?? next)
 }

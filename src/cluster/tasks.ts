@@ -141,7 +141,7 @@ async function candidatesOf(client: ClusterClient) {
     const role = task.resources?.[0]?.allocation_info?.role?.split('/')[0]
     const isLive = !isTerminal(task.state)
     const id = task.task_id.value
-    return { id, names: [label], label, chosen: chosenIn(task), isLive, role, task }
+    return { id, names: [label], label, ...chosenIn(task), isLive, role, task }
   })
 }
 
@@ -150,12 +150,10 @@ function workloadOf({ labels }: Task): string | undefined {
   return labels?.labels?.find(({ key }) => key === workloadLabel)?.value
 }
 
-/** The name of its service, its job or its `meseta run`, as its id spells it. */
-function chosenIn(task: Task): string {
-  const id = task.task_id.value
+/** The name of its service or job, as its id spells it. Any prefix can name another task. */
+function chosenIn(task: Task): Pick<Candidate, 'chosen'> {
   const name = idPrefixOf(workloadOf(task)?.replace(/^\w+\//, '') ?? '')
-  if (name !== '' && id.startsWith(name)) return name
-  return /^(.+)-[0-9a-f]{6}(?:-\d+)?$/.exec(id)?.[1] ?? ''
+  return name !== '' && task.task_id.value.startsWith(name) ? { chosen: name } : {}
 }
 
 /** Where a task stands in its job; undefined if it has none. */

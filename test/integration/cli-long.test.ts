@@ -160,7 +160,7 @@ test('a unique prefix of its id lists, shows, follows and kills a task', slow, a
   assert.is(logs.stdout, 'begun\n')
   const following = up.begin('task', 'logs', '--follow', 'listed')
   await following.says(/begun/)
-  const killed = await up.run('task', 'kill', 'listed')
+  const killed = await up.run('task', 'kill', 'liste')
   assert.is(killed.code, 0)
   assert.is((await running.ended).code, 143)
   assert.equal(await following.ended, { code: 0, stdout: 'begun\n', stderr: '' })

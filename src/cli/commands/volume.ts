@@ -155,8 +155,8 @@ async function findVolume(client: ClusterClient, given: string): Promise<VolumeE
 async function volumeCandidates(client: ClusterClient) {
   return volumesOf(await agentsOf(client)).map((entry) => {
     const label = `${entry.agent.agent_info.hostname}/${entry.role}/${entry.id}`
-    // The ids of the scheduler's volumes go on with a generated part.
-    const chosen = entry.id.replace(/(?<=-\d+-)[0-9a-f]{8}-.*/, '')
+    // Only the generated part of an id may be cut short: removing `db` twice must not destroy `db-old`.
+    const chosen = entry.id.replace(/(?<=-\d+-)[0-9a-f]{8}-.*|[0-9a-f]{8}-[0-9a-f]{4}-.*/, '')
     return { id: entry.id, names: [label], label, chosen, entry }
   })
 }

@@ -1,6 +1,7 @@
 import { CommandError, exitCodeFor } from '../../../src/base/command-error.ts'
 import { agentNamed } from '../../../src/cluster/agents.ts'
 import type { ClusterClient } from '../../../src/cluster/connection.ts'
+import { runningFrameworks } from '../../../src/cluster/frameworks.ts'
 import {
   type Candidate,
   idFilter,
@@ -134,6 +135,21 @@ test('an irreversible command never takes one name for another, but takes a pref
     ['3f', '3f9a1c2b-7d41-4c2e-9a55-0c1d2e3f4a5b', '', true],
   ] as const)
     assert.is(await end(given, id, chosen), isMeant, `${given} for ${id}`)
+})
+
+test('after refusing a prefix, a command asks for the whole name', async () => {
+  const known = [{ id: 'db-of-last-year', chosen: 'db-of-last-year' }]
+  const error = await resolveToEnd('volume', 'd', known, { yes: true, terminal: {} }).catch(
+    (thrown) => thrown,
+  )
+  assert.is(error.advice, 'Give the whole name, such as db-of-last-year.')
+})
+
+test('the id of an ended framework is not the prefix of a running one', () => {
+  const admin = { id: 'web-admin', row: { completed: false } }
+  const both = [{ id: 'web', row: { completed: true } }, admin]
+  assert.throws(() => runningFrameworks('web', both), /the framework web has ended/)
+  assert.equal(runningFrameworks('we', both), [admin])
 })
 
 test('a filter can warn of a word that nothing matches, and passes ids that appear later', () => {

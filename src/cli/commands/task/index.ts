@@ -139,7 +139,7 @@ const kill = clusterCommand({
   operands: '<id...>',
   summary: 'Kill tasks.',
   about:
-    'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes. A prefix must contain the whole name. A service replaces a killed task, and a job retries it.',
+    'On a terminal, it asks before it acts on a prefix of an id, unless you give --yes. A prefix must contain the whole name of a service or job. A service replaces a killed task, and a job retries it.',
   examples: [
     ['meseta task kill web-3 web-4', 'two tasks'],
     ['meseta task kill web', 'the only task of web'],
