@@ -66,5 +66,6 @@ async function lacksProxy(client: ClusterClient): Promise<boolean> {
 
 /** Undefined after a refusal: the change has succeeded, whatever becomes of this question. */
 async function readRoutes(client: ClusterClient) {
-  return (await callScheduler(client, GetRoutes, {}).catch(ignoreRefusal))?.get_routes
+  return (await callScheduler(client, GetRoutes, { for_proxy: false }).catch(ignoreRefusal))
+    ?.get_routes
 }

@@ -16,7 +16,7 @@ async function cluster() {
   const w = await WorkWorld.start({ agents: 1, master: guarded, agent: guarded })
   const work = (login: string | undefined, type: string, fields: object = {}) =>
     w.request('meseta.work.call', { type, [type.toLowerCase()]: fields }, login)
-  await w.until(async () => (await work('ann', 'GET_ROUTES'))?.get_routes)
+  await w.until(async () => (await work('ann', 'GET_SERVICES'))?.get_services)
   const apply = (login: string, service: object) => work(login, 'APPLY_WORK', { work: { service } })
   return { w, work, apply }
 }
@@ -66,11 +66,28 @@ test('services with routes are listed while no proxy asks for the routes', async
     () => w.call({ type: 'GET_ROUTES', for_proxy: true }),
   ]) {
     await w.world.advance(40_000)
-    await work(undefined, 'GET_ROUTES')
+    await w.call({ type: 'GET_ROUTES', for_proxy: false })
     assert.equal([await unserved(), await unserved('bob')], [['red/web'], undefined])
     await ask()
     assert.is(await unserved(), undefined)
   }
+  await w.stop()
+})
+
+test("a script that reads the routes counts as a proxy, but not for long beside Meseta's", async () => {
+  const { w, work, apply } = await cluster()
+  await apply('ann', { web: { ...web, route: 'shop.example' } })
+  const unservedAfterReading = async () => {
+    await work(undefined, 'GET_ROUTES')
+    await w.world.advance(60_000)
+    return (await work(undefined, 'GET_SERVICES')).get_services.without_proxy
+  }
+  assert.is(await unservedAfterReading(), undefined)
+  await w.request('meseta.work.routes', {
+    type: 'GET_ROUTES',
+    proxy: { node: 'edge', unserved: [] },
+  })
+  assert.equal(await unservedAfterReading(), ['red/web'])
   await w.stop()
 })
 

@@ -102,7 +102,7 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
   const [answer, running, routed] = await Promise.all([
     askScheduler(GetService, { get_service: { name } }, context).catch(ifGone),
     askScheduler(GetInstances, { get_instances: { name } }, context).catch(ifGone),
-    askScheduler(GetRoutes, {}, context).catch(ifGone),
+    askScheduler(GetRoutes, { for_proxy: false }, context).catch(ifGone),
   ])
   if (answer === undefined || running === undefined) return missing('service', name)
   const { service, document, completed = [], failures = [] } = answer.get_service

@@ -31,6 +31,7 @@ import {
 import { publishRoute, routeHolders } from '../../services/traffic/routing.ts'
 import {
   hearProxy,
+  hearReader,
   proxyCount,
   unservedPorts,
   withoutProxy,
@@ -239,7 +240,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 
   GET_ROUTES(state, { proxy, for_proxy }, answer, caller) {
-    if (for_proxy) state.proxies.heardMs = state.cx.monotonic()
+    hearReader(state, for_proxy)
     if (caller === undefined && proxy !== undefined)
       hearProxy(state, proxy.node, proxy.unserved, proxy.shared_ports)
     // Right after an election, some services have not been evaluated yet.

@@ -7,6 +7,16 @@ import type { ServicesState } from '../state.ts'
 /** A proxy that has missed three requests is gone. */
 const FORGET_MS = 35_000
 const PROXIES_MAX = 1000
+/** A user's own proxy may get its routes from a script that runs every few minutes. */
+const SLOW_READER_MS = 600_000
+
+/** Notes a request for the routes. A reader that does not give its purpose may be a user's own proxy. */
+export function hearReader(state: ServicesState, isForProxy: boolean | undefined): void {
+  if (isForProxy === false) return
+  // Where Meseta's proxy has run, one look at the routes must not hide its outage for long.
+  const mayBeSlow = isForProxy === undefined && state.proxyReports.size === 0
+  state.proxies.heardMs = state.cx.monotonic() + (mayBeSlow ? SLOW_READER_MS : 0)
+}
 
 export function hearProxy(
   state: ServicesState,

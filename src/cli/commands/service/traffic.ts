@@ -26,7 +26,9 @@ export const routes = viewCommand({
     ['meseta service routes -o json', 'for a custom proxy'],
   ],
   async render({ client, options, terminal }) {
-    const { get_routes } = await callScheduler(client, GetRoutes, {})
+    // Only JSON can feed a proxy.
+    const purpose = options.output === 'json' ? {} : { for_proxy: false }
+    const { get_routes } = await callScheduler(client, GetRoutes, purpose)
     const { routes, shadowed = [], unserved = [] } = get_routes
     const warnings = shadowed.map(
       ({ service, at, by }) =>
