@@ -10,7 +10,7 @@ import { timestampWithZone } from '../terminal/times.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
-import { withNewImages } from './images.ts'
+import { withArchiveWarnings, withNewImages } from './images.ts'
 import { type PackedWork, packFiles, sendFiles } from './local-files.ts'
 import {
   explainChanges,
@@ -72,7 +72,8 @@ export async function dryRun(
   { documents, files }: PackedWork,
 ): Promise<AnsweredChange[]> {
   const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
-  return withNewImages(client, documents, await send(client, documents, { plan: true, unsent }))
+  const changes = await send(client, documents, { plan: true, unsent })
+  return withNewImages(client, documents, await withArchiveWarnings(client, documents, changes))
 }
 
 async function send(

@@ -8,10 +8,12 @@ import {
 } from '../../protocol/work/index.ts'
 import { qualifyName, shortName } from '../../protocol/work/names.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import { ignoreRefusal } from '../cluster/refusals.ts'
+import { imageSource } from '../containers/images/index.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
-import { dueImages } from '../workloads/images.ts'
+import { dueImages, imagesOf, isInSandbox, SANDBOX_FIELDS } from '../workloads/images.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
-import { callScheduler, describeService, listVersions } from './client.ts'
+import { advisedName, callScheduler, describeService, listVersions } from './client.ts'
 import { exactName } from './planning.ts'
 
 /** @param images default: all whose `pull_policy` is not `never` */
@@ -70,9 +72,7 @@ export async function withNewImages(
   author?: string,
 ): Promise<AnsweredChange[]> {
   const withNew = async (change: AnsweredChange): Promise<AnsweredChange> => {
-    const document =
-      service[change.name] ??
-      Object.entries(service).find(([key]) => shortName(key) === shortName(change.name))?.[1]
+    const document = documentOf(service, change)
     const stays = change.kind === 'service' && ['none', 'change'].includes(change.change)
     if (!stays || document?.pull_policy === undefined) return change
     const name = exactName(client, change.name)
@@ -93,6 +93,58 @@ export async function withNewImages(
   const all: AnsweredChange[] = []
   for (const change of changes) all.push(await withNew(change))
   return all
+}
+
+/**
+ * Warns if an update would start its instances from an image whose archive has been replaced. Call it before the
+ * update. It asks no registry, because registries limit requests.
+ */
+export async function withArchiveWarnings(
+  client: ClusterClient,
+  { service = {} }: Partial<WorkloadDocuments>,
+  changes: readonly AnsweredChange[],
+): Promise<AnsweredChange[]> {
+  const warned = async (change: AnsweredChange): Promise<AnsweredChange> => {
+    const document = documentOf(service, change)
+    const isUpdate = change.kind === 'service' && change.change === 'replace'
+    if (!isUpdate || document === undefined || document.pull_policy !== undefined) return change
+    // The scheduler itself takes a downloaded archive again if its source changes.
+    const hasNewSource = change.fields.some((field) => SANDBOX_FIELDS.includes(field))
+    const archives = imagesOf(document).filter((image) =>
+      isInSandbox(image) ? !hasNewSource : isArchive(image),
+    )
+    if (archives.length === 0) return change
+    const found = await newestImages(client, exactName(client, change.name), archives).catch(
+      ignoreRefusal,
+    )
+    const kept = (found ?? []).filter(
+      ({ digest, newest }) => digest !== undefined && digest !== newest,
+    )
+    const warnings = kept.map(({ name, newest }) => {
+      const why =
+        newest === undefined ? `even if ${name} has changed` : `although ${name} has changed`
+      const command = `meseta service ${newest === undefined ? 'restart' : 'pull'} ${advisedName(client, change.name)}`
+      return `keeps its former image, ${why}. To run the new one: ${command}. To do so in every update, set pull_policy = "always"`
+    })
+    return kept.length === 0
+      ? change
+      : { ...change, warnings: [...(change.warnings ?? []), ...warnings] }
+  }
+  const all: AnsweredChange[] = []
+  for (const change of changes) all.push(await warned(change))
+  return all
+}
+
+function isArchive(image: string): boolean {
+  const source = imageSource(image)
+  return source.ok && !source.value.isRemote
+}
+
+function documentOf(services: WorkloadDocuments['service'], { name }: AnsweredChange) {
+  return (
+    services[name] ??
+    Object.entries(services).find(([key]) => shortName(key) === shortName(name))?.[1]
+  )
 }
 
 /** As Docker shortens it. */

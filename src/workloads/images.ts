@@ -33,6 +33,9 @@ export function imagesOf(document: WithImages): string[] {
   return [...new Set(imageUses(document).map(({ name }) => name))]
 }
 
+/** The fields that decide which files a sandbox gets. */
+export const SANDBOX_FIELDS: readonly string[] = ['fetch', 'inputs', 'files', 'init', 'sidecar']
+
 /** Whether it is an archive that the task downloads. */
 export function isInSandbox(image: string): boolean {
   const source = imageSource(image)

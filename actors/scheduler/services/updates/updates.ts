@@ -6,7 +6,13 @@
 import { defined } from '../../../../src/base/defined.ts'
 import { mapValues } from '../../../../src/base/map-values.ts'
 import { differences } from '../../../../src/workloads/differences.ts'
-import { type Digests, dueImages, imagesOf, isInSandbox } from '../../../../src/workloads/images.ts'
+import {
+  type Digests,
+  dueImages,
+  imagesOf,
+  isInSandbox,
+  SANDBOX_FIELDS,
+} from '../../../../src/workloads/images.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { completedIn } from '../completions.ts'
 import { awaitedIndexes, isGlobal } from '../global.ts'
@@ -31,8 +37,6 @@ import {
   settingsOf,
   templateOf,
 } from './versions.ts'
-
-const SANDBOX_FIELDS = ['fetch', 'inputs', 'files', 'init', 'sidecar']
 
 export interface Applied {
   readonly service: Service
