@@ -1,4 +1,4 @@
-import { loginSecretProblem } from '../../src/containers/images/index.ts'
+import { loginSecretProblem, loginsFor } from '../../src/containers/images/logins.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the secret registry-login')
@@ -13,6 +13,12 @@ test('a value without a login is explained, and not quoted', () => {
 test('a password or an identity token counts', () => {
   for (const hub of [{ auth: 'YTpi' }, { username: 'a', password: 'b' }, { identitytoken: 't' }])
     assert.is(loginSecretProblem(JSON.stringify({ auths: { hub } })), undefined)
+})
+
+test('a secret of that name with other content leaves pulls without a login', async () => {
+  const { auths, advice } = await loginsFor('images.example', '', { login: 'sesame', env: {} })
+  assert.equal(auths, {})
+  assert.match(advice, 'In the secret registry-login, only a name and a password')
 })
 
 test.run()

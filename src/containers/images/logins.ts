@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { registryLoginSecret } from '../../../protocol/work/names.ts'
+import { attempt } from '../../base/attempt.ts'
 import { ImageError } from './digests.ts'
 import type { Confidential } from './job.ts'
 import { systemPath } from './run.ts'
@@ -44,8 +45,10 @@ export async function loginsFor(
   { login, env }: Confidential,
 ): Promise<Logins> {
   const secret = `the secret ${registryLoginSecret}`
+  // A secret of this name may have another purpose, and must not keep its role from pulling.
+  const ownConfig = attempt(() => parsed(login ?? '', secret)) ?? {}
   // Its helpers are never run, because they would have the rights of the agent.
-  const own = authsOf(parsed(login ?? '', secret), registry)
+  const own = authsOf(ownConfig, registry)
   if (own[registry]?.auth)
     return { auths: own, credHelpers: {}, advice: `The registry refuses the login in ${secret}` }
   const config = parsed(file && (await readConfig(file)), file)
@@ -80,7 +83,7 @@ export function loginSecretProblem(text: string): string | undefined {
     if (Object.values(authsOf(parsed(text, secret), '')).some(({ auth }) => auth)) return undefined
     return `${secret} has no login, and "credsStore" and "credHelpers" work only in an agent's --docker-config. ${counts}`
   } catch (error) {
-    return `${(error as Error).message}. Until it has, its role can pull no image. ${counts}`
+    return `${(error as Error).message}. Until it has, pulls ignore it. ${counts}`
   }
 }
 
