@@ -13,7 +13,7 @@
 import { posix } from 'node:path'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
-import { isLinkedVolume } from '../../src/resources/service-storage.ts'
+import { instanceOfVolume } from '../../src/resources/service-storage.ts'
 import type { Disk, Ports, SpawnOptions } from '../../src/runtime/index.ts'
 import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
@@ -138,15 +138,15 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   // Root prepares the sandboxes of later tasks in its group, and it must not be able to divert that.
   const alone = confinement !== undefined && run.sandbox !== run.control ? [run.sandbox] : []
   if (canMount && !hasOneUser) {
-    const isAlone = isOwnExecutor && isFirst && !mountsInSandbox && confinement === undefined
-    const above = posix.dirname(workDir)
-    const isInOneMount =
+    const isAlone = isOwnExecutor && isFirst && !mountsInSandbox
+    const defersMounts =
       isAlone &&
-      above !== '/' &&
-      linked.filter(isPersistentVolume).every(isLinkedVolume) &&
-      (await staysRoot(options, volumes, disk))
+      gid === undefined &&
+      volumes.length > 0 &&
+      mayDeferMounts({ linked, confinement }) &&
+      (await belongToRoot(volumes, disk))
     const reachable = [...entries, ...alone, ...volumes]
-    return { ...options, reachable, ...(isInOneMount && { unmountedBelow: above }) }
+    return { ...options, reachable, ...(defersMounts && { unmountedBelow: workDir }) }
   }
   if (gid === undefined && !isFirst) return options
   if (gid === undefined) await hideContents(run.sandbox, disk)
@@ -156,21 +156,22 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   return canMount && volumes.length > 0 ? { ...options, reachable: volumes } : options
 }
 
-const ofOtherUsers =
-  /\b(?:su|sudo|runuser|setpriv|gosu|chpst|setuidgid|setuid|chroot|chown|chmod|install|start-stop-daemon)\b|--user/
-
 /**
- * Whether nothing suggests that the instance of a service changes from root to another user. Such a user
- * needs the mounts to follow a link from the sandbox to a volume, and rename(2) cannot cross them. A wrong
- * guess lasts until the next start if the instance has prepared its storage for that user.
+ * Only other users than root need the mounts, and rename(2) cannot cross them. So a service of root with
+ * storage of its own gets them when it first changes its user.
  */
-async function staysRoot(
-  { gid, env = {}, command = '', args = [] }: Partial<SpawnOptions>,
-  volumes: readonly string[],
-  disk: Disk,
-): Promise<boolean> {
-  if (gid !== undefined || volumes.length === 0 || !('MESETA_SERVICE' in env)) return false
-  if (ofOtherUsers.test([command, ...args].join(' '))) return false
+export function mayDeferMounts({
+  linked = [],
+  confinement,
+}: Pick<ContainerConfig, 'linked' | 'confinement'>): boolean {
+  const volumes = linked.filter(isPersistentVolume)
+  const isOwnStorage = ({ disk }: Resource) =>
+    instanceOfVolume(disk?.persistence?.id ?? '') !== undefined
+  return confinement === undefined && volumes.length > 0 && volumes.every(isOwnStorage)
+}
+
+/** Storage that is already prepared for another user gets its mounts at once, which saves a process. */
+async function belongToRoot(volumes: readonly string[], disk: Disk): Promise<boolean> {
   for (const volume of volumes) {
     for (const name of ['.', ...(await disk.list(volume).catch(() => [])).slice(0, 100)]) {
       const { kind, uid = 0, gid = 0, mode = 0 } = (await disk.stat(`${volume}/${name}`)) ?? {}

@@ -91,9 +91,9 @@ export interface SpawnOptions {
    */
   readonly reachable?: readonly string[]
   /**
-   * A directory above all of `reachable`. Only absolute paths into it lead through those mounts. Paths
-   * from the working directory stay in one mount, so `rename` works, but they must pass the closed parents.
-   * Only the launcher in Perl follows this.
+   * Below this directory, the mounts of `reachable` wait until a process of the command becomes another user
+   * than root. Until then, `rename` works between those paths. Needs the launcher in Perl and Linux 5.6;
+   * otherwise they are made at once.
    */
   readonly unmountedBelow?: string
   /**

@@ -247,9 +247,9 @@ onHost(
   async () => {
     const asNobody = 'setpriv --reuid=65534 --regid=65534 --clear-groups'
     const commands = {
-      renames: `touch new; perl -e 'rename "new", "data/rows" or die' && echo done`,
+      renames: `touch new; chmod 600 new; perl -e 'rename "new", "data/rows" or die' && echo done`,
       drops: `chown nobody data; ${asNobody} touch data/rows && echo done`,
-      unannounced: `perl -e '$< = $> = 65534; opendir D, "$ENV{MESOS_SANDBOX}/data" or die' && echo done`,
+      unannounced: `perl -e '$< = $> = 65534; opendir D, $_ or die for "data", "$ENV{MESOS_SANDBOX}/data"' && echo done`,
     }
     const service = Object.fromEntries(
       Object.entries(commands).map(([name, command]) => [

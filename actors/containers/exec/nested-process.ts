@@ -3,7 +3,7 @@
  * check or a shell. It ends with the container at the latest.
  */
 import type { Ports, SpawnOptions } from '../../../src/runtime/index.ts'
-import { withAccess } from '../access.ts'
+import { mayDeferMounts, withAccess } from '../access.ts'
 import type { DockerConfig } from '../isolator.ts'
 import { type DevicesConfig, nestedDevices } from '../isolators/devices.ts'
 import { type GpusConfig, nestedGpus } from '../isolators/gpus.ts'
@@ -76,5 +76,10 @@ export async function nestedProcess(
   if (!isApart || first === undefined)
     return withAccess({ ...held, ...hidden }, run, program.containerConfig, program.support, ports)
   const of = (kind: string) => `/proc/${first.pid}/ns/${kind}`
-  return { ...held, namespaces: { net: of('net'), mount: of('mnt') } }
+  const joined = { ...held, namespaces: { net: of('net'), mount: of('mnt') } }
+  // A task of root may not have the mounts yet that this process needs as another user.
+  const mayChangeUser = held.gid === undefined || program.hasOwnUser
+  return mayChangeUser && mayDeferMounts(program.containerConfig)
+    ? withAccess(joined, run, program.containerConfig, program.support, ports)
+    : joined
 }

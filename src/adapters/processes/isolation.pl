@@ -7,12 +7,12 @@
 use strict;
 use POSIX ();
 use Fcntl;
-use Errno qw(ENOENT ENOTSUP);
-my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat, $bpf) = split /,/, shift;
+use Errno qw(EINTR ENOENT ENOTSUP);
+my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat, $bpf, $ioctl, $ppoll) = split /,/, shift;
 my $O_CLOEXEC = 02000000;
 my ($bind, $recursive, $remount, $slave) = (0x1000, 0x4000, 0x20, 0x80000);
 my %mountFlags = (ro => 1, nosuid => 2, nodev => 4, noexec => 8, nosymfollow => 0x100, noatime => 0x400, nodiratime => 0x800);
-my ($pathOnly, $kept, $workPath, $workInode, $self, $work, $covered, $unifiedGroup, @sources) = 010000000 | $O_CLOEXEC;
+my ($pathOnly, $kept, $workPath, $workInode, $self, $work, $unifiedGroup, @sources) = 010000000 | $O_CLOEXEC;
 
 # Copies its arguments, because Perl passes no constant text to the kernel.
 sub call { my ($number, @arguments) = @_; return syscall($number, @arguments) >= 0 }
@@ -85,6 +85,74 @@ sub copy_devices {
   return 1;
 }
 
+# Covers a closed directory with an open one that has only these entries. The working directory stays in the closed one.
+sub show {
+  my ($parent, $names) = @_;
+  chdir $parent or return;
+  call($mount, 'tmpfs', $parent, 'tmpfs', 14, 'mode=755,size=4k') or give_up("mount at $parent");
+  for my $name (grep { -d } split m{/}, $names) {
+    mkdir "$parent/$name" and call($mount, $name, "$parent/$name", 0, $bind | $recursive, 0)
+      or give_up("mount $parent/$name");
+  }
+}
+
+# Installs the filter of user-change-filter.ts, and leaves a process that runs $prepare before the first held
+# call continues. False if the kernel cannot do that, as before Linux 5.6.
+sub before_user_change {
+  my ($seccomp, $filter, $prepare) = @_;
+  my ($pidfdOpen, $pidfdGetfd, $setFilter, $keepSpeculation, $newListener) = (434, 438, 1, 4, 8);
+  my $command = syscall $pidfdOpen, 0 + POSIX::getpid(), 0;
+  $command >= 0 and socketpair my $toHelper, my $toCommand, 1, 1, 0 or return;
+  local $SIG{CHLD} = 'DEFAULT';
+  my $pid = fork // return;
+  if ($pid == 0) {
+    # The second fork keeps the helper out of the command's children, for which the command may wait.
+    POSIX::_exit(0) if fork // 1;
+    close $toHelper;
+    # A task that stops may signal all its processes, and then change the user.
+    my $signals = POSIX::SigSet->new;
+    $signals->fillset;
+    POSIX::sigprocmask(POSIX::SIG_BLOCK(), $signals);
+    # A filter cannot be removed, so the helper first proves that it may take descriptors.
+    call($pidfdGetfd, $command, 0, 0) or POSIX::_exit(0);
+    syswrite $toCommand, '.';
+    sysread $toCommand, my $number, 16 or POSIX::_exit(0);
+    my $listener = syscall $pidfdGetfd, $command, 0 + $number, 0;
+    $listener >= 0 and opendir my $open, '/proc/self/fd' or POSIX::_exit(0);
+    syswrite $toCommand, '.';
+    POSIX::close($_) for grep { /^\d/ && $_ != 2 && $_ != $listener } readdir $open;
+    $0 = 'meseta-mounts';
+    continue_calls($listener, $prepare);
+    POSIX::_exit(0);
+  }
+  close $toCommand;
+  waitpid $pid, 0;
+  sysread $toHelper, my $answer, 1 or return;
+  my $program = pack 'Sx6p', length($filter) / 8, $filter;
+  my $listener = syscall $seccomp, $setFilter, $keepSpeculation | $newListener, $program;
+  return if $listener < 0;
+  syswrite $toHelper, $listener and sysread $toHelper, $answer, 1 or give_up('follow changes of the user');
+  return 1;
+}
+
+# Lets each held call continue. The helper ends with the command's other processes.
+sub continue_calls {
+  my ($listener, $prepare) = @_;
+  my ($receive, $send, $continue, $isPrepared) = (0xc0502100, 0xc0182101, 1);
+  my ($pollIn, $pollHangUp) = (1, 0x10);
+  while (1) {
+    my ($poll, $held) = (pack('iss', $listener, $pollIn, 0), "\0" x 80);
+    syscall $ppoll, $poll, 1, 0, 0, 0;
+    return if unpack('x6s', $poll) & $pollHangUp;
+    # The caller may have been killed meanwhile.
+    my $isHeld = syscall($ioctl, $listener, $receive, $held) >= 0;
+    next if !$isHeld && ($! == ENOENT || $! == EINTR);
+    return if !$isHeld;
+    $prepare->() if !$isPrepared++;
+    call($ioctl, $listener, $send, pack 'a8qlL', $held, 0, 0, $continue);
+  }
+}
+
 # Each takes its words from the list.
 my %steps = (
   join => sub {
@@ -111,20 +179,13 @@ my %steps = (
     chdir $self and call($mount, 'fd/' . (0 + shift @sources), $target, 0, $bind | $recursive, 0)
       and ($options eq '' || restrict($target, $options)) and chdir $work or give_up("mount at $target");
   },
-  # Later mounts go into a copy of the directory. The command starts in the original, which it covers.
-  cover => sub {
-    my $path = shift @{ $_[0] };
-    opendir $covered, '.' and call($mount, $path, $path, 0, $bind | $recursive, 0) or give_up("mount at $path");
-  },
-  # The working directory stays in the directory that the new one covers.
-  show => sub {
-    my ($parent, $names) = splice @{ $_[0] }, 0, 2;
-    chdir $parent or return;
-    call($mount, 'tmpfs', $parent, 'tmpfs', 14, 'mode=755,size=4k') or give_up("mount at $parent");
-    for my $name (grep { -d } split m{/}, $names) {
-      mkdir "$parent/$name" and call($mount, $name, "$parent/$name", 0, $bind | $recursive, 0)
-        or give_up("mount $parent/$name");
-    }
+  show => sub { show(splice @{ $_[0] }, 0, 2) },
+  # The same for several directories, but not before a process of the command becomes another user.
+  defer => sub {
+    my ($seccomp, $filter, $count) = splice @{ $_[0] }, 0, 3;
+    my %names = splice @{ $_[0] }, 0, 2 * $count;
+    my $show = sub { show($_, $names{$_}) for sort keys %names };
+    before_user_change(0 + $seccomp, pack('H*', $filter), $show) or $show->();
   },
   # Read-only, or NVIDIA's libraries and nvidia-modprobe would make the missing devices again.
   hide => sub {
@@ -179,7 +240,6 @@ sub isolate {
   ($workPath, $unifiedGroup, my @words) = @_;
   $workInode = join ' ', (stat '.')[0, 1];
   $steps{ shift @words }->(\@words) while @words;
-  !$covered or chdir $covered or give_up("enter $workPath");
 }
 
 sub grant {

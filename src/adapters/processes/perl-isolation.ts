@@ -11,11 +11,12 @@ import {
 import type { Mount, SpawnOptions } from '../../runtime/ports.ts'
 import { rlimitNames } from '../../runtime/rlimits.ts'
 import { deviceProgram } from './device-filter.ts'
+import { userChangeFilter } from './user-change-filter.ts'
 
-/** Numbers of mount, unshare, setns, prctl, capget, capset, prlimit64, mknodat and bpf, by Node's name of the architecture. */
+/** Numbers of mount, unshare, setns, prctl, capget, capset, prlimit64, mknodat, bpf, ioctl and ppoll, by Node's name of the architecture. */
 const systemCalls: Partial<Record<string, readonly number[]>> = {
-  x64: [165, 272, 308, 157, 125, 126, 302, 259, 321],
-  arm64: [40, 97, 268, 167, 90, 91, 261, 33, 280],
+  x64: [165, 272, 308, 157, 125, 126, 302, 259, 321, 16, 271],
+  arm64: [40, 97, 268, 167, 90, 91, 261, 33, 280, 29, 73],
 }
 
 /** Numbers of wait4 and clock_gettime. */
@@ -76,9 +77,7 @@ export function stepsOf(options: SpawnOptions): string[] {
     const { copy, paths, granted = [] } = hiddenDevices
     steps.push(['hide', copy, paths.join('\n'), granted.join('\n')])
   }
-  if (reachable && options.unmountedBelow) steps.push(['cover', options.unmountedBelow])
-  for (const [parent, names] of byParent(reachable ?? []))
-    steps.push(['show', parent, names.join('/')])
+  steps.push(...showSteps(options))
   if (steps.length > 0) steps.push(['enter'])
   for (const mount of mounts ?? []) steps.push(['bind', mount.target, restrictionsOf(mount)])
   if (deviceFilter && 'group' in deviceFilter) steps.push(['member', deviceFilter.group])
@@ -91,6 +90,17 @@ export function stepsOf(options: SpawnOptions): string[] {
   if (rights.noNewPrivileges) steps.push(['freeze'])
   if (rights.umask !== undefined) steps.push(['umask', rights.umask])
   return steps.flat().map(String)
+}
+
+function showSteps({ reachable = [], unmountedBelow }: SpawnOptions): (string | number)[][] {
+  const parents = [...byParent(reachable)].map(([parent, names]) => [parent, names.join('/')])
+  const filter = unmountedBelow === undefined ? undefined : userChangeFilter()
+  if (filter === undefined) return parents.map((words) => ['show', ...words])
+  const deferred = parents.filter(([parent]) => `${parent}/`.startsWith(`${unmountedBelow}/`))
+  return [
+    ...parents.filter((words) => !deferred.includes(words)).map((words) => ['show', ...words]),
+    ['defer', filter.seccomp, filter.program.toString('hex'), deferred.length, ...deferred.flat()],
+  ]
 }
 
 /** The command that mounts a file of the host read-only for a running process. */

@@ -466,6 +466,43 @@ for (const [how, subject] of Object.entries(kinds)) {
   })
 }
 
+const changesOfUser = {
+  setuid: 'POSIX::setuid(65534)',
+  seteuid: '$> = 65534',
+  'a child process': 'system "setpriv --reuid 65534 test -e data/rows" and die; $> = 65534',
+}
+
+for (const [how, change] of Object.entries(changesOfUser)) {
+  const withMounts = mayMount ? test : test.skip
+
+  withMounts(
+    `root renames into a closed volume, and another user reaches it after ${how}`,
+    async () => {
+      const top = temporaryDirectory('processes')
+      chmodSync(top, 0o755)
+      for (const closed of ['runs', 'volumes']) {
+        mkdirSync(join(top, closed), 0o700)
+        for (const name of ['own', 'other']) mkdirSync(join(top, closed, name), 0o755)
+      }
+      const cwd = join(top, 'runs/own')
+      const record = join(top, 'run')
+      const program = `wait == -1 or die; POSIX::setuid(0);
+      rename "a", "${cwd}/b" and rename "b", "data/rows" or die;
+      $SIG{TERM} = "IGNORE"; kill TERM => 0; ${change};
+      print join " ", $>, map { s{.*/}{}r } <data/* ${cwd}/data/* ${top}/volumes/*>`
+      const script = `ln -s ../../volumes/own data; touch a; exec perl -MPOSIX -e '${program}' 2>&1`
+      const mounts = { reachable: [cwd, join(top, 'volumes/own')], unmountedBelow: top }
+      const stdoutPath = `${record}.out`
+      const { exited, pid } = await processes.spawn(
+        shell(script, { cwd, record, stdoutPath, ...mounts }),
+      )
+      await exited
+      assert.is(readFileSync(stdoutPath, 'utf8'), '65534 rows rows own')
+      await until(() => !system.groupAlive(pid), { what: 'the end of the helper' })
+    },
+  )
+}
+
 test('arguments that no process can take are refused', async () => {
   const record = join(temporaryDirectory('processes'), 'run')
   const call = () => processes.spawn(command(root, 'echo', { args: ['a\0b'], record }))
