@@ -74,14 +74,31 @@ export const hangTimeout = orNone(
   withRule(duration(), (seconds) => (seconds < 1 ? 'must be at least 1s, or "none"' : undefined)),
 )
 
+const HANG_TIMEOUT_VARIABLE = 'MESETA_START_HANG_TIMEOUT_MS'
+/** Repeats the timeout if the document has not chosen it. The node then applies it only to entities. */
+export const DEFAULT_HANG_TIMEOUT_VARIABLE = 'MESETA_DEFAULT_HANG_TIMEOUT_MS'
+const DEFAULT_HANG_TIMEOUT_MS = '30000'
+
+interface WithHangTimeout {
+  readonly hang_timeout?: number | 'none' | undefined
+  readonly env?: Readonly<Record<string, unknown>> | undefined
+}
+
 /** Tells a node when to give up. Unlike an option, a variable does no harm on an older agent. */
 export function hangVariables(
-  { hang_timeout }: { readonly hang_timeout?: number | 'none' | undefined },
+  { hang_timeout, env = {} }: WithHangTimeout,
   kind: 'service' | 'job',
 ): Record<string, string> {
+  if (hang_timeout === 'none' || HANG_TIMEOUT_VARIABLE in env) return {}
+  if (hang_timeout !== undefined)
+    return { [HANG_TIMEOUT_VARIABLE]: `${Math.round(hang_timeout * 1000)}` }
   // A job may well compute for hours in one turn.
-  const seconds = hang_timeout ?? (kind === 'service' ? 30 : 'none')
-  return seconds === 'none' ? {} : { MESETA_START_HANG_TIMEOUT_MS: `${Math.round(seconds * 1000)}` }
+  if (kind === 'job') return {}
+  // Agents of 0.5.0 read only the first variable, and their entities need it.
+  return {
+    [HANG_TIMEOUT_VARIABLE]: DEFAULT_HANG_TIMEOUT_MS,
+    [DEFAULT_HANG_TIMEOUT_VARIABLE]: DEFAULT_HANG_TIMEOUT_MS,
+  }
 }
 
 interface StateParts extends WithModule {

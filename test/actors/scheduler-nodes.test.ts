@@ -73,6 +73,8 @@ test('a node is told after how long a hang ends it', async () => {
   await run({ ...plain, hang_timeout: 'none' }, 'c')
   const limits = nodes().map(({ env }) => env.MESETA_START_HANG_TIMEOUT_MS)
   assert.equal(limits, ['30000', '120000', undefined])
+  const defaults = nodes().map(({ env }) => env.MESETA_DEFAULT_HANG_TIMEOUT_MS)
+  assert.equal(defaults, ['30000', undefined, undefined])
 })
 
 test('a service with a state and its own health check waits for both', async () => {

@@ -53,6 +53,50 @@ for (const [what, hang] of Object.entries(hangs))
     assert.is(node.child.signalCode, 'SIGKILL')
   })
 
+/** Starts a module as a service does without a `hang_timeout`. It blocks for longer than that while it starts. */
+async function startWithDefault(more: string): Promise<Running> {
+  const file = join(temporaryDirectory('module'), 'slow.mjs')
+  writeFileSync(
+    file,
+    `import { entities } from 'meseta/entities'
+    import { child, nodeModule, table, Type } from 'meseta/runtime'
+    const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+    const path = new URL('state', import.meta.url).pathname
+    process.on('SIGUSR2', () => console.log(block(4000)))
+    process.on('SIGWINCH', () => block(Infinity))
+    const behaviour = table({ label: 'slow', messages: [], init: () => block(4000), handlers: {} })
+    const children = () => [child({ id: 'slow', behaviour }), ${more}]
+    export default nodeModule({ name: 'slow', summary: 'Is slow.', options: Type.Object({}), children })`,
+  )
+  const node = new Running(['start', '--name', 'n', file], {
+    MESETA_NATS_URL: server().url,
+    MESETA_START_HANG_TIMEOUT_MS: '2000',
+    MESETA_DEFAULT_HANG_TIMEOUT_MS: '2000',
+  })
+  started.push(node)
+  await node.says(/is up/)
+  return node
+}
+
+test('by default, a node without entities may block at its start and later', slow, async () => {
+  const node = await startWithDefault('')
+  node.child.kill('SIGUSR2')
+  await node.says(/timed-out/)
+  node.child.kill('SIGWINCH')
+  await node.says(/has not answered for 2 s.*set hang_timeout/)
+  assert.is(node.child.signalCode, null)
+})
+
+test(
+  'by default, a node with entities may start slowly, and is killed if it hangs later',
+  slow,
+  async () => {
+    const node = await startWithDefault('entities([], { path })')
+    node.child.kill('SIGWINCH')
+    assert.match((await node.ended).stderr, 'killed because it has hung for 2 s')
+  },
+)
+
 test('the commands find each of 20,000 actors', slow, async () => {
   await start('--count', '20000')
   const patient = ['--request-timeout-ms', '60000']

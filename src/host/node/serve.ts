@@ -18,11 +18,18 @@ import {
   transportOf,
 } from '../../cluster/connection.ts'
 import type { Check, DaemonContext } from '../../runtime/daemon-context.ts'
-import { isToken, type LogLevel, type NodeModule, type Transport } from '../../runtime/index.ts'
+import {
+  isToken,
+  type LogLevel,
+  type Node,
+  type NodeModule,
+  type Transport,
+} from '../../runtime/index.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { canIssueRuns } from '../../security/broker/runs.ts'
 import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
 import { refuseCopies, withFormerHostnames } from './copies.ts'
+import { watchForHangs } from './hang-timeout.ts'
 import { boundHeap } from './heap.ts'
 import {
   childrenOf,
@@ -38,7 +45,6 @@ import { Parent, takeTurns } from './parent.ts'
 import { reportReadiness } from './ready-file.ts'
 import { watchRivals } from './rivals.ts'
 import { type ServiceManager, serviceManager } from './systemd.ts'
-import { killWhenHung } from './watchdog.ts'
 
 export interface NodeSettings extends ConnectionOptions {
   readonly log_level: LogLevel
@@ -68,7 +74,7 @@ interface Shared {
   readonly systemd: ServiceManager
   readonly parent: Parent
   readonly hotRestart: HotRestart | undefined
-  onUp(): void
+  onUp(node: Node): void
 }
 
 /** The runtime cannot tell which actor caused these, so Node ends the process. */
@@ -93,10 +99,7 @@ export async function serve(given: readonly NodeToServe[]): Promise<void> {
   process.on('uncaughtExceptionMonitor', (error, origin) =>
     first.log.write('fatal', outsideOfActors[origin], { error: String(error) }),
   )
-  if (first.settings.hang_timeout_ms)
-    killWhenHung(first.settings.hang_timeout_ms, (problem) =>
-      first.log.write('warn', `nothing will notice if this node hangs: ${problem}`),
-    )
+  const watchNode = watchForHangs(first.settings.hang_timeout_ms ?? 0, first.log)
   const systemd = serviceManager(process.env, (problem) => first.log.write('warn', problem))
   let stopAll: (why: string) => void = () => {}
   const { ended, end } = endOfProcess()
@@ -105,7 +108,8 @@ export async function serve(given: readonly NodeToServe[]): Promise<void> {
   const parent = new Parent(new Promise((resolve) => (allUp = resolve)), () => end('parent'))
   const hotRestart = HotRestart.ifWanted(parent, first.log, () => end('replaced'))
   let starting = nodes.length
-  const onUp = () => {
+  const onUp = (node: Node) => {
+    watchNode(node)
     if (--starting > 0) return
     allUp()
     const verb = names.length > 1 ? 'are' : 'is'
@@ -200,7 +204,7 @@ async function runNode(
   })
   if (typeof hosted === 'string') return
   log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
-  onUp()
+  onUp(hosted.node)
   checks.push(() => takeTurns(hosted.node))
   for (const check of checks) parent.checks.add(check)
   const watching = new AbortController()

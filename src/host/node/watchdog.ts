@@ -15,7 +15,7 @@ const STEP_MS_MAX = 3000
  * The pulse may bring the path of the crash note, as a line of its own. Code that was noted throughout the silence
  * has hung, unless the process was stopped or waits for a disk.
  */
-const script = `silent=0
+const awaitSilence = `silent=0
 while [ "$silent" -lt "$2" ]; do
   pulse=$(timeout "$1" cat)
   case $? in 124 | 143) ;; *) exit ;; esac
@@ -23,18 +23,37 @@ while [ "$silent" -lt "$2" ]; do
   case $pulse in */*) note=$(printf '%s\\n' "$pulse" | grep ^/ | tail -n 1) ;; esac
   if [ "$silent" = 1 ]; then running=$(head -n 1 "$note" 2>/dev/null); fi
 done
-echo "$3" >&2
+echo "$3" >&2`
+
+const warningScript = `while :; do
+${awaitSilence}
+head -c 1 >/dev/null
+done`
+
+const killingScript = `${awaitSilence}
 if [ -n "$running" ] && [ "$running" = "$(head -n 1 "$note")" ] && grep -qs '^State:.[RS]' "/proc/$PPID/status"; then
   printf 'it hung in the code of %s\\n' "$running" | cut -f 1 >&2
   timeout "$1" touch "$note${HUNG_SUFFIX}"
 fi
 kill -KILL "$PPID"`
 
-/** @param fail hears why nothing watches any more */
-export function killWhenHung(timeoutMs: number, fail: (problem: string) => void): void {
+/** Hears why nothing watches any more. */
+type Fail = (problem: string) => void
+
+export function killWhenHung(timeoutMs: number, fail: Fail): void {
+  const why = `the node is killed because it has hung for ${timeoutMs / 1000} s: its code has blocked the event loop, or its process was stopped`
+  watch(killingScript, why, timeoutMs, fail)
+}
+
+/** Writes one line for each hang. Returns a function that ends the watch. */
+export function warnWhenHung(timeoutMs: number, fail: Fail): () => void {
+  const why = `warning: the node has not answered for ${timeoutMs / 1000} s. To have it replaced when it hangs, set hang_timeout`
+  return watch(warningScript, why, timeoutMs, fail)
+}
+
+function watch(script: string, why: string, timeoutMs: number, fail: Fail): () => void {
   const steps = Math.max(4, Math.ceil(timeoutMs / STEP_MS_MAX))
   const stepMs = Math.ceil(timeoutMs / steps)
-  const why = `the node is killed because it has hung for ${timeoutMs / 1000} s: its code has blocked the event loop, or its process was stopped`
   const args = ['-c', script, 'meseta-watchdog', String(stepMs / 1000), String(steps), why]
   const shell = spawn('/bin/sh', args, {
     env: { PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}` },
@@ -53,4 +72,5 @@ export function killWhenHung(timeoutMs: number, fail: (problem: string) => void)
   shell.stdin.on('error', () => clearInterval(pulse))
   ;(shell.stdin as Socket).unref()
   shell.unref()
+  return () => void shell.kill()
 }
