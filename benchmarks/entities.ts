@@ -7,7 +7,7 @@
  *     http    the same behind an HTTP front on each node, beside Restate if RESTATE names a project that has it
  *     scale   memory with 200,000 entities, and the pause after the kill of each node
  *
- * node build/benchmarks/entities.js [--quick] [--json] [--only PART] [--entities N] [--profile DIR]
+ * node build/benchmarks/entities.js [--quick] [--json] [--only PART] [--entities N] [--replicas N] [--profile DIR]
  *
  * BASELINE names the `dist/src/cli/main.js` of another release, whose State then takes the bare writes.
  */
@@ -42,6 +42,8 @@ const { values: flags } = parseArgs({
     only: { type: 'string' },
     /** Of the part `scale`. */
     entities: { type: 'string' },
+    /** At most 3. The part `disk` is much faster with 1. */
+    replicas: { type: 'string', default: '3' },
     /** Where each node writes a CPU profile at its end. */
     profile: { type: 'string' },
   },
@@ -49,7 +51,7 @@ const { values: flags } = parseArgs({
 const { quick, json, only, profile } = flags
 const { RESTATE, BASELINE } = process.env
 const main = installedFile('src/cli/main')
-const names = ['a', 'b', 'c']
+const names = ['a', 'b', 'c'].slice(0, Number(flags.replicas))
 const many = quick ? 200 : 10_000
 const windows = quick ? { count: 1, ms: 200 } : { count: 3, ms: 3000 }
 const warmUpMs = quick ? 0 : 30_000
@@ -66,7 +68,7 @@ const fail = (error: unknown) => {
   throw error
 }
 
-/** Runs three nodes of a module. */
+/** Runs the nodes of a module. */
 async function withNodes<T>(
   module: string,
   run: (nodes: Awaited<ReturnType<typeof startNodes>>) => Promise<T>,

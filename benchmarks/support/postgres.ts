@@ -31,6 +31,7 @@ export interface Postgres {
 
 const versions = '/usr/lib/postgresql'
 const host = '127.0.0.1'
+const connections = 32
 const startMs = 60_000
 const select = { name: 'select', text: 'SELECT snapshot, version FROM notes WHERE id = $1' }
 const update = {
@@ -53,7 +54,7 @@ export async function withPostgres(
 ): Promise<void> {
   const { Pool } = createRequire(import.meta.url)('pg')
   const port = await freePort(0)
-  const pool: Pool = new Pool({ host, port, user: 'bench', database: 'postgres', max: 32 })
+  const pool: Pool = new Pool({ host, port, user: 'bench', database: 'postgres', max: connections })
   const cwd = mkdtempSync(join(tmpdir(), 'meseta-bench-'))
   // PostgreSQL refuses to run as root.
   const nobody = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined
@@ -79,6 +80,8 @@ export async function withPostgres(
     }
     await untilRows(pool, "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'quorum'", 2)
     await createNotes(pool, rows)
+    // Opens all connections before the measurement begins.
+    await Promise.all(Array.from({ length: connections }, () => pool.query('SELECT 1')))
     await use({
       put: (id, text) => put(pool, id, text),
       pids: () => servers.flatMap(({ pid }) => [pid, ...childrenOf(pid)]),
