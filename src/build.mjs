@@ -222,16 +222,14 @@ function entryPoints() {
 /** Whether tests start the file as a program. */
 function isProgram(path) {
   const names = [
-    ...['main', 'runner'],
-    ...[
-      'agent-node',
-      'authority-program',
-      'chaos-framework',
-      'commit-loop',
-      'linked-node',
-      'network-trial',
-      'shared-process',
-    ],
+    'main',
+    'agent-node',
+    'authority-program',
+    'chaos-framework',
+    'commit-loop',
+    'linked-node',
+    'network-trial',
+    'shared-process',
   ]
   if (path === join(root, 'test', 'run.ts')) return true
   return path.startsWith(join(root, 'test')) && names.includes(basename(path, '.ts'))

@@ -113,6 +113,8 @@ test('TypeScript runs on every Node, and errors name its lines', () => {
   }
 })
 
+test.leaveRestToRelease()
+
 test('what tsc writes loads, for each kind of module', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   for (const [module, type] of [

@@ -75,6 +75,8 @@ test('installed globally, the command works from any folder', slow, async () => 
   assert.match(up.stdout, /12 of 12 tasks finished, on 3 agents/)
 })
 
+test.leaveRestToRelease()
+
 test(
   "a module in a user's project shares the runtime with its node, and has the types of entities",
   slow,
