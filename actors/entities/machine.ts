@@ -112,7 +112,7 @@ export class MachineLogic implements Logic {
     const { machine, checksum } = this.#definition
     const stored = decodeData(turn.snapshot!, turn.cx) as StoredTree
     if (stored.definition === checksum && !isOlder) return
-    delete stored.order
+    if (stored.definition !== checksum) delete stored.order
     fitInvokes(machineOf(machine)!, stored, turn, isOlder)
     turn.snapshot = encodeData(stored)
     const tree = this.restore(turn)

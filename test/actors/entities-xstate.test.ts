@@ -20,11 +20,12 @@ test.before(() => (console.warn = () => {}))
 test.after(() => (console.warn = warn))
 
 for (const [name, x, fault, usual] of [
-  ['XState', own, 'nothing', [1, 50]],
-  ['XState', own, 'a crash', [51, 100]],
-  ['XState', own, 'an eviction', [101, 150]],
+  ['XState', own, 'nothing', [1, 40]],
+  ['XState', own, 'a crash', [41, 90]],
+  ['XState', own, 'an eviction', [91, 130]],
+  ['XState', own, 'a new version', [131, 150]],
   ['the oldest XState', oldest, 'a crash', [151, 180]],
-  ['the newest XState', newest, 'a crash', [181, 200]],
+  ['the newest XState', newest, 'an eviction', [181, 200]],
 ]) {
   const [from, to = from] = chosen ?? usual
   for (let first = from; first <= to; first += MACHINES_PER_WORLD) {

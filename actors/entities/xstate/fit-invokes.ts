@@ -47,25 +47,28 @@ export function fitInvokes(
   mayStart: boolean,
 ): void {
   const snapshot = machine.resolveState(stored as never)
-  const wanted = snapshot.status === 'active' ? activeStates(snapshot).flatMap(invokesOf) : []
-  const left = new Map(Object.entries(stored.children ?? {}))
-  const children = new Map<string, StoredChild>()
-  const renamed = new Map<string, string>()
-  const keep = (former: string, { id, src }: (typeof wanted)[number]) => {
-    renamed.set(former, id)
-    children.set(id, { ...left.get(former)!, src: src as string })
-    left.delete(former)
-  }
-  for (const invoke of wanted) {
-    const child = invoke.naming === 'id' ? left.get(invoke.id) : undefined
-    if (child && kindOf(child) === kindOf(invoke)) keep(invoke.id, invoke)
-  }
   const stopped = (stored.stopped ?? []).map((path) =>
     path.replace(
       /^(\/\d+\.)([^/]+)$/,
       (_, place: string, id: string) => place + (stateWithId(machine, id)?.id ?? id),
     ),
   )
+  const wanted = snapshot.status === 'active' ? activeStates(snapshot).flatMap(invokesOf) : []
+  if (stored.status === 'done') return
+  const left = new Map(Object.entries(stored.children ?? {}))
+  const children = new Map<string, StoredChild>()
+  const renamed = new Map<string, string>()
+  const keep = (former: string, { id, src }: (typeof wanted)[number]) => {
+    if (former !== id) renamed.set(former, id)
+    children.set(id, { ...left.get(former)!, src: src as string })
+    left.delete(former)
+  }
+  for (const invoke of wanted) {
+    const child = invoke.naming === 'id' ? left.get(invoke.id) : undefined
+    // A child with the same id may have taken the place of this one.
+    const isReplaced = stopped.includes(`/${invoke.id}`) && child?.src !== invoke.src
+    if (child && !isReplaced && kindOf(child) === kindOf(invoke)) keep(invoke.id, invoke)
+  }
   const open = wanted.filter(({ id }) => !children.has(id) && !stopped.includes(`/${id}`))
   for (const kind of new Set(open.map(kindOf))) {
     const invokes = open.filter((each) => kindOf(each) === kind)
@@ -99,7 +102,9 @@ export function fitInvokes(
     const former = [...renamed.keys()].find((id) => `${path}/`.startsWith(`/${id}/`))
     return former === undefined ? path : `/${renamed.get(former)}${path.slice(former.length + 1)}`
   }
-  stored.children = Object.fromEntries(children)
+  const formerOrder = Object.keys(stored.children ?? {}).map((key) => renamed.get(key) ?? key)
+  const keys = [...formerOrder.filter((key) => children.has(key)), ...children.keys()]
+  stored.children = Object.fromEntries(keys.map((key) => [key, children.get(key)!]))
   stored.stopped = stopped.map(moved)
   turn.timers = turn.timers.map((timer) =>
     timer.source === undefined

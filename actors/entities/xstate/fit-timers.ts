@@ -7,18 +7,18 @@ import type { Timer } from '../record.ts'
 import { requireDelay } from '../turn.ts'
 import { type Actor, AFTER, activeStates, type State } from './internals.ts'
 import { stateAt, stateWithId } from './outline.ts'
-import type { Timers } from './timers.ts'
+import type { Scheduled, Timers } from './timers.ts'
 
 /** Leaves one timer for each `after` of the active states. It counts from when its state was entered. */
 export function fitTimers(scheduler: Timers, actor: Actor): void {
   const snapshot = actor.getSnapshot()
   const { machine, context } = snapshot
-  const own: Timer[] = []
-  for (const each of scheduler.all) {
-    if (each.source !== actor || !each.timer.id.startsWith(AFTER)) continue
-    scheduler.all.delete(each)
-    own.push(each.timer)
-  }
+  const outdated = new Map<Timer, Scheduled>()
+  for (const each of scheduler.all)
+    if (each.source === actor && each.timer.id.startsWith(AFTER) && !each.timer.is_uncancellable)
+      outdated.set(each.timer, each)
+  const added: Array<() => void> = []
+  const own = [...outdated.keys()]
   for (const [state, timers] of timersByState(machine, activeStates(snapshot), own)) {
     const spent = timers.filter((timer) => timer.at_ms === undefined && !hasDelayOf(state, timer))
     for (const type of new Set(state.after.map(({ eventType }) => eventType))) {
@@ -31,20 +31,24 @@ export function fitTimers(scheduler: Timers, actor: Actor): void {
         (transitions.some(({ target }) => target) ? undefined : spent.shift())
       const event = { type }
       const given = typeof delay === 'string' ? machine.implementations.delays[delay] : delay
-      if (former === undefined) {
+      if (former === undefined || !outdated.has(former)) {
         const delayMs =
           typeof given === 'function' ? given({ context, event } as never, undefined) : given
         const known = typeof delayMs === 'number' ? delayMs : undefined
-        scheduler.schedule(actor, actor, event, known, type, timers[0]?.set_ms)
+        added.push(() => scheduler.schedule(actor, actor, event, known, type, timers[0]?.set_ms))
         continue
       }
       const timer: Timer = { ...former, id: type }
       // A function may depend on the event that entered the state, or on chance.
       if (typeof given === 'number' && timer.at_ms !== undefined && !timer.failures)
         timer.at_ms = timer.set_ms + requireDelay(given)
-      scheduler.all.add({ timer, source: actor, target: actor, event })
+      // In place, because timers with the same deadline fire in their order.
+      Object.assign(outdated.get(former)!, { timer, event })
+      outdated.delete(former)
     }
   }
+  for (const each of outdated.values()) scheduler.all.delete(each)
+  for (const add of added) add()
 }
 
 /** The timers of a state that is gone go to the most similar one without timers: `migrate` has renamed it. */

@@ -96,8 +96,11 @@ export class Tree extends System {
 
   /** Sends a message to the root, and returns whether it has a transition for it. Unlike `can`, this runs guards once. */
   offer(message: Event): boolean {
+    const before = this.snapshot
     this.#isOffering = true
     this.root.send(message)
+    // Early releases of XState 5 report no steps.
+    if (this.#isOffering && this.#failure === undefined) return before.can(message)
     return this.#failure?.error !== NOT_TAKEN
   }
 

@@ -8,7 +8,7 @@ import { entityWorld } from '../../support/entity-world.ts'
 import { generateMachine, MESSAGES, STEP_MS, withoutIds } from './machines.ts'
 import { Outside } from './outside.ts'
 
-export type Fault = 'nothing' | 'a crash' | 'an eviction'
+export type Fault = 'nothing' | 'a crash' | 'an eviction' | 'a new version'
 
 const STEPS = 8
 const messages = ['LOOK', ...MESSAGES].map((name) => message(name, 'An event.', Type.Object({})))
@@ -28,9 +28,12 @@ export async function compare(x, seeds: readonly number[], fault: Fault) {
     await all((pair) => pair.step())
     await e.w.advance(100)
     await all((pair) => pair.check(`step ${step}`))
-    if (fault !== 'a crash') continue
+    if (fault === 'nothing' || fault === 'an eviction') continue
     for (const pair of pairs) pair.expected.expectRepeats()
-    await e.restart()
+    await e.restart(
+      'a',
+      fault === 'a crash' ? types : types.map((type) => ({ ...type, version: step + 1 })),
+    )
   }
   await e.w.crash(e.nodes.get('a'))
   return {
