@@ -202,6 +202,7 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     filters: new Map(),
     agents: new Chain(),
     declinesLeft: 1,
+    hasShownNeed: false,
     askedRun: NEVER,
     servedRun: NEVER,
     restsUntilMs: Number.NEGATIVE_INFINITY,

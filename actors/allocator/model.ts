@@ -147,6 +147,8 @@ export interface Client {
 
   /** Number of offers that it may decline before it counts as idle. */
   declinesLeft: number
+  /** It has revived, requested or launched at least once. */
+  hasShownNeed: boolean
   /** Number of the first run after it last asked for offers. */
   askedRun: number
   /** Number of the run that made its first offer of a round. */

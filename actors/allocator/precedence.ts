@@ -75,6 +75,7 @@ export function noteSubscription(cluster: Cluster, client: Client, nowMs: number
 /** The client has revived its offers or requested more. It may have to see every agent. */
 export function noteDemand(cluster: Cluster, client: Client, nowMs: number): void {
   noteSubscription(cluster, client, nowMs)
+  client.hasShownNeed = true
   if (client.protection !== undefined) client.protection.hasAsked = true
   allowDeclines(cluster, client, cluster.agents.size + DECLINES_AFTER_LAUNCH)
 }
@@ -82,6 +83,7 @@ export function noteDemand(cluster: Cluster, client: Client, nowMs: number): voi
 export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
   client.waitingSinceMs = client.requests === undefined ? Number.POSITIVE_INFINITY : nowMs
   client.nextInterruptMs = 0
+  client.hasShownNeed = true
   client.framework.launches++
   cluster.launches++
   agent.declinedBy?.delete(client)

@@ -27,6 +27,7 @@ import {
 } from './needs.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
+const RENEW_GANG_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
 const DECLINE_MAX = 5000
 
@@ -334,6 +335,17 @@ export class Driver {
     }
     this.#ask({ ...this.#call('REQUEST'), request }, (reply) => {
       if (dryRun || needs === this.#needs) this.#reportUnsatisfiable(needs, reply as RequestReply)
+    })
+    if (!dryRun && needs.some(({ together }) => together)) this.inTurn(() => this.#renewGang(needs))
+  }
+
+  /** The master protects the offers of a gang only while its framework shows that it is alive. */
+  #renewGang(needs: readonly Need[]): void {
+    this.#cx.after('renew gang', RENEW_GANG_MS, () => {
+      if (needs !== this.#needs || this.streamId === undefined) return
+      const request = { requests: needs.map(documentOf), dry_run: true, waiting: true }
+      this.asTurn(() => this.call({ ...this.#call('REQUEST'), request }))
+      this.#renewGang(needs)
     })
   }
 

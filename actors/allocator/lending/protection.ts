@@ -7,7 +7,7 @@
  * Between trials, it gets twice what it has launched.
  */
 import { type Cluster, open } from '../cluster.ts'
-import { type Client, type Period, type Protection, takesOffers } from '../model.ts'
+import { type Client, type Period, type Protection, takesOffers, wantsMore } from '../model.ts'
 
 /** The first trial waits this long, so that a single launch of another framework causes none. */
 const FIRST_TRIAL_MS = 3000
@@ -52,7 +52,7 @@ export function reviewProtection(cluster: Cluster, nowMs: number): Client[] {
     if (period?.endMs === undefined) {
       const isContended = rivalLaunches(cluster, client) > protection.rivalLaunches
       protection.period = isContended ? nextPeriod(cluster, client, nowMs) : undefined
-    } else if (interrupt(cluster, client, impatient, nowMs)) {
+    } else if (interrupt(cluster, client, impatient, nowMs) || isInTheWay(cluster, client)) {
       protection.period = undefined
       protection.nextTrialMs = Math.max(protection.nextTrialMs, nowMs + PERIOD_MS)
       unprotected.push(client)
@@ -138,6 +138,19 @@ function interrupt(
   )
   for (const waiter of ahead) waiter.nextInterruptMs = nowMs + INTERRUPT_PAUSE_MS
   return ahead.length > 0
+}
+
+/** Whether a client that may be frozen holds offers while a slow one with real work lacks them. */
+function isInTheWay(cluster: Cluster, holder: Client): boolean {
+  if (holder.hasShownNeed) return false
+  return [...cluster.waiting].some(
+    (other) =>
+      other.isSlow &&
+      other.hasShownNeed &&
+      wantsMore(other) &&
+      isProtected(cluster, other) &&
+      !cluster.tree.precedes(holder.leaf, other.leaf),
+  )
 }
 
 function rivalLaunches({ launches }: Cluster, { framework }: Client): number {

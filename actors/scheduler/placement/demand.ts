@@ -22,19 +22,15 @@ import type { PlacementState, Waiter } from './state.ts'
 /** In one request. */
 export const NEEDS_MAX = 100
 
-/** The master protects the offers of a gang only while its request is repeated. */
-const REPEAT_MS = 5000
-
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
-  const { cx, driver, hold, offers } = state
+  const { driver, hold, offers } = state
   const { isPreempting } = state.master
   const exact = needsOfHolder(state)
   const isExact = exact.length > 0
   if (hold === undefined && !isPreempting && state.demand === undefined) return
   const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : gangOf(state)
   const needs = isExact ? exact : inTurns(state, joined(waiting)).slice(0, NEEDS_MAX)
-  const repetition = hold && !isExact ? Math.floor(cx.monotonic() / REPEAT_MS) : 0
-  const demand = JSON.stringify([isExact, needs, repetition])
+  const demand = JSON.stringify([isExact, needs])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
