@@ -3,6 +3,9 @@
  * and then suppresses offers, so offering it the whole cluster wastes the master's time and keeps the
  * agents from others. Runs for such clients therefore stop after a portion. If a client still waits
  * after a pause, the next portion is larger. General runs have no limit.
+ *
+ * A slow client gets the rest with the next general run. After a stall, all clients count as slow, and
+ * lending each of them the whole cluster for every job would keep them slow.
  */
 import type { Cluster } from './cluster.ts'
 import type { Occasion } from './precedence.ts'
@@ -10,20 +13,25 @@ import type { Occasion } from './precedence.ts'
 /** Number of offers. */
 export const FIRST_PORTION = 32
 export const PORTION_GROWTH = 4
-/** Enough for a prompt framework to answer. */
 export const PORTION_PAUSE_MS = 25
+const PORTION_PAUSE_MS_MAX = 250
 
-/** The number of offers after which a run stops. */
-export function offersMax({ waiting, lending }: Cluster, run: Occasion, portion: number): number {
-  // A slow client gets its lent offers only in the run that follows its call.
-  const isForSlow = [...lending.slow].some(({ askedRun }) => askedRun === run.number)
-  if (run.isGeneral || isForSlow) return Number.POSITIVE_INFINITY
+/** The number of offers after which each stage of a run stops. */
+export function offersMax({ waiting }: Cluster, run: Occasion, portion: number): number {
   let most = Number.POSITIVE_INFINITY
-  for (const { requests, isSlow, declinesLeft } of waiting) {
-    if (isSlow || requests !== undefined) continue
+  if (run.isGeneral) return most
+  for (const { requests, isSlow, askedRun, declinesLeft } of waiting) {
+    if (requests !== undefined || (isSlow && askedRun !== run.number)) continue
     // By declining the portion, this client would stop waiting before it has seen the other agents.
     if (declinesLeft <= portion) return Number.POSITIVE_INFINITY
     most = portion
   }
   return most
+}
+
+/** Long enough for the quickest waiting client to answer, which takes longer on a busy master. */
+export function pauseAfterPortion({ waiting }: Cluster): number {
+  let pauseMs = PORTION_PAUSE_MS_MAX
+  for (const { answerMs } of waiting) pauseMs = Math.min(pauseMs, PORTION_PAUSE_MS + 2 * answerMs)
+  return pauseMs
 }

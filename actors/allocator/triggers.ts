@@ -13,7 +13,7 @@ import { drawNext } from './draw.ts'
 import { reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
-import { FIRST_PORTION, offersMax, PORTION_GROWTH, PORTION_PAUSE_MS } from './portions.ts'
+import { FIRST_PORTION, offersMax, PORTION_GROWTH, pauseAfterPortion } from './portions.ts'
 import { advanceRound } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
 import { grantRooms } from './preemption/rooms.ts'
@@ -205,7 +205,7 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
     startReview(state, cx)
   }
   if (current.isPartial) {
-    cx.after('next portion', PORTION_PAUSE_MS, () => {
+    cx.after('next portion', pauseAfterPortion(state.cluster), () => {
       if (state.cluster.waiting.size === 0) return
       state.portion = PORTION_GROWTH * current.portion
       serveWaiting(state, cx)

@@ -32,6 +32,23 @@ test('a framework that suppresses its offers gets only the first portion', async
   await m.stop()
 })
 
+test('a slow framework gets one portion at once, and the rest with the periodic run', async () => {
+  const { m, framework } = await revived({ agent_ping_timeout_ms: 3_600_000 })
+  await m.world.advance(2 * PORTION_PAUSE_MS)
+  const other = await m.framework({ name: 'other', id: { value: 'other' } })
+  await other.offer()
+  for (const each of [other, framework]) {
+    await each.call('SUPPRESS')
+    await each.call('DECLINE', { decline: { offer_ids: each.offers.map(({ id }) => id) } })
+  }
+  await framework.call('REVIVE')
+  await m.world.settle()
+  assert.is(framework.offers.length, FIRST_PORTION)
+  await m.world.advance(60_000)
+  assert.is(framework.offers.length, AGENTS)
+  await m.stop()
+})
+
 test('with exclusive offers, it gets all agents at once', async () => {
   const { m, framework } = await revived({ exclusive_offers: true })
   assert.is(framework.offers.length, AGENTS)
