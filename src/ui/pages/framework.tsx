@@ -63,7 +63,6 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
         <div>
           <h2>Tasks</h2>
           <OwnTasks rows={rows} of="framework" id={id} name={name} />
-          <TakenOffers rows={view.taken} />
         </div>
         <aside class="side">
           <Facts
@@ -108,6 +107,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
           {!view.foreign && <InTerminal commands={[`meseta framework why ${id}`]} />}
         </aside>
       </div>
+      <TakenOffers rows={view.taken} />
     </>
   )
 }

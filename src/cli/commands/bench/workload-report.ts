@@ -45,7 +45,7 @@ export function clusterText({ options, cpus }: WorkloadReport): string {
 export function frameworksText({ options }: WorkloadReport): string {
   const { frameworks, roles, style, slow, think_ms, idle, frozen } = options
   const others = [
-    slow > 0 && `${slow} slow (${timeText(think_ms)})`,
+    slow > 0 && `${slow} slow (${think_ms / 1000}s)`,
     idle > 0 && `${idle} idle`,
     frozen > 0 && `${frozen} frozen`,
   ].filter(Boolean)
