@@ -41,6 +41,11 @@ export function activeStates(snapshot: AnyMachineSnapshot): State[] {
   return snapshot._nodes ?? []
 }
 
+/** Whether its parent gets each of its snapshots, as for `onSnapshot`. */
+export function syncsSnapshots({ options }: Child): boolean {
+  return Boolean((options as { syncSnapshot?: boolean }).syncSnapshot)
+}
+
 /** `send` would lead back to the system. */
 export function deliver(child: Actor, event: Event): void {
   ;(child as unknown as { _send(event: Event): void })._send(event)

@@ -2,7 +2,7 @@
 import type { AnyActorLogic, AnyActorScope, AnyStateMachine } from 'xstate'
 import { decodeData } from '../data.ts'
 import type { Turn } from '../turn.ts'
-import { type Actor, type Child, type Snapshot, stopChild } from './internals.ts'
+import { type Actor, type Child, type Snapshot, type State, stopChild } from './internals.ts'
 import { blankSnapshot, machineOf, outlineOf, stateWithId } from './outline.ts'
 import {
   isStoredReference,
@@ -102,7 +102,7 @@ function snapshotOf(logic: AnyActorLogic, stored: StoredSnapshot, scope: AnyActo
 
 function machineSnapshot(machine: AnyStateMachine, stored: StoredSnapshot): Snapshot {
   const { status, value, context, output, error, order } = stored
-  const historyValue: Snapshot['historyValue'] = {}
+  const historyValue: Record<string, State[]> = {}
   for (const id in stored.historyValue) {
     const states = stored.historyValue[id]!.flatMap((state) => stateWithId(machine, state.id) ?? [])
     if (states.length > 0) historyValue[stateWithId(machine, id)?.id ?? id] = states

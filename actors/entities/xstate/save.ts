@@ -4,7 +4,7 @@ import { decodeData, encodeData, UnstorableError } from '../data.ts'
 import { sum } from '../receipts.ts'
 import type { Timer } from '../record.ts'
 import { STATE_BYTES_MAX } from '../turn.ts'
-import { type Actor, activeStates, type Snapshot } from './internals.ts'
+import { type Actor, activeStates, type Snapshot, syncsSnapshots } from './internals.ts'
 import { machineOf, namingOf, outlineOf } from './outline.ts'
 import {
   isActor,
@@ -115,12 +115,12 @@ class Saver {
 
   #child(member: Member, key?: string): StoredChild {
     const { actor, logic, isRunning } = member
-    const { systemId, syncSnapshot } = actor.options
+    const { systemId } = actor.options
     const snapshot = this.#snapshot(member)
     const stored: StoredChild = { snapshot, src: this.#srcOf(member), session: actor.sessionId }
     if (actor.id !== key) stored.id = actor.id
     if (systemId && this.#tree.get(systemId) === actor) stored.systemId = systemId
-    if (syncSnapshot) stored.syncSnapshot = true
+    if (syncsSnapshots(actor)) stored.syncSnapshot = true
     if (!isRunning && snapshot.status === 'active') stored.unstarted = true
     if (!isRunning || needsStandIn(logic)) this.#results.push(snapshot)
     return stored

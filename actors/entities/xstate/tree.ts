@@ -17,6 +17,7 @@ import {
   type Snapshot,
   System,
   stopChild,
+  syncsSnapshots,
 } from './internals.ts'
 import { ROOT, RootReference } from './references.ts'
 import { needsStandIn, standInOf } from './stand-in.ts'
@@ -250,7 +251,7 @@ export class Tree extends System {
       getPersistedSnapshot: (snapshot) => inner.getPersistedSnapshot(snapshot),
     } satisfies AnyActorLogic
     // XState subscribes once by itself, for `onSnapshot`.
-    this.#watchListeners(actor, 'subscribe', options.syncSnapshot ? 1 : 0)
+    this.#watchListeners(actor, 'subscribe', syncsSnapshots(actor) ? 1 : 0)
     this.#watchListeners(actor, 'on', 0)
   }
 
