@@ -10,8 +10,8 @@ groups:
           summary: No master leads. Tasks run on, nothing new starts.
           action: Run `meseta doctor` on the host of a master, which names the cause.
       - alert: MesetaUnhealthy
-        # Agents, the leader, the scheduler and outages have rules of their own.
-        expr: max by (code, subject) (meseta_problems{severity!="notice",code!~"agent-(disconnected|unreachable)|no-leader|scheduler-silent|bridge-failed|names-failed|proxy-silent|address-unreachable|no-proxy|route-down|service-down|disk-failed"}) > 0
+        # Agents, the leader, the scheduler, entities and outages have rules of their own.
+        expr: max by (code, subject) (meseta_problems{severity!="notice",code!~"agent-(disconnected|unreachable)|no-leader|scheduler-silent|entities-.*|bridge-failed|names-failed|proxy-silent|address-unreachable|no-proxy|route-down|service-down|disk-failed"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -125,6 +125,20 @@ groups:
         annotations:
           summary: The service {{ $labels.service }} has {{ $value }} available instances, fewer than it should.
           action: See why with `meseta service info {{ $labels.service }}`.
+      - alert: MesetaEntitiesStuck
+        expr: max by (code, subject) (meseta_problems{code=~"entities-.*",severity!="notice"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The service {{ $labels.subject }} has the problem {{ $labels.code }}.
+          action: See which entities, and why, with `meseta entity stuck --service {{ $labels.subject }}`.
+      - alert: MesetaMessagesGivenUp
+        expr: max by (subject) (meseta_problems{code="entities-given-up"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The service {{ $labels.subject }} has given up messages to its entities.
+          action: See them with `meseta entity stuck --service {{ $labels.subject }}`, and retry or discard them.
       - alert: MesetaJobFailed
         # `increase` misses a counter that is above 0 in its first sample. The second part finds
         # those that are less than an hour old, unless they came with the first scrape.

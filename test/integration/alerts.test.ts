@@ -22,6 +22,8 @@ const ended = (state: string) => `meseta_tasks_ended_total{state="${state}"}`
 const cpus = '{resource="cpus",revocable="false"}'
 const mem = '{resource="mem",revocable="false"}'
 const storeP99 = 'meseta_registry_store_seconds{quantile="0.99"}'
+const unreadable = 'meseta_problems{code="entities-unreadable",severity="warning",subject="shop"}'
+const givenUp = 'meseta_problems{code="entities-given-up",severity="notice",subject="shop"}'
 const day = 86_400
 
 const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
@@ -165,6 +167,13 @@ const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
       fires: [18],
       quiet: [22, 45],
     },
+  ],
+  MesetaEntitiesStuck: [
+    { series: { [unreadable]: '_x10 1x9 stale _x9' }, fires: [16], quiet: [13, 22] },
+    { series: { [givenUp]: '1x20' }, quiet: [16] },
+  ],
+  MesetaMessagesGivenUp: [
+    { series: { [givenUp]: '1x19 stale _x9' }, fires: [16], quiet: [13, 22] },
   ],
   MesetaJobFailed: [
     { series: { [failures]: '0x69 1x80' }, fires: [70, 125], quiet: [69, 135] },
