@@ -4,11 +4,17 @@ import { stream } from '../../../src/adapters/index.ts'
 import { pick, spread } from '../chance.ts'
 
 /** These take a process, so a host has only one of them at a time. */
-const ofProcesses = ['kill', 'crash', 'wipe', 'stop', 'update', 'freeze'] as const
+const ofProcesses = ['kill', 'crash', 'wipe', 'stop', 'freeze'] as const
 const ofNetwork = ['isolate', 'cut', 'route', 'disconnect', 'jam', 'lose', 'delay'] as const
 
 export interface Fault {
-  readonly type: (typeof ofProcesses)[number] | (typeof ofNetwork)[number] | 'stall' | 'broker'
+  /** An `update` gives its node the other version, so the second one is a revert. */
+  readonly type:
+    | 'update'
+    | (typeof ofProcesses)[number]
+    | (typeof ofNetwork)[number]
+    | 'stall'
+    | 'broker'
   readonly host: string
   /** The other side of a fault of the network. */
   readonly others: readonly string[]
@@ -22,13 +28,23 @@ export type Plan = ReturnType<typeof drawPlan>
 
 /** Longer than an entity remembers a caller. */
 const LONG_MS = 660_000
-const kinds = ['long', 'large', 'large', 'split', 'split', ...Array<string>(15).fill('usual')]
+const kinds = Object.entries({
+  usual: 7,
+  update: 2,
+  revert: 4,
+  full: 3,
+  split: 2,
+  large: 1,
+  long: 1,
+}).flatMap(([kind, weight]) => Array<string>(weight).fill(kind))
 
-/** The prefixes `large:`, `long:` and `split:` choose the kinds of world that other seeds draw rarely. */
+/**
+ * A prefix such as `revert:` chooses the kind of world. Three kinds end with an update of all nodes: `update`,
+ * `revert`, where a first update is taken back, and `full`, where version 1 has room for few variables.
+ */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
-  const [prefix] = /^(large|long|split)(?=:)/.exec(seed) ?? []
-  const kind = prefix ?? pick(draw, kinds)
+  const kind = kinds.find((each) => seed.startsWith(`${each}:`)) ?? pick(draw, kinds)
   const replicas = ['n1', 'n2', 'n3']
   const nodes = [...replicas, 'n4', 'n5'].slice(0, 3 + draw.int(3))
   const clients = ['c1', 'c2']
@@ -51,12 +67,16 @@ export function drawPlan(seed: string) {
       ...(draw.int(3) > 0 && { afterTurnMs: draw.int(2) * draw.int(6 * latencyMs) }),
     }
   }
-  const faults = Array.from({ length: 3 + draw.int(10) }, () =>
-    drawFault(pick(draw, chosen)),
-  ).filter(({ type }) => type !== 'update')
-  if (chosen.includes('update'))
-    for (const [index, node] of nodes.entries())
-      faults.push({ ...drawFault('update', node), atMs: 5_000 + 6_000 * index, forMs: 500 })
+  const faults = Array.from({ length: 3 + draw.int(10) }, () => drawFault(pick(draw, chosen)))
+  const reverted = kind === 'revert' ? nodes.slice(0, 1 + draw.int(2)) : []
+  const updated = ['update', 'revert', 'full'].includes(kind)
+    ? [...reverted, ...reverted, ...nodes]
+    : []
+  const firstMs = kind === 'full' ? 20_000 : 4_000
+  for (const [index, node] of updated.entries()) {
+    const atMs = firstMs + Math.round((index * (forMs - firstMs)) / updated.length)
+    faults.push({ ...drawFault('update', node), atMs, forMs: 500 })
+  }
   if (kind === 'large') faults.push({ ...drawFault('kill', unlucky), atMs: 0, forMs })
   if (kind === 'long')
     faults.push({ ...drawFault('freeze', pick(draw, nodes)), forMs: LONG_MS, afterTurnMs: 0 })
@@ -79,6 +99,9 @@ export function drawPlan(seed: string) {
     commitMs: pick(draw, [0, 3, 30]),
     idleMs: pick(draw, [1, 3_000, 120_000, 120_000]),
     activeBytes: pick(draw, [1, 12_000, 50_000_000, 50_000_000]),
+    variablesMax: kind === 'full' ? pick(draw, [15, 30, 60]) : undefined,
+    /** With 1, a flaky reminder is given up. A full state would have no room to keep it. */
+    messageAttemptsMax: kind !== 'full' && draw.int(3) === 0 ? 1 : Number.POSITIVE_INFINITY,
     /** The mean time between two requests. */
     paceMs: pick(draw, [50, 100, 200]),
     forMs,

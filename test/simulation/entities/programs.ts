@@ -1,5 +1,5 @@
 /** The entities and actors of a simulated world. Each keeps in its state what the rules need to know. */
-import Type from 'typebox'
+import Type, { type Static } from 'typebox'
 import { assign, fromPromise, setup } from 'xstate'
 import { type EntityContext, type EntityInput, entity } from '../../../actors/entities/index.ts'
 import { message } from '../../../protocol/message.ts'
@@ -24,8 +24,13 @@ export const Post = message('POST', 'Appends, and sends notes to the ledgers.', 
 export const Remind = message('REMIND', 'Appends, and sets a reminder.', Delayed, Text)
 export const Throw = message('THROW', 'Does all of that, and throws.', Op, Text)
 export const Start = message('START', 'Waits, and then invokes a promise.', Delayed, Text)
-const Note = message('NOTE', 'Counts for each sender.', Type.Object({ number: Type.Integer() }))
+const Numbered = Type.Object({ number: Type.Integer() })
+/** Version 2 negates its number. Both forms fit the schema, so only the version of a message tells them apart. */
+const Note = message('NOTE', 'Counts for each sender.', Numbered)
+const Mark = message('MARK', 'Is new in version 2, and counts like a note.', Numbered)
 const Ring = message('RING', 'A reminder.', Delayed)
+const Tick = message('TICK', 'Counts like a note, and is the same in both versions.', Numbered)
+const NewRing = message('RING', 'Its form in version 2.', Type.Object({ alarm: Delayed }))
 const Tell = message('TELL', 'A ledger has appended this.', Op)
 
 export const LEDGERS = ['a', 'b', 'c']
@@ -65,7 +70,7 @@ export interface Job extends Alarm {
   readonly results: number
 }
 
-export function typesOf(version: 1 | 2, outside: Outside) {
+export function typesOf(version: 1 | 2, outside: Outside, messageAttemptsMax: number) {
   const versioned = { version, migrate: (former: unknown) => ({ former }) }
   const wrap = <T>(state: T): Wrapped<T> => (version === 1 ? state : { former: state })
   const open = <T>(state: Wrapped<T>): T => {
@@ -101,15 +106,42 @@ export function typesOf(version: 1 | 2, outside: Outside) {
     cx.send(pid(WITNESS, WITNESS), Tell, { op })
     cx.reply(String(book.ops.push(op) - 1))
   }
+  const sign = version === 1 ? 1 : -1
   const post = ({ sent }: Book, cx: EntityContext) => {
     for (const id of [...LEDGERS, ...LEDGERS]) {
       sent[id] = (sent[id] ?? 0) + 1
-      cx.send({ entity: 'ledger', id }, Note, { number: sent[id] })
+      const type = [Tick, Note, version === 1 ? Note : Mark][sent[id] % 3]!
+      cx.send({ entity: 'ledger', id }, type, {
+        number: type === Note ? sign * sent[id] : sent[id],
+      })
     }
+  }
+  const count = (state: Wrapped<Book>, { number }: Static<typeof Numbered>, cx: EntityContext) => {
+    const { received } = open(state)
+    received[cx.from!.id] = [...(received[cx.from!.id] ?? []), number]
+  }
+  const remind = (alarm: Static<typeof Delayed>, cx: EntityContext) =>
+    version === 1
+      ? cx.remind(alarm.op, alarm.ms, Ring, alarm)
+      : cx.remind(alarm.op, alarm.ms, NewRing, { alarm })
+  const messages = [
+    Add,
+    Post,
+    Remind,
+    Throw,
+    Tick,
+    Note,
+    ...(version === 1 ? [Ring] : [NewRing, Mark]),
+  ]
+  const migrations = {
+    NOTE: ({ number }: Static<typeof Numbered>) => ({ number: -number }),
+    RING: (alarm: unknown) => ({ alarm }),
   }
   const ledger = entity({
     label: 'ledger',
-    messages: [Add, Post, Remind, Throw, Note, Ring],
+    messages: messages as Array<Exclude<(typeof messages)[number], typeof Mark>>,
+    messageAttemptsMax,
+    migrateMessages: version === 1 ? {} : { 2: migrations },
     ...versioned,
     init: () => wrap<Book>({ ops: [], sent: {}, received: {}, alarms: {} }),
     handlers: {
@@ -121,19 +153,19 @@ export function typesOf(version: 1 | 2, outside: Outside) {
       REMIND(state, body, cx) {
         add(open(state), body.op, cx)
         open(state).alarms[body.op] = { dueMs: cx.now() + body.ms, firedMs: [] }
-        cx.remind(body.op, body.ms, Ring, body)
+        remind(body, cx)
       },
       THROW(state, { op }, cx) {
         add(open(state), op, cx)
         post(open(state), cx)
-        cx.remind(op, 0, Ring, { op, ms: 0, isFlaky: false })
+        remind({ op, ms: 0, isFlaky: false }, cx)
         throw new Error('on purpose')
       },
-      NOTE(state, { number }, cx) {
-        const { received } = open(state)
-        received[cx.from!.id] = [...(received[cx.from!.id] ?? []), number]
-      },
-      RING(state, { op, isFlaky }, cx) {
+      TICK: count,
+      NOTE: (state, { number }, cx) => count(state, { number: sign * number }, cx),
+      ...(version === 2 && { MARK: count }),
+      RING(state, body, cx) {
+        const { op, isFlaky } = 'alarm' in body ? body.alarm : body
         const { alarms } = open(state)
         alarms[op] ??= { dueMs: 0, firedMs: [] }
         alarms[op].firedMs.push(cx.now())

@@ -37,8 +37,8 @@ const labels = ['register', 'register', 'lock', 'lock', 'ledger', 'ledger', 'job
 
 /** After these, the manual says, a request may or may not take effect. */
 const uncertain = new Set(['TIMEOUT', 'CONNECTION_CLOSED'])
-/** These say that the entity was not reached. */
-const unserved = new Set(['!NO_ACTOR', '!ENTITY_UNREADABLE'])
+/** These say that the request has had no turn that counts. */
+const unserved = new Set(['!NO_ACTOR', '!ENTITY_UNREADABLE', '!STATE_FULL'])
 /** The search for a linearization doubles with each request without an answer. Beyond this, another id is used. */
 const UNKNOWN_MAX = 7
 

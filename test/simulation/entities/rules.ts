@@ -14,6 +14,7 @@ export type Rule =
   | 'promises'
   | 'answers'
   | 'leftovers'
+  | 'stuck'
   | 'singleton'
   | 'crash'
 

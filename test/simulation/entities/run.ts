@@ -1,12 +1,25 @@
 /** One run of a world of entities: requests under faults, then a time without faults, then the rules. */
 import { createHash } from 'node:crypto'
+import { repairsOf } from '../../../actors/entities/operator.ts'
 import { dueName } from '../../../actors/entities/record.ts'
 import { Positions } from '../../../protocol/log.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { ListVariables } from '../../../protocol/state.ts'
+import type { Repairs } from '../../../src/cluster/entities.ts'
+import { RemoteState } from '../../../src/cluster/states.ts'
 import { type Pid, pid } from '../../../src/runtime/index.ts'
 import type { Plan } from './plan.ts'
-import { type Book, Fill, Give, type Job, LEDGERS, Read, Take, WITNESS } from './programs.ts'
+import {
+  type Book,
+  Fill,
+  Give,
+  type Job,
+  LEDGERS,
+  Read,
+  Take,
+  type Types,
+  WITNESS,
+} from './programs.ts'
 import { isServed, Requests, unwrapped } from './requests.ts'
 import {
   checkHistories,
@@ -118,14 +131,38 @@ async function recover(world: World, requests: Requests, findings: Finding[]): P
   for (const { op } of earlier.filter((each) => each.return === 0)) late(`${op} is still open`)
 
   const workUntilMs = clock.monotonic() + WORK_MS
+  const retried = retryStuck(world).catch((error: Error) => findings.push(['stuck', error.message]))
   while (clock.monotonic() < workUntilMs) {
     for (const id of new Set([...requests.open].filter(waits).map((request) => request.id)))
       for (const message of [Take, Give]) await requests.send('lock', id, message)
     await world.sleep(500)
   }
+  await retried
   for (const { op } of requests.open) findings.push(['answers', `${op} never gets an answer`])
   if (clock.monotonic() - world.actedMs > 2 * ACT_MS)
     findings.push(['singleton', 'no copy acts after the faults'])
+}
+
+/** The operator retries what the faults have left, and again after the last reminder. */
+async function retryStuck(world: World): Promise<void> {
+  const operator = operatorOf(world)
+  for (const pauseMs of [2_000, 10_000]) {
+    await world.sleep(pauseMs)
+    const { items } = await operator.list()
+    const failed = items.filter(({ kind }) => kind === 'given-up' || kind === 'failing')
+    if (failed.length > 0) await operator.retry(failed)
+  }
+}
+
+function operatorOf(world: World): Repairs {
+  const { entities } = world.callers.get(WITNESS)!
+  return repairsOf({
+    nodes: world.plan.nodes,
+    state: new RemoteState((to, message, body) => ask(world, to, message, body), 'state', ['n1']),
+    askHost: (node, message, body) => ask(world, pid('entities', node), message, body),
+    askEntity: ({ entity, id }, message, body) =>
+      entities[entity as keyof Types].get(id).ask(message as never, body as never),
+  })
 }
 
 async function inspect(world: World, requests: Requests, findings: Finding[]): Promise<void> {
@@ -138,6 +175,8 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
   const readMs = Math.floor(clock.now()) + plan.offsetMs
   await requireNone('@mail/')
   await requireNone('@due/', dueName(readMs - 5_000))
+  for (const { to, kind, reason } of (await operatorOf(world).list()).items)
+    findings.push(['stuck', `${to.entity}/${to.id} is still listed as ${kind}: ${reason}`])
 
   const [books, jobs] = [new Map<string, Book>(), new Map()]
   const empty = { ops: [], sent: {}, received: {}, alarms: {} }

@@ -6,7 +6,7 @@ import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
 import { type ChildSpec, type Context, singleton } from '../../../src/runtime/index.ts'
 import { SimulatedHost } from '../host.ts'
 import type { Fault, Plan } from './plan.ts'
-import { running, type Types, typesOf, WITNESS, witness } from './programs.ts'
+import { type Outside, running, type Types, typesOf, WITNESS, witness } from './programs.ts'
 
 /** A program that takes longer to stop is killed. */
 const GRACE_MS = 10_000
@@ -143,7 +143,10 @@ export class World {
     else await this.#stop(host)
     return () => {
       this.#busy.delete(name)
-      if (type === 'update') this.#versions.set(name, 2)
+      if (type === 'update') {
+        this.#versions.set(name, this.#versions.get(name) === 2 ? 1 : 2)
+        this.note(name, `has version ${this.#versions.get(name)}`)
+      }
       host.clock.resume()
       host.start()
     }
@@ -194,15 +197,18 @@ export class World {
   }
 
   #program({ name, clock }: SimulatedHost): ChildSpec[] {
-    const { replicas, nodes, callers, idleMs, activeBytes } = this.plan
-    const types = typesOf(this.#versions.get(name) ?? 1, {
+    const { replicas, nodes, callers, idleMs, activeBytes, variablesMax } = this.plan
+    const version = this.#versions.get(name) ?? 1
+    const limits = { idleMs, activeBytes, ...(version === 1 && variablesMax && { variablesMax }) }
+    const outside: Outside = {
       clock,
       turn: () => {
         for (const begin of this.#awaitingTurn.get(name)?.splice(0) ?? []) begin()
       },
       succeeds: (op) => this.#tried.has(op) || !this.#tried.add(op),
       invoked: (op, token) => this.tokens.set(op, (this.tokens.get(op) ?? new Set()).add(token)),
-    })
+    }
+    const types = typesOf(version, outside, this.plan.messageAttemptsMax)
     const caller = running('caller', (cx) => {
       const handles = Object.entries(types).map(([label, type]) => [
         label,
@@ -216,7 +222,7 @@ export class World {
     if (name === WITNESS)
       return [witness(this.told), caller, running('asker', (cx) => (this.witness = cx))]
     const hosted = [
-      entities(Object.values(types), { replicas, path: '/state', idleMs, activeBytes }),
+      entities(Object.values(types), { replicas, path: '/state', ...limits }),
       singleton(running('one', (cx) => this.#act(`${name} ${cx.newId()}`, cx))),
     ]
     return [...(nodes.includes(name) ? hosted : []), ...(callers.includes(name) ? [caller] : [])]
