@@ -29,7 +29,7 @@ import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
 import { Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
-import { recordSweep } from './record-sweep.ts'
+import { RecordSweep } from './record-sweep.ts'
 import { Storage } from './storage.ts'
 import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
 import { Troubles } from './troubles.ts'
@@ -42,7 +42,7 @@ const LISTEN_MS = 500
 const UNREACHABLE_MS = 3_500
 /** How exactly it knows when an entity was last used. */
 const USED_MS = 500
-/** How often it reads the lists of crashes and given-up messages, in case it has missed a change. */
+/** How often it reads again what is stuck, in case it has missed a change. */
 const REFRESH_MS = 60_000
 const STUCK_PAGE_LENGTH = 1_000
 const REQUESTS_BYTES_MAX = 48 * mebibyte
@@ -74,7 +74,7 @@ class EntityHost implements Swept {
   readonly activations = new Map<string, Activation>()
   readonly timers: Sweep = timerSweep(this)
   readonly mail: Sweep = mailSweep(this)
-  readonly records: Sweep
+  readonly records: RecordSweep = new RecordSweep(this)
   /** Its share of the entities has changed since `records` last began. */
   hasNewShare = true
   /** The hosts that must be told of mail at the end of this turn. */
@@ -105,7 +105,6 @@ class EntityHost implements Swept {
       this.activations.get(name)?.drop('it was set aside or resumed'),
     )
     this.troubles = new Troubles(this, args.givenUpMax)
-    this.records = recordSweep(this)
   }
 
   readonly ask: Swept['ask'] = (to, message, body, options) =>
@@ -129,6 +128,7 @@ class EntityHost implements Swept {
   refresh(then?: () => void): void {
     this.cx.after('refresh', REFRESH_MS, () => this.refresh())
     this.troubles.trimGivenUp()
+    this.records.recheck()
     this.crashes.sync(then)
   }
 

@@ -3,7 +3,7 @@
  * unreadable shows in `meseta status`, even if nobody asks them.
  */
 import type { EntityAddress } from '../../protocol/entities.ts'
-import { FetchVariables } from '../../protocol/state.ts'
+import { FetchVariables, type Variable } from '../../protocol/state.ts'
 import { troublesOf } from './inspection.ts'
 import { openEntity } from './opening.ts'
 import { addressOf, decodeRecord, ENTITY_PREFIX, emptyRecord } from './record.ts'
@@ -15,29 +15,53 @@ const BATCH_LENGTH = 100
 const REST_FACTOR = 9
 const REST_MS_MAX = 2_000
 
-export function recordSweep(host: Swept): Sweep {
-  const { cx } = host
-  const receiverOf = (name: string) => addressOf(name.slice(ENTITY_PREFIX.length))
-  const read = (unread: readonly string[], then: () => void): void => {
-    if (unread.length === 0) return void then()
-    const names = unread.slice(0, BATCH_LENGTH)
-    const startMs = cx.monotonic()
-    cx.ask(host.state, FetchVariables, { names }, stateOptions, (outcome) => {
-      if (!outcome.ok) return cx.after('rest', REST_MS_MAX, () => read(unread, then))
-      const { variables } = outcome.value
-      for (const [index, { version, value }] of variables.entries())
-        if (value !== undefined) check(host, receiverOf(names[index]!), loadedOf(version, value))
-      const restMs = Math.min(REST_FACTOR * (cx.monotonic() - startMs), REST_MS_MAX)
-      cx.after('rest', restMs, () => read(unread.slice(variables.length), then))
+export class RecordSweep {
+  readonly #host: Swept
+  readonly #sweep: Sweep
+  #isRechecking = false
+
+  constructor(host: Swept) {
+    this.#host = host
+    this.#sweep = new Sweep(host, {
+      range: () => ({ prefix: ENTITY_PREFIX }),
+      visit: (variables, then) => {
+        const names = variables.map((variable) => variable.slice(ENTITY_PREFIX.length))
+        const own = names.filter((name) => host.owns(addressOf(name)))
+        this.#read(own, () => then(variables.at(-1)!))
+      },
     })
   }
-  return new Sweep(host, {
-    range: () => ({ prefix: ENTITY_PREFIX }),
-    visit(names, then) {
-      const own = names.filter((name) => host.owns(receiverOf(name)))
-      read(own, () => then(names.at(-1)!))
-    },
-  })
+
+  get isRunning(): boolean {
+    return this.#sweep.isRunning
+  }
+
+  request(): void {
+    this.#sweep.request()
+  }
+
+  /** Reads the entities with troubles again, since a restore or another node may have changed them. */
+  recheck(): void {
+    if (this.#isRechecking || this.isRunning) return
+    this.#isRechecking = true
+    this.#read(this.#host.troubles.names, () => (this.#isRechecking = false))
+  }
+
+  #read(unread: readonly string[], then: () => void): void {
+    if (unread.length === 0) return void then()
+    const { cx, state } = this.#host
+    const names = unread.slice(0, BATCH_LENGTH).map((name) => ENTITY_PREFIX + name)
+    const startMs = cx.monotonic()
+    cx.ask(state, FetchVariables, { names }, stateOptions, (outcome) => {
+      const variables = outcome.ok ? outcome.value.variables : []
+      for (const [index, variable] of variables.entries())
+        check(this.#host, addressOf(unread[index]!), loadedOf(variable))
+      const restMs = outcome.ok ? REST_FACTOR * (cx.monotonic() - startMs) : REST_MS_MAX
+      cx.after(`rest ${cx.newId()}`, Math.min(restMs, REST_MS_MAX), () =>
+        this.#read(unread.slice(variables.length), then),
+      )
+    })
+  }
 }
 
 function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
@@ -50,9 +74,9 @@ function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
   active?.wake()
 }
 
-function loadedOf(version: string, value: Uint8Array): Loaded {
+function loadedOf({ version, value }: Variable): Loaded {
   try {
-    return { version, record: decodeRecord(value), pages: [] }
+    return { version, record: value ? decodeRecord(value) : emptyRecord(0), pages: [] }
   } catch (error) {
     return { version, record: emptyRecord(0), pages: [], error }
   }

@@ -38,6 +38,11 @@ export class Troubles {
     this.#givenUpMax = givenUpMax
   }
 
+  /** The entities that are unreadable or failing. */
+  get names(): string[] {
+    return [...this.#known.keys()]
+  }
+
   /** Replaces what is known about an entity. */
   note(name: string, troubles: readonly Trouble[]): void {
     this.#count -= this.#known.get(name)?.length ?? 0

@@ -3,6 +3,8 @@ import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
 import { entitiesOf, entity } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
+import { CommitVariables } from '../../protocol/state.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -203,7 +205,9 @@ test('after a revert, the nodes find the unreadable entities without a request',
   await update(e, box([]), 'a')
   const reason = 'it has version 2, and this node has version 1'
   assert.equal(await e.stuck(), [{ to: { entity: 'box', id }, kind: 'unreadable', reason }])
-  await e.outcome(e.get(id).remove())
+  // A restore changes the state without the knowledge of the hosts.
+  await e.probe.ask(pid('state', 'a'), CommitVariables, { expunge: [`@entity/box/${id}`] })
+  await e.w.advance(61_000)
   assert.equal(await e.stuck(), [])
   await e.w.stop()
 })
