@@ -12,9 +12,8 @@ import {
   REMOVE,
   RETRY,
 } from '../../protocol/entities.ts'
-import { failure } from '../../protocol/errors.ts'
-import type { AskError, Pid, ReplyTo } from '../../src/runtime/index.ts'
-import { keepFailing, type Slots, wantedRuns } from './attempts.ts'
+import type { AskError } from '../../src/runtime/index.ts'
+import { keepFailing, type Slots } from './attempts.ts'
 import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
@@ -25,10 +24,12 @@ import { Invocations } from './invocations.ts'
 import type { Mail, Mailbox } from './mailbox.ts'
 import { type Opener, openEntity } from './opening.ts'
 import type { Placement } from './placement.ts'
-import { type Attempt, type Identity, sum } from './receipts.ts'
-import { dueName, ENTITY_PREFIX, encodeStored, messageIdOf, nameOf } from './record.ts'
+import { type Attempt, sum } from './receipts.ts'
+import { dueName, ENTITY_PREFIX, messageIdOf, nameOf } from './record.ts'
+import { type Request, Requests } from './requests.ts'
 import type { Commit, Loaded, Storage } from './storage.ts'
-import { type InvocationEvent, ITEMS_MAX, type Turn } from './turn.ts'
+import type { InvocationEvent, Turn } from './turn.ts'
+import { writeRecord } from './writing.ts'
 import type { Command } from './xstate/exchange.ts'
 
 /** Timers further ahead are found again by a sweep. */
@@ -36,19 +37,6 @@ export const HORIZON_MS = 5_000
 const QUEUE_MAX = 10_000
 /** What an activation needs in memory besides its record. */
 const OWN_BYTES = 2_000
-
-export interface Request {
-  attempt: Attempt
-  held: ReplyTo | undefined
-  readonly from: Pid
-  /** The size of its answer, which waits for a commit. */
-  answerBytes?: number
-  /** Monotonic. */
-  readonly untilMs: number
-  isDeferred?: boolean
-  /** The turn that has held it is stored. */
-  wasHeld?: boolean
-}
 
 /** What the host does for its activations. */
 export interface Home extends Opener {
@@ -78,9 +66,7 @@ export class Activation {
   #version = ''
   #bytes = 0
   #queue: Array<Request | Mail | InvocationEvent> = []
-  readonly #unanswered = new Set<Request>()
-  /** The requests that are held or deferred, oldest first. */
-  #parked: Request[] = []
+  readonly #requests: Requests
   /** The size of the messages from the state that are not committed yet. */
   #mailBytes = 0
   /** The turns since the last commit began. */
@@ -96,6 +82,7 @@ export class Activation {
     this.address = address
     this.name = nameOf(address)
     this.#home = home
+    this.#requests = new Requests(this.name, home)
     home.storage.load(address, (loaded) => this.#loaded(loaded))
   }
 
@@ -111,7 +98,12 @@ export class Activation {
 
   /** Whether it can be dropped unnoticed. */
   get isIdle(): boolean {
-    return !this.isBusy && this.#parked.length === 0 && !this.#invocations?.size && !this.#isArmed
+    return (
+      !this.isBusy &&
+      this.#requests.parked.length === 0 &&
+      !this.#invocations?.size &&
+      !this.#isArmed
+    )
   }
 
   get takesMail(): boolean {
@@ -119,10 +111,9 @@ export class Activation {
   }
 
   ask(request: Request): void {
-    this.#unanswered.add(request)
-    this.#home.bytes.requests += sizeOf(request)
+    this.#requests.add(request)
     if (this.#queue.length >= QUEUE_MAX)
-      this.#refuse(request, turnedAway(this.name, 'it is too busy'))
+      this.#requests.refuse(request, turnedAway(this.name, 'it is too busy'))
     else this.#enqueue([request])
   }
 
@@ -144,22 +135,15 @@ export class Activation {
     this.#pump()
   }
 
-  /** Forgets the requests whose callers no longer wait. */
   expire(nowMs: number): void {
-    for (const request of this.#parked.filter(({ untilMs }) => untilMs <= nowMs))
-      this.#refuse(request, this.#unavailable('it has not answered in time'))
+    this.#requests.expire(nowMs)
   }
 
   /** What was not committed may or may not be stored. Its callers ask again, and find out. */
   drop(why: string | AskError): void {
     if (this.#isDropped) return
     this.#isDropped = true
-    const unavailable = this.#unavailable(typeof why === 'string' ? why : why.message)
-    for (const request of this.#unanswered) {
-      // An earlier attempt may have taken effect, and so may a request that is held.
-      const isFinal = typeof why !== 'string' && !request.attempt.is_repeated && !request.wasHeld
-      this.#refuse(request, isFinal ? why : unavailable)
-    }
+    this.#requests.refuseAll(why)
     this.abortInvocations()
     if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
     this.#home.bytes.active -= this.#bytes
@@ -244,7 +228,7 @@ export class Activation {
       still.add(each.type)
     }
     this.expire(this.#home.cx.monotonic())
-    for (const request of this.#parked) {
+    for (const request of this.#requests.parked) {
       if (!request.isDeferred || still.has(request.attempt.message)) continue
       this.#serve(instance, request)
       if (!request.isDeferred) return true
@@ -255,34 +239,7 @@ export class Activation {
   }
 
   #serve(instance: Instance, request: Request): void {
-    const change = this.#open()
-    const { attempt } = request
-    const former = this.#parked.find((each) => isSameRequest(each.attempt, attempt))
-    const hasRoom = former !== undefined || this.#parked.length < ITEMS_MAX
-    if (former === undefined && !this.#home.answers.hasRoomFor(request.from))
-      return void this.#refuse(request, turnedAway(this.name, 'too many answers are under way'))
-    const served = this.#execute(instance, attempt)
-    request.isDeferred = served === 'deferred'
-    const waits = request.isDeferred || served === 'held'
-    if (former !== undefined) {
-      // A new attempt takes the place of the earlier one.
-      this.#parked = this.#parked.flatMap((each) => (each !== former ? each : waits ? request : []))
-      if (former !== request) this.#refuse(former, this.#unavailable('it was sent again'))
-    }
-    if (served === 'held') change.effects.push(() => (request.wasHeld = true))
-    if (served instanceof Uint8Array) {
-      request.answerBytes = served.length
-      this.#home.answers.reserve(request.from, served.length)
-      change.effects.push(() => this.#answer(request, served))
-    } else if (typeof served === 'object')
-      this.#refuse(request, turnedAway(this.name, served.unavailable))
-    else if (!hasRoom) {
-      const reason = `${ITEMS_MAX} requests wait for it`
-      const error = failure('ENTITY_LIMIT', { entity: this.name, reason })
-      // A held request has taken effect, so its caller must ask again.
-      const isFinal = request.isDeferred && !attempt.is_repeated
-      change.effects.push(() => this.#refuse(request, isFinal ? error : this.#unavailable(reason)))
-    } else if (former === undefined) this.#park(request)
+    this.#requests.serve(request, this.#open(), () => this.#execute(instance, request.attempt))
   }
 
   #execute(instance: Instance, attempt: Attempt): Served {
@@ -299,17 +256,6 @@ export class Activation {
     if (message === REMOVE && crashes.setAside.has(this.name))
       this.#open().effects.push(() => crashes.forget(this.name))
     return this.#run(`${caller} ${number}`, message, (change) => instance.serve(attempt, change))
-  }
-
-  /** After a move, callers send their waiting requests again in any order. Each gets its former place. */
-  #park(request: Request): void {
-    const { attempt } = request
-    const isLater = ({ attempt: other }: Request) =>
-      other.caller === attempt.caller
-        ? other.number > attempt.number
-        : other.sent_ms > attempt.sent_ms
-    const index = attempt.is_repeated ? this.#parked.findIndex(isLater) : -1
-    this.#parked.splice(index < 0 ? this.#parked.length : index, 0, request)
   }
 
   #countMail(bytes: number): void {
@@ -349,15 +295,10 @@ export class Activation {
     )
   }
 
-  #taken({ answers, mail, sent, toInvocations }: Turn, { effects }: Change): void {
+  #taken({ answers, mail, sent, toInvocations }: Turn, change: Change): void {
+    const { effects } = change
     const home = this.#home
-    for (const [held, answer] of answers) {
-      const isFor = ({ attempt, isDeferred }: Request) =>
-        !isDeferred && (isSameRequest(attempt, held) || (!!held.key && attempt.key === held.key))
-      for (const request of this.#parked.filter(isFor))
-        effects.push(() => this.#answer(request, answer))
-      this.#parked = this.#parked.filter((request) => !isFor(request))
-    }
+    for (const [held, answer] of answers) this.#requests.answerHeld(held, answer, change)
     for (const [to] of mail) effects.push(() => home.mailStored(to))
     for (const [to, message, body] of sent)
       effects.push(() => this.#guard(() => home.cx.send(to, message, decodeData(body))))
@@ -398,7 +339,7 @@ export class Activation {
     this.#change = undefined
     this.#isCommitting = true
     change.expected.push({ name: variable, version: this.#version })
-    if (instance.problem === undefined) this.#write(instance, variable, change)
+    if (instance.problem === undefined) writeRecord(instance, variable, change)
     const record = { ...instance.record }
     const isNew = this.#version === ''
     return {
@@ -406,7 +347,7 @@ export class Activation {
       mayGrow: change.stored.size > change.expunged.size + (isNew ? 0 : 1),
       failed: (why) => {
         // No caller would learn why a timer or a message makes no progress.
-        if (typeof why !== 'string' && this.#unanswered.size === 0)
+        if (typeof why !== 'string' && this.#requests.size === 0)
           this.#home.troubles.note(this.name, [{ kind: 'failing', reason: why.message }])
         this.drop(why)
       },
@@ -421,28 +362,6 @@ export class Activation {
         this.#settle(instance, change)
       },
     }
-  }
-
-  #write({ record, receipts }: Instance, variable: string, change: Change): void {
-    receipts.expire(this.#home.cx.now(), change)
-    // An entity with invocations is always due, so that a node resumes them after any failure.
-    const times = [
-      ...wantedRuns(record).map(() => 0),
-      ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
-    ]
-    const dueMs = Math.ceil(Math.min(receipts.dueMs ?? Number.POSITIVE_INFINITY, ...times))
-    const next = Number.isFinite(dueMs) ? dueMs : undefined
-    if (next !== undefined) change.expunged.delete(dueName(next, this.name))
-    if (next !== record.due_ms) {
-      if (record.due_ms !== undefined) change.expunge(dueName(record.due_ms, this.name))
-      if (next !== undefined) change.store(dueName(next, this.name), new Uint8Array())
-      record.due_ms = next
-      change.isWrite = true
-    }
-    if (!change.isWrite) return
-    const isEmpty = !record.snapshot && next === undefined && record.deferred.length === 0
-    if (isEmpty) change.expunge(variable)
-    else change.store(variable, encodeStored(record))
   }
 
   #invoke(instance: Instance, record: Instance['record']): void {
@@ -483,32 +402,6 @@ export class Activation {
     if (change.isWrite && owner !== undefined) cx.send(owner.pid, EntityChanged, this.address)
     if (!this.isBusy) this.drop('it belongs to another node')
   }
-
-  #answer(request: Request, answer: Uint8Array): void {
-    if (this.#end(request)) this.#home.cx.answer(request.held, answer)
-  }
-
-  #refuse(request: Request, error: AskError): void {
-    if (this.#parked.includes(request))
-      this.#parked = this.#parked.filter((each) => each !== request)
-    if (error.code !== 'ENTITY_UNAVAILABLE') this.#answer(request, encodeData({ ok: false, error }))
-    else if (this.#end(request)) this.#home.cx.deny(request.held, error)
-  }
-
-  #end(request: Request): boolean {
-    if (!this.#unanswered.delete(request)) return false
-    this.#home.bytes.requests -= sizeOf(request)
-    this.#home.answers.release(request.from, request.answerBytes ?? 0)
-    return true
-  }
-
-  #unavailable(reason: string): AskError {
-    return failure('ENTITY_UNAVAILABLE', { entity: this.name, reason })
-  }
-}
-
-function sizeOf({ attempt }: Request): number {
-  return attempt.body.length + 1_000
 }
 
 function isRemoval(next: Request | Mail | InvocationEvent | undefined): boolean {
@@ -517,8 +410,4 @@ function isRemoval(next: Request | Mail | InvocationEvent | undefined): boolean 
 
 function sizeOfMail({ value }: Mail): number {
   return value.length + 500
-}
-
-function isSameRequest(a: Identity, b: Identity): boolean {
-  return a.caller === b.caller && a.number === b.number
 }

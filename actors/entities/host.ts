@@ -20,7 +20,7 @@ import {
   pid,
   table,
 } from '../../src/runtime/index.ts'
-import { Activation, type Request } from './activation.ts'
+import { Activation } from './activation.ts'
 import { Slots } from './attempts.ts'
 import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Caller } from './caller.ts'
@@ -30,6 +30,7 @@ import type { Mailbox } from './mailbox.ts'
 import { Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
 import { RecordSweep } from './record-sweep.ts'
+import type { Request } from './requests.ts'
 import { Storage } from './storage.ts'
 import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
 import { Troubles } from './troubles.ts'

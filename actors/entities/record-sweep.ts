@@ -67,11 +67,11 @@ export class RecordSweep {
 function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
   if (!host.owns(address)) return
   const active = host.find(address)
-  // A copy in memory reports by itself, unless another node has changed the record meanwhile.
-  if (active !== undefined && (active.isBusy || active.version === loaded.version)) return
+  // A busy copy reports by itself, after its commit.
+  if (active?.isBusy) return
   const { instance, deliveries } = openEntity(address, loaded, host, () => {})
   host.troubles.note(instance.name, troublesOf(instance, deliveries))
-  active?.wake()
+  if (active?.version !== loaded.version) active?.wake()
 }
 
 function loadedOf({ version, value }: Variable): Loaded {
