@@ -25,6 +25,12 @@ export interface Inspection {
   readonly is_set_aside?: boolean
   readonly timers: ReadonlyArray<{ id: string; at_ms: number; failures?: number; error?: string }>
   readonly invocations: number
+  readonly failing_invocations?: ReadonlyArray<{
+    id: string
+    failures: number
+    error: string
+    is_given_up: boolean
+  }>
   readonly deferred: readonly string[]
 }
 
