@@ -56,14 +56,17 @@ export function runningFrameworks<C extends Candidate & { readonly row: ListedFr
   const live = candidates.filter(({ row }) => !row.completed)
   // A script that removes `web` twice must not remove `web-admin`.
   const named = candidates.filter(({ id, names }) => id === given || names?.includes(given))
-  const meant =
-    named.length > 0 ? named : candidates.filter(({ id }) => given !== '' && id.startsWith(given))
+  const meant = named.length > 0 ? named : candidates.filter((each) => fits(each, given))
   if (meant[0] === undefined || meant.some(({ row }) => !row.completed)) return live
   throw new CommandError(
     'NOT_FOUND',
     `the framework ${given} has ended`,
     `To see its tasks: meseta framework info ${meant[0].id}`,
   )
+}
+
+function fits({ id, names }: Candidate, given: string): boolean {
+  return given !== '' && (id.startsWith(given) || names?.includes(given) === true)
 }
 
 /** All frameworks, including ended ones, by id and name. */
