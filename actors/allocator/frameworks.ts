@@ -209,6 +209,8 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     waitingSinceMs: Number.POSITIVE_INFINITY,
     nextInterruptMs: 0,
     isSlow: false,
+    isTrusted: false,
+    stalledUntilMs: 0,
     answerMs: 0,
     lateMs: 0,
     lent: new Map(),

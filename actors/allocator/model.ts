@@ -164,6 +164,10 @@ export interface Client {
 
   /** It gets only lent and protected offers. */
   isSlow: boolean
+  /** It has launched tasks in time since it was last slow. */
+  isTrusted: boolean
+  /** Until then it is taken to have stalled: it gets no offers, and any answer makes it prompt again. */
+  stalledUntilMs: number
   /** How long its last answer took. */
   answerMs: number
   /** When it was last late with an answer. */

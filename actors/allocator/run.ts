@@ -114,6 +114,7 @@ export class Run implements Visitor, Occasion {
     if (quotas.pending) stages.unshift({ serve: (agent) => this.guarantee(agent), isComplete })
     // Lent offers take nothing from others, so they come first. But protected offers are better.
     for (const client of lending.slow) {
+      if (this.#isStalled(client)) continue
       if (!takesOffers(client) || !(this.isGeneral || client.askedRun === this.number)) continue
       const stage = {
         serve: (agent: Agent) => this.#offerLent(agent, client),
@@ -156,6 +157,10 @@ export class Run implements Visitor, Occasion {
     if (this.#skips(agent)) return false
     this.#walk(agent, false)
     return true
+  }
+
+  #isStalled({ stalledUntilMs }: Client): boolean {
+    return this.queuedMs < stalledUntilMs
   }
 
   #offerLent(agent: Agent, client: Client): boolean {
@@ -265,7 +270,8 @@ export class Run implements Visitor, Occasion {
   visit(leaf: number): Verdict {
     const client = this.#cluster.clients[leaf]!
     if (client.opened <= this.#passedBy || !wantsMore(client)) return NEXT
-    if (client.isSlow && !isProtected(this.#cluster, client)) return NEXT
+    if (client.isSlow && (this.#isStalled(client) || !isProtected(this.#cluster, client)))
+      return NEXT
     const tier = this.#tier && tierOf(this.#cluster, client, this.#agent!, this)
     if (tier !== this.#tier) {
       this.#otherTiers |= tier

@@ -32,6 +32,7 @@ export function useShare(
   removeOffered(cluster, client, agent, share.resources)
   noteUse(cluster, client, agent, share.resources)
   noteLaunch(cluster, client, agent, nowMs)
+  if (!client.isSlow) client.isTrusted = true
   noteSettled(cluster, client, share.resources, answerMs)
   noteAnswer(cluster, client, answerMs, nowMs)
   return agent.hasUnoffered ? agent : undefined

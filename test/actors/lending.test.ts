@@ -190,6 +190,23 @@ test('a slow framework is not waited for again, until it has answered promptly',
   await m.stop()
 })
 
+test('a framework at work that stalls once gets exclusive offers again', async () => {
+  const { m, world, join } = await cluster()
+  const worker = await join('worker')
+  await run(worker, 'first', await worker.offer(), 1)
+  const rest = await worker.offer()
+  const other = await join('other')
+  const borrowed = await other.offer()
+  await other.call('SUPPRESS')
+  await decline(other, [borrowed])
+  await run(worker, 'second', rest, 1)
+  await worker.offer()
+  await other.call('REVIVE')
+  await world.advance(100)
+  assert.equal([cpusOf(worker.offers), cpusOf(other.offers)], [2, 0])
+  await m.stop()
+})
+
 test('on a full agent, a silent framework gathers its half, and loses it if it stays silent', async () => {
   const c = await lent()
   const work = churn(c)

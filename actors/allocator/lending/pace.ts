@@ -13,6 +13,8 @@ import { addMillis } from './state.ts'
 
 /** A client's unused trials are forgotten when it has been prompt for this long. */
 const FORGET_MS = 600_000
+/** A framework at work may pause this long, as for garbage collection, without counting as slow. */
+const STALL_MS = 3000
 
 export function markSlow(cluster: Cluster, client: Client, nowMs: number): void {
   if (client.isSlow) return
@@ -21,6 +23,8 @@ export function markSlow(cluster: Cluster, client: Client, nowMs: number): void 
     client.protection.hasGang = client.gang !== undefined
   }
   client.isSlow = true
+  client.stalledUntilMs = client.isTrusted && client.gang === undefined ? nowMs + STALL_MS : 0
+  client.isTrusted = false
   client.lateMs = nowMs
   cluster.lending.slow.add(client)
 }
@@ -28,6 +32,7 @@ export function markSlow(cluster: Cluster, client: Client, nowMs: number): void 
 export function markPrompt(cluster: Cluster, client: Client): void {
   if (!cluster.lending.slow.delete(client)) return
   client.isSlow = false
+  client.stalledUntilMs = 0
   client.protection!.held = []
   open(cluster, client)
 }
@@ -38,7 +43,7 @@ export function noteAnswer(cluster: Cluster, client: Client, ageMs: number, nowM
   if (!client.isSlow) return
   if (ageMs >= EXCLUSIVE_MS) client.lateMs = nowMs
   // A framework that answers all its offers every few seconds is prompt for the youngest of them.
-  if (nowMs - client.lateMs < EXCLUSIVE_MS) return
+  if (nowMs - client.lateMs < EXCLUSIVE_MS && nowMs >= client.stalledUntilMs) return
   const keepsOffers = client.lent.size > 0 || client.protection!.held.some((amount) => amount > 0)
   if (!keepsOffers) markPrompt(cluster, client)
 }

@@ -56,6 +56,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     operations: new Map(operationsOf(state, id)),
     offers: open(state).offers.newList(),
     answerMs: 0,
+    promptAccepts: 0,
     offersTaken: 0,
     losses: [],
     acquiring: undefined,

@@ -12,6 +12,9 @@ const CHECK_MS = 250
  */
 const PATIENCE_FACTOR = 4
 const PATIENCE_MS_MAX = 5000
+/** Each prompt accept earns more time. Such a framework will probably use its offer after a pause. */
+const EARNED_MS = 100
+const EARNED_MS_MAX = 1500
 
 /** Checks for overdue offers for as long as there are exclusive ones. */
 export function awaitOverdue(state: MasterState, cx: Context): void {
@@ -43,7 +46,8 @@ function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
     const rival = quickest?.framework === holder ? second : quickest
     if (rival === undefined) return Number.POSITIVE_INFINITY
     const patienceMs = PATIENCE_FACTOR * (rival.answerMs + stallMs)
-    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS, patienceMs))
+    const earnedMs = Math.min(EARNED_MS_MAX, EARNED_MS * holder.promptAccepts)
+    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS + earnedMs, patienceMs))
   }
   lendOffers(state, state.offers.overdue(nowMs, patienceWith), cx)
   // A framework whose ACCEPT waits for an agent has answered, however slow it was.
