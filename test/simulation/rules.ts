@@ -14,7 +14,6 @@ import {
   checkReserved,
   type Hand,
   type Offered,
-  RoleLimits,
   usableTogether,
 } from './offer-rules.ts'
 import { goesByOldCopy } from './old-copies.ts'
@@ -120,22 +119,17 @@ function checkBooks(cluster: Cluster): void {
   const limited = [...master.registry.quotas].map(
     ([role, { limits = {} }]) => [role, limits] as const,
   )
-  const holdings = {
+  limits.check({
     leader: master,
     limits: new Map(limited),
     used,
+    // A lent offer counts towards the limit when it is accepted. O4 checks that.
+    offered: offered.filter(({ lent }) => !lent),
     registrations: [...master.agents.values()]
       .map(({ id, registeredMs, reregisteredMs }) => `${id} ${registeredMs} ${reregisteredMs}`)
       .join(),
     nowMs: host.clock.monotonic(),
-  }
-  const sets = usableTogether(offered)
-  for (const name of limits.keys()) if (!sets.has(name)) limits.delete(name)
-  for (const [name, set] of sets) {
-    const watched = limits.get(name) ?? new RoleLimits()
-    limits.set(name, watched)
-    watched.check({ ...holdings, offered: set })
-  }
+  })
   const known = { admitted: master.agents.keys(), gone: master.registry.gone.keys() }
   reigns.admits(known, isForgetful(master))
 }

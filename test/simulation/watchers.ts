@@ -20,7 +20,7 @@ import type { SimulatedHost } from './host.ts'
 import { logWatchers } from './log-watchers.ts'
 import { memberWatchers } from './member-rules.ts'
 import { MessageLog, type Watcher } from './message-log.ts'
-import type { RoleLimits } from './offer-rules.ts'
+import { RoleLimits } from './offer-rules.ts'
 import { type Settings, settingsOf } from './pace.ts'
 import { preemptionWatchers } from './preemption-rules.ts'
 import { RegistryHistory } from './registry-rules.ts'
@@ -37,8 +37,7 @@ export interface Watched {
   readonly registry: RegistryHistory
   readonly updates: UpdateHistory
   readonly reigns: ReignHistory
-  /** For each set of `usableTogether`. */
-  readonly limits: Map<string, RoleLimits>
+  readonly limits: RoleLimits
   readonly staging: StagingHistory
   /** Ids of the tasks that were healthy, and then failed a check. */
   readonly turnedUnhealthy: ReadonlySet<string>
@@ -57,7 +56,7 @@ export function watch(cluster: Cluster): Watched {
     registry: new RegistryHistory(),
     updates: new UpdateHistory(),
     reigns: new ReignHistory(),
-    limits: new Map<string, RoleLimits>(),
+    limits: new RoleLimits(),
     staging: new StagingHistory(),
     turnedUnhealthy: new Set<string>(),
   }

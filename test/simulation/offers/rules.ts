@@ -28,6 +28,11 @@ const quickMs = 5000
 /** The longest wait otherwise: this, and so many times the thinking of all frameworks. */
 const contestedMs = 30_000
 const attemptsMax = 4
+/**
+ * A framework that gathers without saying so looks like a frozen one. On a full cluster it may need
+ * its first three trials, with their pauses (docs/internals/lending.md).
+ */
+const trialsMs = 180_000
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
@@ -57,14 +62,21 @@ export class Waits {
       throw new Violation(rule, `${framework.name} waits for over ${limitMs} ms, and ${what} fits`)
     }
     const thinkMs = sum(plan.frameworks, (each) => each.thinkMs)
+    const isFlooded = plan.frameworks.some(({ habit }) => habit === 'flooding')
     for (const each of waiting) {
       const isEntitled = isWithinShare(plan, each, running)
       if (isFlood(each) && !isEntitled) continue
       // A flood's tasks end within seconds, and their room belongs to those below their share.
       const lasting = isEntitled ? running.filter((task) => !isFlood(task)) : running
-      if (fits(plan, each, lasting)) expect('O1', each, contestedMs + attemptsMax * thinkMs)
+      const { habit, hasNeeds } = each.framework
+      const needsTrials = isFlooded && habit === 'gathering' && !hasNeeds
+      const limitMs = contestedMs + attemptsMax * thinkMs + (needsTrials ? trialsMs : 0)
+      if (fits(plan, each, lasting)) expect('O1', each, limitMs)
       const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
-      if (isEntitled && areAllQuick && fits(plan, each, running)) expect('O2', each, quickMs)
+      // Without needs, a framework that declines offers for lack of a GPU or port looks idle.
+      const isKnown = hasNeeds || (each.size.gpus === 0 && each.size.port === undefined)
+      if (isEntitled && areAllQuick && isKnown && fits(plan, each, running))
+        expect('O2', each, quickMs)
     }
   }
 }
