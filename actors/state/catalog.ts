@@ -77,8 +77,9 @@ export class Catalog {
 
   /** The size of the entries from the beginning of the log up to a position, without it. */
   bytesBefore(position: number): number {
-    const mark = this.#marks[this.#markOf(position)]!
-    return (position >= this.next ? this.#takenBytes : mark[1]) - this.#marks[0]![1]
+    const offset =
+      position >= this.next ? this.#takenBytes : this.#marks[this.#markOf(position)]![1]
+    return offset - this.#marks[0]![1]
   }
 
   truncated(begin: number): void {
