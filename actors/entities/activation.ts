@@ -196,9 +196,11 @@ export class Activation {
     while (this.#change?.hasRoom !== false) {
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
       // In a full state, a timer that adds variables would fail each attempt to make room.
-      const timer = isRemoval(this.#queue[0]) ? undefined : overdue.shift()
-      if (timer !== undefined) {
-        if (record.timers.includes(timer))
+      const due = isRemoval(this.#queue[0]) ? undefined : overdue.shift()
+      if (due !== undefined) {
+        // An earlier turn may have cancelled it, or replaced it by a copy.
+        const timer = record.timers.find(({ event }) => event === due.event)
+        if (timer !== undefined && timer.at_ms === due.at_ms)
           this.#run(`${timer.at_ms}`, `its timer ${timer.id}`, (change) =>
             this.#deliveries.fire(timer, change),
           )

@@ -1,6 +1,15 @@
 /** Entities that are XState machines: timers, invocations, children and deferring. */
 import Type from 'typebox'
-import { assign, createMachine, fromCallback, fromPromise, sendTo, setup, stopChild } from 'xstate'
+import {
+  assign,
+  createMachine,
+  fromCallback,
+  fromPromise,
+  raise,
+  sendTo,
+  setup,
+  stopChild,
+} from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
 import { CommitVariables } from '../../protocol/state.ts'
@@ -501,6 +510,22 @@ test('an invoked promise can ask another entity', async () => {
   await e.ask('x', Open)
   await e.w.advance(1000)
   assert.equal(await stateOf(e), { status: 'active', value: 'reserved', context: { left: 4 } })
+  await e.w.stop()
+})
+
+test('timers with one deadline all fire in their order, also if they share an id', async () => {
+  const ring = (id: string, word: string) => raise({ type: 'ring', word }, { id, delay: 1000 })
+  const machine = createMachine({
+    context: { words: '' },
+    on: {
+      OPEN: { actions: [ring('bell', 'a'), ring('bell', 'b'), ring('gong', 'c')] },
+      ring: { actions: assign({ words: ({ context, event }) => context.words + event.word }) },
+    },
+  })
+  const e = await entityWorld([order(machine)])
+  await e.ask('x', Open)
+  await e.w.advance(2000)
+  assert.is((await stateOf(e)).context.words, 'abc')
   await e.w.stop()
 })
 
