@@ -1,0 +1,38 @@
+/** Runs frameworks that hold, decline, gather and freeze. */
+import { testSeed } from '../../support/seed.ts'
+import { assert, suite } from '../../support/suite.ts'
+import { renderFailure } from '../report.ts'
+import { drawOffersPlan } from './plan.ts'
+import { runOffers } from './run.ts'
+
+const test = suite('competing frameworks in simulation')
+const slow = { timeoutMs: 120_000 }
+
+for (let index = 0; index < 8; index++) {
+  const seed = `offers:${testSeed + index}`
+  test(`no framework holds up another in the world ${seed}`, slow, async () => {
+    const outcome = await runOffers(drawOffersPlan(seed))
+    assert.is(outcome.failure, undefined, outcome.failure && renderFailure({ seed }, outcome))
+  })
+}
+
+test(
+  'a framework that keeps its offers stops another only if offers are exclusive',
+  slow,
+  async () => {
+    const drawn = drawOffersPlan('held')
+    const common = { ...drawn.frameworks[0]!, hasNeeds: false, thinkMs: 0 }
+    const frameworks = [
+      { ...common, name: 'holder', habit: 'holding', startMs: 0 },
+      { ...common, name: 'worker', habit: 'working', startMs: 3000 },
+    ] as const
+    const ruleBroken = async (exclusiveOffers: boolean) => {
+      const cluster = { ...drawn.cluster, faults: [], exclusiveOffers }
+      return (await runOffers({ cluster, frameworks, guarantees: new Map() })).failure?.rule
+    }
+    assert.is(await ruleBroken(true), 'O2')
+    assert.is(await ruleBroken(false), undefined)
+  },
+)
+
+test.run()
