@@ -300,6 +300,31 @@ asRoot('a login ends with its task, and the others of the role stay connected', 
   await tasks['shop/b'].connection.flush()
 })
 
+asRoot(
+  "status warns of a member's state that is nearly full, until it has room",
+  slow,
+  async () => {
+    writeFileSync(
+      join(home, 'small.mjs'),
+      `import { nodeModule, Type } from 'meseta/runtime'
+    import { replicatedState } from 'meseta/state'
+    export default nodeModule({ name: 'small', summary: 'Has a state.', options: Type.Object({}),
+      children: () => [replicatedState({ variablesMax: 1 })] })`,
+    )
+    const small = { module: './small.mjs', storage: '10MB', state_replicas: 1 }
+    writeFileSync(join(home, 'small.json'), JSON.stringify({ service: { small } }))
+    await asAnn(`apply -f ${join(home, 'small.json')}`)
+    const options = { ...patiently, intervalMs: 2000 }
+    await until(() => asAnn('store set x 1 --service small').then(() => true), options)
+    const isWarned = async () =>
+      /shop\/small uses 100 % of the variables/.test(await asAnn('status'))
+    await until(isWarned, { what: 'the warning', ...options })
+    await asAnn('store rm x --service small')
+    await until(async () => !(await isWarned()), { what: 'the warning to end', ...options })
+    await asAnn('service rm small --yes')
+  },
+)
+
 asRoot('after a restart, a server accepts the logins of the running tasks', slow, async () => {
   await server.stop()
   await server.start('init')
