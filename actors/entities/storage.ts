@@ -57,6 +57,8 @@ export class Storage {
   readonly #offered = new Ring<() => Commit | undefined>()
   /** The next request. */
   #batch: Commit[] = []
+  /** The state had no room for all of these together, so each gets a request of its own. */
+  readonly #singles = new Ring<Commit>()
   #commits = 0
 
   constructor(cx: Context, state: Pid) {
@@ -66,7 +68,7 @@ export class Storage {
 
   /** The number of entities that wait for their load or commit to be sent. */
   get backlog(): number {
-    return this.#wanted.length + this.#offered.size
+    return this.#wanted.length + this.#offered.size + this.#singles.size
   }
 
   fetch(names: readonly string[], then: (variables: Variable[] | string) => void): void {
@@ -125,6 +127,8 @@ export class Storage {
       length >= (underWay === 0 ? 1 : full)
     while (this.#fetches < FETCHES_MAX && isWorthIt(this.#wanted.length, this.#fetches, NAMES_FULL))
       this.#sendFetch(this.#wanted.splice(0, NAMES_FULL))
+    while (this.#commits < COMMITS_MAX && this.#singles.size > 0)
+      this.#sendCommit([this.#singles.shift()!])
     while (this.#commits < COMMITS_MAX) {
       if (!isWorthIt(this.#batch.length + this.#offered.size, this.#commits, ENTITIES_FULL)) return
       this.#sendCommit(this.#nextBatch())
@@ -180,7 +184,11 @@ export class Storage {
       if (!outcome.ok) {
         const { error } = outcome
         if (error.code === 'STATE_FULL' && growing.length > 0)
-          this.#blame(batch, ({ mayGrow, change }) => mayGrow && change.excess === excess, error)
+          for (const commit of batch) {
+            if (!commit.mayGrow || commit.change.excess > excess) this.#batch.push(commit)
+            else if (growing.length > 1) this.#singles.push(commit)
+            else commit.failed(error)
+          }
         // A large change is alone in its batch.
         else this.#blame(batch, () => true, error.code === 'TOO_LARGE' ? error : error.message)
         return

@@ -56,7 +56,7 @@ export const changes: Handlers<StateActor, Changes> = {
       const { variables } = state.catalog
       const growth = store.length - written.filter((name) => variables.has(name)).length
       const limit = Math.ceil(state.variablesMax * (1 + (body.excess ?? 0)))
-      if (growth > 0 && variables.size + growth > limit)
+      if (growth > 0 && variables.size + state.adding + growth > limit)
         return request.fail(failure('STATE_FULL', { limit: state.variablesMax }))
       const version = cx.newId()
       const values = store.map(({ name, value }) => ({ name, value }))

@@ -37,7 +37,11 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
   const current = inTerm(state)
   const { epoch, writer, changing } = state
   const data = encodeRecord(epoch, record)
-  const names = recordsOf(record).map(({ name }) => name)
+  const singles = recordsOf(record)
+  const names = singles.map(({ name }) => name)
+  const before = names.filter((name) => state.catalog.variables.has(name)).length
+  const added = Math.max(0, singles.filter(({ type }) => type !== 'EXPUNGE').length - before)
+  state.adding += added
   const waiting: Operation[] = []
   for (const name of names) changing.set(name, waiting)
   // Frozen, so that it is not copied.
@@ -50,6 +54,7 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
       if (current()) close(state, error, cx)
       return then.fail(error)
     }
+    state.adding -= added
     state.heardMs = cx.monotonic()
     state.catalog.take(outcome.value.position, data.length, { epoch, record }, true)
     for (const name of names) changing.delete(name)

@@ -34,6 +34,8 @@ export interface StateActor extends StateArgs {
   monitor: number | undefined
   /** The variables with an append under way, and the requests that wait for it. */
   readonly changing: Map<string, Operation[]>
+  /** The number of variables that the appends under way will add. */
+  adding: number
   /** Those that read values from the log, each with the first position that it needs. */
   readonly readers: Map<object, number>
   /** By id: the variables of one moment, which somebody reads in pages. */
@@ -65,6 +67,7 @@ export function newState(args: StateArgs): StateActor {
     hasCaughtUp: false,
     monitor: undefined,
     changing: new Map(),
+    adding: 0,
     readers: new Map(),
     snapshots: new Map(),
     queue: [],
@@ -106,6 +109,7 @@ export function close(state: StateActor, error: Failure, cx: Context): void {
   for (const each of [state.changing, state.readers, state.snapshots]) each.clear()
   if (!state.follows) state.catalog = new Catalog()
   Object.assign(state, {
+    adding: 0,
     queue: [],
     confirming: undefined,
     nextToConfirm: [],
