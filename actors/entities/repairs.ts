@@ -14,7 +14,7 @@ import { CRASHES, decodeCrashes } from './crashes.ts'
 import { decodeData } from './data.ts'
 import { decodeGivenUp, GIVEN_UP_PREFIX, parseGivenUp } from './given-up.ts'
 import type { MessageEvent } from './messages.ts'
-import { mailName, messageIdOf, nameOf } from './record.ts'
+import { MAIL_PREFIX, mailName, messageIdOf, nameOf } from './record.ts'
 
 export function repairsOf(service: ServiceAccess): Repairs {
   // A node that misses this notices the change within a minute.
@@ -55,7 +55,28 @@ async function list(service: ServiceAccess): ReturnType<Repairs['list']> {
       if (value !== undefined) items.push(givenUpItem(variable, value))
     }
   }
-  return { items, gaps }
+  return { items: await withFatalMail(service, items), gaps }
+}
+
+/** Adds to each entity that is set aside the mail that has caused it, if that still waits. */
+async function withFatalMail({ state }: ServiceAccess, items: StuckItem[]): Promise<StuckItem[]> {
+  if (!items.some(({ kind }) => kind === 'set-aside')) return items
+  const crashes = decodeCrashes((await state.ask(FetchVariable, { name: CRASHES })).value)
+  const completed = [...items]
+  for (const [index, item] of items.entries()) {
+    if (item.kind !== 'set-aside') continue
+    const crash = crashes.find(
+      ({ entity, at_ms }) => at_ms === item.since_ms && entity === nameOf(item.to),
+    )
+    if (crash === undefined || !crash.work.startsWith(MAIL_PREFIX)) continue
+    const variable = crash.work
+    const { value } = await state.ask(FetchVariable, { name: variable })
+    if (value === undefined) continue
+    const { type, body, from } = decodeData(value) as MessageEvent
+    const event = { type, body, from }
+    completed[index] = { ...item, message: messageIdOf(variable), variable, event }
+  }
+  return completed
 }
 
 function givenUpItem(variable: string, value: Uint8Array): StuckItem {

@@ -41,7 +41,7 @@ export interface Handle {
 }
 
 export interface StuckItem extends Stuck {
-  /** The name, body and sender of a given-up message. */
+  /** The name, body and sender of a message that is given up, or has set its entity aside. */
   readonly event?: object
 }
 

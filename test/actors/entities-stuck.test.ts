@@ -238,4 +238,35 @@ test('kills that happen to hit different turns of an entity do not set it aside'
   await e.w.stop()
 })
 
+for (const variablesMax of [20, 280])
+  test(`a burst of new entities fills a state of ${variablesMax} variables exactly`, async () => {
+    const e = await entityWorld([table()], { variablesMax })
+    const create = script((state) => (state.exists = true))
+    const burst = numbers(2 * variablesMax).map((id) => e.get(`${id}`).ask(Run, create))
+    const outcomes = await e.w.run(Promise.allSettled(burst))
+    const refusals = outcomes.flatMap(({ reason }) => reason?.code ?? [])
+    assert.equal(refusals, Array(variablesMax).fill('STATE_FULL'))
+    await e.w.stop()
+  })
+
+test('the mail that has hung an entity is listed, and can be discarded alone', async () => {
+  const e = await mortalWorld()
+  const turns = [(state) => (state.first = 1), () => e.die(true), (state) => (state.last = 1)].map(
+    script,
+  )
+  const send = script((_, cx) =>
+    turns.map((turn) => cx.send({ entity: 'table', id: 'x' }, Run, turn)),
+  )
+  await run(e, 'sender', (_, cx) => cx.remind('send', 1_000, Run, send))
+  assert.is(await e.restartWhileItDies(), 1)
+  const [item] = await e.stuck()
+  assert.equal([item.kind, item.event.body, item.message.length], ['set-aside', turns[1], 8])
+  await e.w.run(e.repairs.discard([item]))
+  assert.is((await e.stuck())[0].message, undefined)
+  await e.w.run(e.repairs.resume(item.to))
+  assert.is(await e.restartWhileItDies(), 0)
+  assert.equal([await stateOf(e, 'x'), await e.stuck()], [{ first: 1, last: 1 }, []])
+  await e.w.stop()
+})
+
 test.run()

@@ -73,7 +73,10 @@ export const retry = command({
   own: messageSettings,
   run: (given) =>
     withStuck(given, async (all) => {
-      const rows = all.filter(({ kind, message }) => kind === 'failing' || message !== undefined)
+      const rows = all.filter(
+        ({ kind, message }) =>
+          kind === 'failing' || (kind !== 'set-aside' && message !== undefined),
+      )
       await repair(rows, 'there is nothing to retry', (repairs, own) => repairs.retry(own))
       report(given, rows, `retrying ${counted(rows.length, 'item')}`)
     }),
@@ -179,7 +182,8 @@ function report(
 
 const nextSteps: Readonly<Record<StuckItem['kind'], string>> = {
   unreadable: 'update the service to a version that can read or migrate it.',
-  'set-aside': 'update the service with corrected code, or use "meseta entity resume".',
+  'set-aside':
+    'update the service with corrected code, or use "meseta entity resume". If it lists a message, first use "meseta entity discard" with --message.',
   failing: 'correct the cause, then use "meseta entity retry".',
   'old-mail': 'update the service or make room, or use "meseta entity discard" with --message.',
   'given-up': 'use "meseta entity retry" or "meseta entity discard".',
