@@ -49,9 +49,9 @@ export function withActors<T>(tree: Tree, holder: Actor, value: T): T {
   return replaced(value, isStoredReference, find)
 }
 
-function restoreChildren(tree: Tree, parent: Actor, { children }: StoredSnapshot): void {
+function restoreChildren(tree: Tree, parent: Actor, stored: StoredSnapshot): void {
   const snapshot = parent.getSnapshot()
-  const entries = Object.entries(children ?? {})
+  const entries = Object.entries(stored?.children ?? {})
   if (entries.length === 0 || snapshot.machine === undefined) return
   snapshot.children = Object.fromEntries(
     entries.map(([key, child]) => [key, restoreChild(tree, parent, child.id ?? key, child)]),
@@ -60,7 +60,10 @@ function restoreChildren(tree: Tree, parent: Actor, { children }: StoredSnapshot
 
 function restoreChild(tree: Tree, parent: Actor, id: string, stored: StoredChild): Child {
   const { src, snapshot, syncSnapshot } = stored
-  const isActive = snapshot.status === 'active'
+  // Release 0.5 stores no status beside the form that custom logic persists.
+  const status = stored.status ?? snapshot?.status
+  const isActive = !['done', 'error', 'stopped'].includes(status)
+  const isCustomForm = stored.status !== undefined || status === undefined
   const isRunning = isActive && !stored.unstarted
   const machine =
     parent === tree.root
@@ -80,10 +83,11 @@ function restoreChild(tree: Tree, parent: Actor, id: string, stored: StoredChild
     session: tree.members.has(stored.session!) ? undefined : stored.session,
     snapshot(scope) {
       try {
+        if (isCustomForm) return logic === ENDED ? { status } : snapshotOf(logic, snapshot, scope)
         return withLost(snapshotOf(logic, snapshot, scope), snapshot.lost, id)
       } catch (error) {
         if (isRunning) throw error
-        return snapshot
+        return isCustomForm ? { status } : snapshot
       }
     },
   })

@@ -121,8 +121,10 @@ class Saver {
     if (actor.id !== key) stored.id = actor.id
     if (systemId && this.#tree.get(systemId) === actor) stored.systemId = systemId
     if (syncsSnapshots(actor)) stored.syncSnapshot = true
-    if (!isRunning && snapshot.status === 'active') stored.unstarted = true
-    if (!isRunning || needsStandIn(logic)) this.#results.push(snapshot)
+    const { status } = actor.getSnapshot()
+    if (!isRunning && status === 'active') stored.unstarted = true
+    if (snapshot?.status !== status) stored.status = status
+    else if (!isRunning || needsStandIn(logic)) this.#results.push(snapshot)
     return stored
   }
 
@@ -130,7 +132,9 @@ class Saver {
     const snapshot = actor.getSnapshot()
     if (snapshot.machine) return this.#machine(actor, snapshot)
     // A machine whose creation has failed has only a status and an error.
-    return { ...(machineOf(logic) || snapshot.lost ? snapshot : actor.getPersistedSnapshot()) }
+    if (machineOf(logic) || snapshot.lost) return { ...snapshot }
+    const persisted = actor.getPersistedSnapshot() as StoredSnapshot
+    return persisted?.status === snapshot.status ? { ...persisted } : persisted
   }
 
   #srcOf({ actor, parent, logic, isRunning }: Member): string {

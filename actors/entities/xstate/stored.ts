@@ -25,7 +25,10 @@ export interface StoredSnapshot {
 
 export interface StoredChild {
   src?: string
+  /** Custom logic may persist any value here. */
   snapshot: StoredSnapshot
+  /** Only if `snapshot` does not tell it. */
+  status?: string
   systemId?: string
   syncSnapshot?: boolean
   /** References name the child by this. */
