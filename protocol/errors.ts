@@ -234,7 +234,7 @@ export const errors = {
   STATE_FULL: {
     message: 'The state has reached its limit of {limit} variables.',
     advice:
-      'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room after 10 minutes, or when its keys expire.',
+      'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (`keysMs`, by default 24 hours).',
   },
   ENTITY_FAILED: {
     message: '{entity} threw in {turn}: {reason}',

@@ -21,6 +21,21 @@ const checkAddress = checker('address', EntityAddress)
 type Options = Partial<MachineEntityOptions<MachineLike, readonly Message[]>> &
   Partial<TableEntityOptions<unknown, readonly Message[]>>
 
+const OPTIONS: ReadonlySet<string> = new Set<keyof Options>([
+  'label',
+  'messages',
+  'version',
+  'migrate',
+  'migrateMessages',
+  'messageAttemptsMax',
+  'keysMs',
+  'init',
+  'handlers',
+  'machine',
+  'answer',
+  'invokes',
+])
+
 /**
  * A type of entity: an XState machine or a handler table, of which there is one actor for each id.
  * @throws TypeError if the options are wrong
@@ -70,6 +85,7 @@ export function entity(given: object): EntityType {
     migrateMessages,
     messageAttemptsMax,
     logic,
+    unknownOptions: Object.keys(given).filter((name) => !OPTIONS.has(name)),
   }
   return type
 }

@@ -198,6 +198,9 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
   messages,
   init(args, cx) {
     const host = new EntityHost(args, cx)
+    for (const { label, unknownOptions = [] } of args.types.values())
+      for (const name of unknownOptions)
+        cx.log('warn', `the entity ${label} ignores the unknown option ${name}: check its spelling`)
     const dropAll = () => {
       for (const activation of host.activations.values()) activation.abortInvocations()
       host.crashes.close()

@@ -59,6 +59,8 @@ export interface Hosted extends Declarations {
   readonly declared: ReadonlyMap<string, Message>
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
   readonly logic: Logic
+  /** The host warns of them, because `entity` has no log. */
+  readonly unknownOptions?: readonly string[]
 }
 
 /** What the host lends to its entities. */

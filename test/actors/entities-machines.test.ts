@@ -612,4 +612,36 @@ test('a loop or a missing answer fails only its turn', async () => {
   await e.w.stop()
 })
 
+for (const [form, persist, restore] of [
+  ['an object without a status', (count) => ({ count }), ({ count }) => count],
+  ['a status of its own', (count) => ({ status: 'done', count }), ({ count }) => count],
+  ['a string', JSON.stringify, JSON.parse],
+  ['null', (count) => (count === 1 ? null : count), (count) => count ?? 1],
+])
+  test(`custom logic that persists ${form} goes on taking events`, async () => {
+    const src = {
+      getInitialSnapshot: () => ({ status: 'active', count: 0 }),
+      transition: ({ count }) => ({ status: 'active', count: count + 1 }),
+      getPersistedSnapshot: ({ count }) => persist(count),
+      restoreSnapshot: (stored) => ({ status: 'active', count: restore(stored) }),
+    }
+    const on = { PAY: { actions: sendTo('counter', { type: 'add' }) } }
+    const machine = createMachine({ invoke: { id: 'counter', src }, on })
+    const answer = ({ children }) => children.counter.getSnapshot().count
+    const e = await entityWorld([order(machine, { answer })])
+    assert.is(await e.ask('x', Pay), 1)
+    await e.restart('a', [order(machine, { answer, version: 2 })])
+    assert.equal([await e.ask('x', Pay), await e.ask('x', Pay)], [2, 3])
+    await e.w.stop()
+  })
+
+test('an unknown option and system.inspect cause warnings, but no failure', async () => {
+  const actions = ({ system }) => system.inspect(() => {}).unsubscribe()
+  const machine = createMachine({ on: { PAY: { actions } } })
+  const e = await entityWorld([order(machine, { migrateMessage: {} })])
+  assert.equal(await e.ask('x', Pay), {})
+  assert.match(JSON.stringify(e.w.troubles('a')), /unknown option migrateMessage.*system.inspect/)
+  await e.w.stop()
+})
+
 test.run()

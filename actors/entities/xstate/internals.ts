@@ -77,6 +77,11 @@ export abstract class System {
   /** @param isTaken what `snapshot.can` says of the event of this microstep */
   protected stepped(_actor: Actor, _isTaken: boolean): void {}
 
+  /** An observer would not outlast its turn, so it gets no events. */
+  inspect(): { unsubscribe(): void } {
+    return { unsubscribe() {} }
+  }
+
   _bookId(): string {
     return this.newId()
   }

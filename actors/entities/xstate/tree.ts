@@ -214,6 +214,12 @@ export class Tree extends System {
     return Object.fromEntries(this.#bySystemId ?? [])
   }
 
+  override inspect(): { unsubscribe(): void } {
+    const kind = 'an observer of an entity gets no events, so use cx.log'
+    this.definition.losses.report(this.turn.cx, 'warn', kind, 'system.inspect()')
+    return super.inspect()
+  }
+
   relay(target: Actor, event: Event): void {
     if (this.isRestoring) return
     if (this.#isSettled || this.turn.isOver) {
