@@ -19,8 +19,10 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite('compact offers')
 const filters = { refuse_seconds: 0 }
 
+/** Without the role, which operators see but a framework without MULTI_ROLE does not. */
 async function outstanding(m: MasterWorld): Promise<Offer[]> {
-  return (await m.operate({ type: 'GET_OFFERS' })).get_offers.offers
+  const { offers } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
+  return offers.map(({ allocation_info: _, ...offer }: Offer) => offer)
 }
 
 /** A plain client. Each step waits for an event, and compares its offers with the whole ones that operators see. */

@@ -54,7 +54,7 @@ test('an offer holds one agent for one framework', async () => {
     { ...scalar('mem', 1024), role: '*' },
   ])
   const { get_offers } = await m.operate({ type: 'GET_OFFERS' })
-  assert.equal(get_offers.offers, [offer])
+  assert.equal(get_offers.offers, [{ ...offer, allocation_info: { role: '*' } }])
   assert.is(framework.of('OFFERS')[0].epoch, 1)
   await m.stop()
 })
