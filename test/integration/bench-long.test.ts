@@ -116,7 +116,7 @@ test('a workload accounts for every task, also after Ctrl-C', slow, async () => 
   const chart = join(temporaryDirectory('svg'), 'waits.svg')
   const cluster = '--agents 8 --frameworks 2 --load 400% --slow 1 --think 50ms --idle 1'
   const bench = new Bench(`workload ${cluster} --warm-up 0 --duration 1h -o json --chart ${chart}`)
-  await bench.says(/measuring: .* [1-9]\d* % busy, [1-9][\d,]* tasks wait/)
+  await bench.says(/measuring: .* [1-9]\d* % busy, [1-9][\d,]* waiting/)
   bench.child.kill('SIGINT')
   const { cpus, roles, counts, utilisation, cpu }: WorkloadResult = await bench.document(130)
   assert.is(cpus, 2 * (8 + 16 + 24 + 48))
