@@ -110,7 +110,8 @@ function verdictWithPreemption(
 ): Verdict {
   const { cluster } = state
   const { preemption } = cluster
-  const verdict = withHeadroom(verdictOn(state, client, agent, nowMs), cluster, client, agent)
+  const plain = withSlowHolder(verdictOn(state, client, agent, nowMs), client, agent)
+  const verdict = withHeadroom(plain, cluster, client, agent)
   if (preemption === undefined) return verdict
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
@@ -122,6 +123,13 @@ function verdictWithPreemption(
   const isShort = SHORTAGES.has(verdict.reason) && (!isOffered || preemption.demands.has(client))
   const why = isShort ? explainWaiting(preemption, client) : undefined
   return why === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${why}` }
+}
+
+function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): Verdict {
+  const held = holdings.find((each) => each.run > 0 && each.client.isSlow && each.client !== client)
+  if (held === undefined || !SHORTAGES.has(verdict.reason)) return verdict
+  const note = 'a slow framework has a protected offer of this agent'
+  return { ...verdict, message: `${verdict.message}; ${note}` }
 }
 
 /** An offer of memory without cpus meets no obstacle, but is of no use either. */

@@ -149,6 +149,8 @@ export interface Client {
   declinesLeft: number
   /** It has revived, requested or launched at least once. */
   hasShownNeed: boolean
+  /** Only its last launch suggests that it waits: it has no requests, and has not revived since. */
+  mayWantMore: boolean
   /** Number of the first run after it last asked for offers. */
   askedRun: number
   /** Number of the run that made its first offer of a round. */
@@ -157,8 +159,8 @@ export interface Client {
   restsUntilMs: number
   /** Since when it has asked for offers without a launch. Infinity: it has not. */
   waitingSinceMs: number
-  /** Until then its waiting does not end the protection of others. */
-  nextInterruptMs: number
+  /** When its waiting began to end the protection of others. A launch resets this. */
+  interruptedMs: number
 
   // The following fields belong to lending/.
 

@@ -6,6 +6,7 @@
  * Only general runs, such as the periodic one, reach idle clients. So a decline can start a run at
  * once, and an idle cluster still makes one offer for each agent and interval.
  */
+import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Cluster } from './cluster.ts'
 import { isProtected } from './lending/protection.ts'
 import { type Agent, type Client, takesOffers, wantsMore } from './model.ts'
@@ -68,6 +69,7 @@ export function isDemandMet(cluster: Cluster): boolean {
 /** The client has subscribed. It waits until it declines an offer. */
 export function noteSubscription(cluster: Cluster, client: Client, nowMs: number): void {
   client.askedRun = cluster.runs + 1
+  client.mayWantMore = false
   client.waitingSinceMs = Math.min(client.waitingSinceMs, nowMs)
   allowDeclines(cluster, client, 1)
 }
@@ -81,13 +83,21 @@ export function noteDemand(cluster: Cluster, client: Client, nowMs: number): voi
 }
 
 export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
-  client.waitingSinceMs = client.requests === undefined ? Number.POSITIVE_INFINITY : nowMs
-  client.nextInterruptMs = 0
+  client.waitingSinceMs = nowMs
+  client.mayWantMore = client.requests === undefined
+  client.interruptedMs = Number.NEGATIVE_INFINITY
   client.hasShownNeed = true
   client.framework.launches++
   cluster.launches++
   agent.declinedBy?.delete(client)
   allowDeclines(cluster, client, DECLINES_AFTER_LAUNCH)
+}
+
+/** After a launch, a client without requests is taken to wait until it leaves CPUs unused. */
+export function noteUnused(client: Client, resources: readonly Resource[]): void {
+  if (!client.mayWantMore || !resources.some(({ name }) => name === 'cpus')) return
+  client.mayWantMore = false
+  client.waitingSinceMs = Number.POSITIVE_INFINITY
 }
 
 export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: Occasion): void {

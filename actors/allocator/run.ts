@@ -20,7 +20,7 @@ import { availableOf, enter } from './ledger.ts'
 import { besideLent } from './lending/lent.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
 import { protectedPart } from './lending/protected-offers.ts'
-import { beginPeriod, isProtected } from './lending/protection.ts'
+import { addProtected, exclusiveMsOf, isProtected } from './lending/protection.ts'
 import { addMillis } from './lending/state.ts'
 import { type Agent, type Client, NEVER, takesOffers, wantsMore } from './model.ts'
 import { isDemandMet, isWanted, noteOffer, type Occasion, Tier, tierOf } from './precedence.ts'
@@ -277,9 +277,13 @@ export class Run implements Visitor, Occasion {
       this.#otherTiers |= tier
       return NEXT
     }
+    if (this.#awaitsQuota(client)) {
+      this.#otherTiers |= Tier.NONE
+      return NEXT
+    }
     const offer = this.#offerFor(client)
     if (offer === undefined) return NEXT
-    if (client.isSlow) addMillis(client.protection!.held, offer.millis, 1)
+    if (client.isSlow) addProtected(this.#cluster, client, offer.millis, this.queuedMs)
     // Charged at once, because it limits the next clients of this walk.
     charge(this.#cluster, this.#agent!, client, offer, 1)
     this.#takers.push(client)
@@ -290,6 +294,18 @@ export class Run implements Visitor, Occasion {
         : bundleOf(subtract(this.#left.resources, offer.resources), this.#cluster.names)
     if (this.#left === EMPTY) return END
     return this.#setPortion() ? NEXT : LEAVE
+  }
+
+  /**
+   * Whether other offers have used up the CPUs that the quotas allow. The client would decline the rest
+   * of the agent, and then not be offered all of it when those offers come back.
+   */
+  #awaitsQuota({ requests }: Client): boolean {
+    if (this.isGeneral || !this.#limited || requests !== undefined) return false
+    const cpus = this.#cluster.names.number('cpus')
+    const { plain, traits } = this.#portion
+    const isExempt = (traits & (Trait.RESERVED | Trait.REVOCABLE)) !== 0
+    return !isExempt && plain[cpus]! > 0 && this.#kept[cpus] === 0
   }
 
   /** The part of the role's portion that the client would be offered; undefined if none. */
@@ -372,11 +388,8 @@ export class Run implements Visitor, Occasion {
     const { passedBy } = agent
     for (let i = 0; i < takers.length; i++) {
       const client = takers[i]!
-      const exclusiveMs = client.isSlow
-        ? beginPeriod(this.#cluster, client, this.queuedMs)
-        : undefined
       noteOffer(this.#cluster, client, agent, this)
-      this.#allot(agent, client, this.#taken[i]!, exclusiveMs)
+      this.#allot(agent, client, this.#taken[i]!, exclusiveMsOf(client))
     }
     // No need to recompute this, except for shared volumes, which stay available.
     if (this.#left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {

@@ -11,7 +11,7 @@ import { release, use } from './ledger.ts'
 import { addLent, removeLent } from './lending/lent.ts'
 import { markSlow, noteAnswer, noteSettled } from './lending/pace.ts'
 import type { Agent, Client } from './model.ts'
-import { isWanted, noteDecline, noteFreed, noteLaunch } from './precedence.ts'
+import { isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/demand.ts'
 import { removeOffered } from './requests.ts'
 
@@ -84,6 +84,7 @@ export function recoverShares(
         : endOffer(cluster, client, agent, share, nowMs)
       if (held === EMPTY) continue
       if (used) noteFreed(agent, nowMs)
+      if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)
       // Rescinded offers wait for the next run, because the master usually has a use for them.
       const isDue = used ? !awaitsAnswer(agent) : isAnswer

@@ -16,7 +16,6 @@ export function protectedPart(
   const { names, random } = cluster
   const { requests, protection } = client
   const cpus = names.number('cpus')
-  const gpus = names.number('gpus')
   const freeCpus = free.millis[cpus] ?? 0
   const reservedCpus = freeCpus - (free.plain[cpus] ?? 0)
   const offeredCpus = Math.min(freeCpus, reservedCpus + roomOf(cluster, client, cpus))
@@ -28,7 +27,8 @@ export function protectedPart(
     const proportional = Math.max(fraction * agent.total.millis[i]!, protection!.conflicted[i] ?? 0)
     const room = roomOf(cluster, client, i)
     const amount = Math.round(requests === undefined ? Math.min(room, proportional) : room)
-    return i === gpus ? 1000 * Math.ceil(amount / 1000) : amount
+    // GPUs cannot be divided, and a fraction of a megabyte is of no use.
+    return i === cpus ? amount : 1000 * Math.ceil(amount / 1000)
   })
   const part = chop(free, kept, names, random)
   const namesPorts = requests?.needs.some(({ unique }) =>

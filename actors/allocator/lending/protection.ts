@@ -8,6 +8,7 @@
  */
 import { type Cluster, open } from '../cluster.ts'
 import { type Client, type Period, type Protection, takesOffers, wantsMore } from '../model.ts'
+import { addMillis } from './state.ts'
 
 /** The first trial waits this long, so that a single launch of another framework causes none. */
 const FIRST_TRIAL_MS = 3000
@@ -17,10 +18,15 @@ const PERIOD_MS_MAX = 600_000
 const UNUSED_TRIALS_MAX = 3
 /** The offers of a requested gang are protected from period to period, for at most this long. */
 const GANG_MS = 24 * 3_600_000
+/** A gang needs many accepts, and losing one of them wastes the others. */
+const PLACE_GANG_MS = 2000
 /** A client that comes first and has waited this long ends the periods of those behind it. */
 const INTERRUPT_AFTER_MS = 1000
-/** If it launches nothing even then, it may not do so again for this long. */
+/** It may go on doing so for this long. If it launches nothing even then, it must pause. */
+const INTERRUPT_FOR_MS = 10_000
 const INTERRUPT_PAUSE_MS = 120_000
+/** On a full cluster somebody always waits, and a holder with less than this is not the cause. */
+const SMALL_SHARE = 0.1
 
 export function newProtection(cluster: Cluster, client: Client, nowMs: number): Protection {
   return {
@@ -55,9 +61,10 @@ export function reviewProtection(cluster: Cluster, nowMs: number): Client[] {
     } else if (interrupt(cluster, client, impatient, nowMs) || isInTheWay(cluster, client)) {
       protection.period = undefined
       protection.nextTrialMs = Math.max(protection.nextTrialMs, nowMs + PERIOD_MS)
+      if (!client.hasShownNeed) cluster.lending.nextSilentTrialMs = protection.nextTrialMs
       unprotected.push(client)
     } else if (nowMs >= period.endMs) {
-      if (period.isTrial) endTrial(cluster, protection, period, nowMs)
+      if (period.isTrial) endTrial(cluster, client, period, nowMs)
       const next = nextPeriod(cluster, client, nowMs)
       protection.period = next
       if (next?.isGang) beginPeriod(cluster, client, nowMs)
@@ -68,11 +75,29 @@ export function reviewProtection(cluster: Cluster, nowMs: number): Client[] {
   return unprotected
 }
 
+/** Counts a new protected offer. */
+export function addProtected(
+  cluster: Cluster,
+  client: Client,
+  millis: Float64Array,
+  nowMs: number,
+): void {
+  addMillis(client.protection!.held, millis, 1)
+  beginPeriod(cluster, client, nowMs)
+}
+
+/** How long a new exclusive offer to the client must not be lent. Undefined: the usual time. */
+export function exclusiveMsOf({ isSlow, gang, protection }: Client): number | undefined {
+  if (!isSlow) return gang && PLACE_GANG_MS
+  const { isGang, durationMs } = protection!.period!
+  return isGang ? GANG_MS : durationMs
+}
+
 /**
  * Starts the clock of the period, unless it runs. That happens with the first offer, because a full
- * cluster may free nothing for a long time. Returns how long an offer of this period is protected.
+ * cluster may free nothing for a long time.
  */
-export function beginPeriod(cluster: Cluster, client: Client, nowMs: number): number {
+function beginPeriod(cluster: Cluster, client: Client, nowMs: number): void {
   const protection = client.protection!
   const period = protection.period!
   if (period.endMs === undefined) {
@@ -81,15 +106,17 @@ export function beginPeriod(cluster: Cluster, client: Client, nowMs: number): nu
     protection.used = []
     protection.hasAsked = false
     protection.hasGang = false
+    for (const { protection: other } of period.isTrial ? takingTurnsWith(cluster, client) : []) {
+      if (other!.period?.isTrial && other!.period.endMs === undefined) other!.period = undefined
+    }
   }
-  return period.isGang ? GANG_MS : period.durationMs
 }
 
 function nextPeriod(cluster: Cluster, client: Client, nowMs: number): Period | undefined {
   const { tree } = cluster
-  const { nextTrialMs, unusedTrials, used, hasAsked, hasGang, acceptMs } = client.protection!
+  const { unusedTrials, used, hasAsked, hasGang, acceptMs } = client.protection!
   if (!takesOffers(client)) return undefined
-  const isTrial = nowMs >= nextTrialMs
+  const isTrial = isTrialDue(cluster, client, nowMs)
   const usedShare = tree.shareOf(used)
   if (!isTrial && !hasGang && !hasAsked && usedShare === 0) return undefined
   const fairShare = tree.fairShare(client.leaf)
@@ -114,14 +141,38 @@ function gangShare({ tree }: Cluster, { gang = [] }: Client): number {
   return 2 * tree.shareOf(gang)
 }
 
-function endTrial({ tree }: Cluster, protection: Protection, trial: Period, nowMs: number): void {
+function isTrialDue(cluster: Cluster, client: Client, nowMs: number): boolean {
+  if (nowMs < client.protection!.nextTrialMs) return false
+  if (!client.hasShownNeed && nowMs < cluster.lending.nextSilentTrialMs) return false
+  return !takingTurnsWith(cluster, client).some(({ protection }) => {
+    const { period } = protection!
+    return period?.isTrial && period.endMs !== undefined
+  })
+}
+
+/**
+ * The clients whose trials must not overlap with this one's. Those of one role would split its share,
+ * and many frozen frameworks must cost no more than one.
+ */
+function takingTurnsWith({ lending }: Cluster, client: Client): Client[] {
+  return [...lending.slow].filter(
+    (other) =>
+      other !== client && (other.hasShownNeed ? other.role === client.role : !client.hasShownNeed),
+  )
+}
+
+function endTrial({ tree, lending }: Cluster, client: Client, trial: Period, nowMs: number): void {
+  const protection = client.protection!
   if (tree.shareOf(protection.used) >= trial.share / 2) return
   protection.nextTrialMs = nowMs + trial.durationMs * (1 + protection.unusedTrials)
+  if (!client.hasShownNeed) lending.nextSilentTrialMs = protection.nextTrialMs
   protection.unusedTrials = Math.min(UNUSED_TRIALS_MAX, protection.unusedTrials + 1)
 }
 
-function mayInterrupt({ isSlow, waitingSinceMs, nextInterruptMs }: Client, nowMs: number): boolean {
-  return !isSlow && nowMs - waitingSinceMs >= INTERRUPT_AFTER_MS && nowMs >= nextInterruptMs
+function mayInterrupt({ isSlow, waitingSinceMs, interruptedMs }: Client, nowMs: number): boolean {
+  const sinceMs = nowMs - interruptedMs
+  const isPausing = sinceMs >= INTERRUPT_FOR_MS && sinceMs < INTERRUPT_PAUSE_MS
+  return !isSlow && nowMs - waitingSinceMs >= INTERRUPT_AFTER_MS && !isPausing
 }
 
 /** Returns whether one of the waiting clients has a better claim than the holder. */
@@ -131,12 +182,20 @@ function interrupt(
   impatient: readonly Client[],
   nowMs: number,
 ): boolean {
-  const ahead = impatient.filter(
-    ({ framework, quota, leaf }) =>
-      framework !== holder.framework &&
-      ((quota?.unmet === true && quota !== holder.quota) || tree.precedes(leaf, holder.leaf)),
-  )
-  for (const waiter of ahead) waiter.nextInterruptMs = nowMs + INTERRUPT_PAUSE_MS
+  const { held, period } = holder.protection!
+  const heldShare = tree.shareOf(held)
+  if (heldShare === 0) return false
+  const isYoung = nowMs < period!.endMs! - period!.durationMs + PERIOD_MS
+  const isMinor = heldShare < SMALL_SHARE && isYoung
+  const ahead = impatient.filter(({ framework, quota, leaf }) => {
+    if (framework === holder.framework) return false
+    if (quota?.unmet && quota !== holder.quota) return true
+    const sharesQuota = quota !== undefined && quota === holder.quota
+    return (sharesQuota || !isMinor) && tree.precedes(leaf, holder.leaf)
+  })
+  for (const waiter of ahead) {
+    if (nowMs - waiter.interruptedMs >= INTERRUPT_PAUSE_MS) waiter.interruptedMs = nowMs
+  }
   return ahead.length > 0
 }
 

@@ -13,6 +13,8 @@ export interface Lending {
   readonly acquisitions: Set<Acquisition>
   /** The value of `Cluster.launches` when lent offers were last compared with the quotas. */
   checkedLaunches: number
+  /** Until then, no client gets a trial that has never asked for offers or launched a task. */
+  nextSilentTrialMs: number
 }
 
 export interface Acquisition {
@@ -29,6 +31,7 @@ export function newLending(): Lending {
     size: 0,
     acquisitions: new Set(),
     checkedLaunches: 0,
+    nextSilentTrialMs: 0,
   }
 }
 
