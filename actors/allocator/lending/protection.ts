@@ -7,7 +7,14 @@
  * Between trials, it gets twice what it has launched.
  */
 import { type Cluster, open } from '../cluster.ts'
-import { type Client, type Period, type Protection, takesOffers, wantsMore } from '../model.ts'
+import {
+  type Client,
+  type Period,
+  type Protection,
+  type Requests,
+  takesOffers,
+  wantsMore,
+} from '../model.ts'
 import { addMillis } from './state.ts'
 
 /** The first trial waits this long, so that a single launch of another framework causes none. */
@@ -187,16 +194,31 @@ function interrupt(
   if (heldShare === 0) return false
   const isYoung = nowMs < period!.endMs! - period!.durationMs + PERIOD_MS
   const isMinor = heldShare < SMALL_SHARE && isYoung
-  const ahead = impatient.filter(({ framework, quota, leaf }) => {
+  const ahead = impatient.filter(({ framework, quota, leaf, requests }) => {
     if (framework === holder.framework) return false
     if (quota?.unmet && quota !== holder.quota) return true
     const sharesQuota = quota !== undefined && quota === holder.quota
-    return (sharesQuota || !isMinor) && tree.precedes(leaf, holder.leaf)
+    if (isMinor && !sharesQuota) return false
+    // A holder that may be frozen also gives way to modest waiters, whatever the policy says.
+    const isModest = tree.dominantShare(leaf) === 0 || fitsInto(requests, held)
+    return tree.precedes(leaf, holder.leaf) || (isModest && !holder.hasShownNeed)
   })
   for (const waiter of ahead) {
     if (nowMs - waiter.interruptedMs >= INTERRUPT_PAUSE_MS) waiter.interruptedMs = nowMs
   }
   return ahead.length > 0
+}
+
+/** Whether these resources are enough for all tasks that are still requested. */
+function fitsInto(requests: Requests | undefined, held: readonly number[]): boolean {
+  if (requests === undefined) return false
+  const rest = [...held]
+  for (const [index, { amounts }] of requests.needs.entries()) {
+    for (const { number, millis } of amounts) {
+      rest[number] = (rest[number] ?? 0) - requests.left[index]! * millis
+    }
+  }
+  return rest.every((amount) => amount >= 0)
 }
 
 /** Whether a client that may be frozen holds offers while a slow one with real work lacks them. */
