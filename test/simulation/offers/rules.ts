@@ -75,7 +75,8 @@ export class Waits {
       const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
       // Without needs, a framework that declines offers for lack of a GPU or port looks idle.
       const isKnown = hasNeeds || (each.size.gpus === 0 && each.size.port === undefined)
-      if (isEntitled && areAllQuick && isKnown && fits(plan, each, running))
+      const isFirst = isEntitled && isWithinOwnPart(plan, each, running)
+      if (isFirst && areAllQuick && isKnown && fits(plan, each, running))
         expect('O2', each, quickMs)
     }
   }
@@ -101,13 +102,31 @@ function isQuick({ habit, thinkMs }: FrameworkPlan): boolean {
   return thinkMs === 0 && habit !== 'gathering'
 }
 
-/** Whether its role would still have at most an equal part of the cpus that are not guaranteed. */
+function hasWork({ habit }: FrameworkPlan): boolean {
+  return habit !== 'holding' && habit !== 'declining'
+}
+
+/** A role's guarantee, or an equal part of the cpus that are not guaranteed. */
+function shareOf(plan: OffersPlan, role: string): number {
+  const roles = new Set(plan.frameworks.filter(hasWork).map((each) => each.role))
+  return Math.max(spareCpus(plan, []) / roles.size, plan.guarantees.get(role) ?? 0)
+}
+
 function isWithinShare(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
   const { framework, size, count } = waiting
-  const busy = plan.frameworks.filter(({ habit }) => habit !== 'holding' && habit !== 'declining')
-  const share = spareCpus(plan, []) / new Set(busy.map(({ role }) => role)).size
-  const guarantee = plan.guarantees.get(framework.role) ?? 0
-  return cpusOf(framework.role, running) + count * size.cpus <= Math.max(share, guarantee)
+  return cpusOf(framework.role, running) + count * size.cpus <= shareOf(plan, framework.role)
+}
+
+/** The frameworks of one role have equal parts of its share. */
+function isWithinOwnPart(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
+  const { framework, size, count } = waiting
+  const { role } = framework
+  const siblings = plan.frameworks.filter((each) => each.role === role && hasWork(each))
+  const own = cpusOf(
+    role,
+    running.filter((task) => task.framework === framework),
+  )
+  return own === 0 || own + count * size.cpus <= shareOf(plan, role) / siblings.length
 }
 
 /** Whether the agents and the quotas have room for it beside these tasks. */
