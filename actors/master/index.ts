@@ -48,7 +48,7 @@ import { CONTROL, isIntake } from './intake/intake.ts'
 import { readRateLimits } from './intake/rate-limits.ts'
 import { lifecycle, whileLeading } from './machine.ts'
 import { makeInverseOffers } from './offers/inverse-offers.ts'
-import { endProtection, rescindLent } from './offers/lending.ts'
+import { endProtection, noteBacklog, rescindLent } from './offers/lending.ts'
 import { makeOffers } from './offers/making.ts'
 import { listOccupants, preempt } from './offers/preemption.ts'
 import { settleDrains } from './operator/drain.ts'
@@ -118,7 +118,8 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     PREEMPT: preempt,
     END_PROTECTION: endProtection,
     RESCIND_LENT: rescindLent,
-    CALLS(state, { calls }, cx) {
+    CALLS(state, { calls, waited_ms = 0 }, cx) {
+      noteBacklog(state, waited_ms, cx)
       for (const call of calls) serveCall(state, call, cx)
       cx.reply({})
     },

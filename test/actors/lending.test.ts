@@ -1,5 +1,6 @@
+import { Calls } from '../../actors/master/intake/messages.ts'
 import { documents, quotaConfig } from '../support/allocation.ts'
-import { launch, masterWorld, scalar, task } from '../support/master-world.ts'
+import { launch, MASTER, masterWorld, scalar, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('lent offers')
@@ -74,6 +75,21 @@ test('with exclusive_offers, an offer blocks its resources', async () => {
   const other = await join('other')
   await world.advance(30_000)
   assert.equal(other.offers, [])
+  await m.stop()
+})
+
+test('a master that is behind with calls waits longer, but not for ever', async () => {
+  const { m, world, agent, join } = await cluster()
+  await (await join('holder')).offer()
+  const other = await join('other')
+  const offersAfter = async (seconds) => {
+    for (let i = 0; i < seconds; i++) {
+      await agent.probe.ask(MASTER, Calls, { calls: [], waited_ms: 60_000 })
+      await world.advance(1000)
+    }
+    return other.offers.length
+  }
+  assert.equal([await offersAfter(8), await offersAfter(3)], [0, 1])
   await m.stop()
 })
 

@@ -102,6 +102,7 @@ export function newState(
     accepted: new LRUCache({ maxSize: ACCEPTED_OFFERS_MAX, sizeCalculation: () => 1 }),
     taken: new LRUCache({ maxSize: TAKEN_OFFERS_MAX, sizeCalculation: () => 1 }),
     awaitsOverdue: false,
+    backlogUntilMs: 0,
     offersWatchedUntilMs: 0,
     nextMalformedMs: 0,
     lists: noLists(),

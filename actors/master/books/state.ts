@@ -334,6 +334,8 @@ export interface MasterState {
   readonly taken: Recent<TakenOffer>
   /** offers/lending.ts: whether the timer for overdue offers runs. */
   awaitsOverdue: boolean
+  /** offers/lending.ts: until when answers may still wait in the intake, on the monotonic clock. */
+  backlogUntilMs: number
   /** operator/offers.ts: end of the operators' watch of offers, on the monotonic clock. */
   offersWatchedUntilMs: number
   /** calls.ts: when the log may tell of another invalid call, on the monotonic clock. */

@@ -45,6 +45,8 @@ import { join, leave, metricsOf, noTallies, type Tallies, type Tally } from './t
 interface Arrival {
   readonly call: RawCall
   readonly tally: Tally | undefined
+  /** When it joined the queue, after any rate limit. */
+  queuedMs: number
 }
 
 /** The connection for calls of operators, queries for the leader, and their answers. */
@@ -188,7 +190,7 @@ function receive(state: State, delivery: Delivery, cx: Context): void {
   }
   const tally = state.tallies.bySubject.get(subject)
   if (tally !== undefined) tally.received++
-  const arrival = { call, tally }
+  const arrival = { call, tally, queuedMs: 0 }
   const limiter = state.limited.get(subject)
   if (limiter === undefined) enqueue(state, arrival, cx)
   else throttle(state, limiter, arrival, cx)
@@ -211,6 +213,7 @@ function awaitTurn(state: State, limiter: Limiter<Arrival>, cx: Context): void {
 
 function enqueue(state: State, arrival: Arrival, cx: Context): void {
   const { call } = arrival
+  arrival.queuedMs = cx.monotonic()
   if (!push(state.queue, senderOf(state, call), arrival)) drop(state, call, undefined, cx)
   else if (!state.busy) serve(state, cx)
 }
@@ -266,9 +269,10 @@ function serve(state: State, cx: Context): void {
   state.busy = arrivals.length > 0
   if (!state.busy) return
   const calls = arrivals.map(({ call }) => call)
+  const waited_ms = cx.monotonic() - Math.min(...arrivals.map(({ queuedMs }) => queuedMs))
   const options = { timeoutMs: BATCH_TIMEOUT_MS, urgent: state.lane !== undefined }
   // Frozen, so that the calls are not copied.
-  cx.ask(state.master, Calls, Object.freeze({ calls }), options, (outcome) => {
+  cx.ask(state.master, Calls, Object.freeze({ calls, waited_ms }), options, (outcome) => {
     for (const { tally } of arrivals) if (outcome.ok && tally !== undefined) tally.processed++
     serve(state, cx)
   })

@@ -21,7 +21,11 @@ export type RawCall = Static<typeof Call>
 export const Calls = message(
   'CALLS',
   'Calls of frameworks and operators, in the order of service.',
-  Type.Object({ calls: Type.Array(Call) }),
+  Type.Object({
+    calls: Type.Array(Call),
+    /** The longest time that one of them has waited for the master. */
+    waited_ms: Type.Optional(Type.Number()),
+  }),
   Type.Object({}),
 )
 

@@ -15,6 +15,14 @@ const PATIENCE_MS_MAX = 5000
 /** Each prompt accept earns more time. Such a framework will probably use its offer after a pause. */
 const EARNED_MS = 100
 const EARNED_MS_MAX = 1500
+/** Bounded, so that a framework cannot keep its offers by flooding the master with calls. */
+const BACKLOG_MS_MAX = 10_000
+
+/** Calls have waited this long for the master. Frameworks are not to blame for that. */
+export function noteBacklog(state: MasterState, waitedMs: number, cx: Context): void {
+  const untilMs = cx.monotonic() + Math.min(BACKLOG_MS_MAX, PATIENCE_FACTOR * waitedMs)
+  state.backlogUntilMs = Math.max(state.backlogUntilMs, untilMs)
+}
 
 /** Checks for overdue offers for as long as there are exclusive ones. */
 export function awaitOverdue(state: MasterState, cx: Context): void {
@@ -33,6 +41,7 @@ function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
   const nowMs = cx.monotonic()
   // If this check is late, the master has stalled, and answers may be waiting to be read.
   const stallMs = nowMs - dueMs
+  const backlogMs = Math.max(0, state.backlogUntilMs - nowMs)
   const oldest = state.offers.oldestByFramework()
   const frameworks = [...state.frameworks.values()]
   const [quickest, second] = frameworks
@@ -47,12 +56,12 @@ function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
     if (rival === undefined) return Number.POSITIVE_INFINITY
     const patienceMs = PATIENCE_FACTOR * (rival.answerMs + stallMs)
     const earnedMs = Math.min(EARNED_MS_MAX, EARNED_MS * holder.promptAccepts)
-    return Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS + earnedMs, patienceMs))
+    return backlogMs + Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS + earnedMs, patienceMs))
   }
   lendOffers(state, state.offers.overdue(nowMs, patienceWith), cx)
   // A framework whose ACCEPT waits for an agent has answered, however slow it was.
   const isOverdue = ({ share, createdMs }: Offer) =>
-    !share.lent && nowMs - createdMs >= (share.exclusive_ms ?? EXCLUSIVE_MS)
+    !share.lent && nowMs - createdMs >= backlogMs + (share.exclusive_ms ?? EXCLUSIVE_MS)
   for (const { acquiring } of frameworks) {
     if (acquiring !== undefined)
       lendOffers(state, [...acquiring.agent.offers].filter(isOverdue), cx)
