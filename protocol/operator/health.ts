@@ -1,6 +1,6 @@
 /**
  * The facts about a cluster's health. Nodes with replicas, and the daemons of servers, report what
- * they see to the leading master, which only keeps the reports. `src/cluster/health/` judges them.
+ * they see to the leading master, which only keeps the reports. `src/health/` judges them.
  */
 import Type, { type Static } from 'typebox'
 import { answered } from '../calls.ts'

@@ -3,9 +3,9 @@ import { Canvass, Positions, type Status } from '../../protocol/log.ts'
 import type { ReplicaView } from '../../protocol/operator/index.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
+import { latestEnsembles, namesOf, type Told } from '../health/ensembles.ts'
 import { pid } from '../runtime/index.ts'
 import type { ClusterClient } from './connection.ts'
-import { latestEnsembles, namesOf, type Told } from './ensembles.ts'
 import { nodesWith } from './nodes.ts'
 
 export interface Replica {

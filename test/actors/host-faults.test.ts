@@ -1,5 +1,5 @@
 /** A cluster whose hosts restart, get other settings, and have their clocks set. */
-import { judge } from '../../src/cluster/health/index.ts'
+import { judge } from '../../src/health/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

@@ -3,7 +3,7 @@
  * advice. The cluster grows and shrinks from stage to stage. Its first server has a directory of its own.
  */
 import { nodeProblemCodes } from '../../protocol/work/problems.ts'
-import { type Code, type Problem, severities } from '../../src/cluster/health/index.ts'
+import { type Code, type Problem, severities } from '../../src/health/index.ts'
 import { Advised, commandIn, patiently } from '../support/advised.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,5 +1,5 @@
 /** An operator on a test host, who reads the problems of a cluster and types the commands in their advice. */
-import type { Problem } from '../../src/cluster/health/index.ts'
+import type { Problem } from '../../src/health/index.ts'
 import type { Host, Started } from './hosts/index.ts'
 import { until } from './wait.ts'
 

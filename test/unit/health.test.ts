@@ -8,14 +8,8 @@ import { nodeProblems } from '../../protocol/work/problems.ts'
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
 import { CommandError } from '../../src/base/command-error.ts'
 import { allCommands, buildProgram } from '../../src/cli/program.ts'
-import {
-  type Code,
-  type Facts,
-  judge,
-  severities,
-  verdictOf,
-} from '../../src/cluster/health/index.ts'
-import { silentAgents } from '../../src/cluster/health/work.ts'
+import { silentAgents } from '../../src/cluster/work-health.ts'
+import { type Code, type Facts, judge, severities, verdictOf } from '../../src/health/index.ts'
 import { systemTerminal } from '../../src/terminal/terminal.ts'
 import { assert, suite } from '../support/suite.ts'
 

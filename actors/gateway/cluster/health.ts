@@ -15,7 +15,7 @@ import {
   judge,
   readFactsIfLed,
   type SchedulerFact,
-} from '../../../src/cluster/health/index.ts'
+} from '../../../src/health/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { CallRefused, ignoring } from '../http/responses.ts'
 import { askScheduler } from './ask-scheduler.ts'

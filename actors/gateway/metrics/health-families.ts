@@ -1,6 +1,6 @@
 /** The judgement of `meseta status`, as series. */
 import { groupBy } from '../../../src/base/group-by.ts'
-import type { Health } from '../../../src/cluster/health/index.ts'
+import type { Health } from '../../../src/health/index.ts'
 import { type Family, single } from '../../../src/metrics/prometheus.ts'
 
 export function healthFamilies({ healthy, problems, notices, logs }: Health): Family[] {

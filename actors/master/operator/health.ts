@@ -12,7 +12,7 @@ import {
   reportFreshMs,
 } from '../../../protocol/operator/index.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { verdictOf } from '../../../src/cluster/health/index.ts'
+import { verdictOf } from '../../../src/health/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { permissionsForMetrics } from '../../../src/security/acl/index.ts'
 import { askPositions } from '../../log/index.ts'

@@ -1,7 +1,7 @@
 import { CommandError, usage } from '../../base/command-error.ts'
 import { changeShared } from '../../host/daemon/changes.ts'
 import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
-import { createJoinLines, defaultLifeMs } from '../../host/daemon/join-lines.ts'
+import { createJoinLines, defaultLifeMs } from '../../host/setup/join-lines.ts'
 import {
   hostRoles,
   type JoinTokenRecord,

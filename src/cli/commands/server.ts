@@ -3,12 +3,7 @@
 import type { Leader } from '../../../protocol/leader.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { withCluster } from '../../cluster/connection.ts'
-import {
-  judge,
-  type Problem,
-  readFactsIfLed,
-  type ServerHealth,
-} from '../../cluster/health/index.ts'
+import { judge, type Problem, readFactsIfLed, type ServerHealth } from '../../health/index.ts'
 import { lookFromServer } from '../../host/daemon/health.ts'
 import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
 import { dismiss, noteEvenCount } from '../../host/daemon/membership.ts'

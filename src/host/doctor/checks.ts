@@ -1,7 +1,7 @@
 /** The checks of this host, tried once. They need neither its daemon nor the cluster. */
 import { hostname } from 'node:os'
-import { checkProblems } from '../../cluster/health/checks.ts'
-import { diskFailed } from '../../cluster/health/hosts.ts'
+import { checkProblems } from '../../health/checks.ts'
+import { diskFailed } from '../../health/hosts.ts'
 import { HostChecks, hasFailed } from '../checks/checks.ts'
 import type { Host } from '../daemon/host.ts'
 import type { Finding } from './finding.ts'

@@ -22,10 +22,10 @@ import {
   credentialsFileOf,
   serversOf,
 } from '../../cluster/connection.ts'
-import { judge, readFactsIfLed } from '../../cluster/health/index.ts'
-import { findReplicas, lookAtReplicas } from '../../cluster/health/look.ts'
-import { readWork } from '../../cluster/health/work.ts'
 import { asNode } from '../../cluster/nodes.ts'
+import { findReplicas, lookAtReplicas } from '../../cluster/replica-health.ts'
+import { readWork } from '../../cluster/work-health.ts'
+import { judge, readFactsIfLed } from '../../health/index.ts'
 import { claimsOf, hasOwnAccount } from '../../security/broker/tokens.ts'
 import { readConfigFile, systemConfigDirectory } from '../../settings/config-file.ts'
 import type { Terminal } from '../../terminal/terminal.ts'

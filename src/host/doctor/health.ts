@@ -1,5 +1,5 @@
 /** The cluster's health as findings. */
-import type { Code, Facts, Health, Problem } from '../../cluster/health/index.ts'
+import type { Code, Facts, Health, Problem } from '../../health/index.ts'
 import type { Finding } from './finding.ts'
 
 /** The checks that are older than the codes. */

@@ -6,8 +6,8 @@ import { pinOf } from '../../security/servers/join-tokens.ts'
 import { waitingLogins } from '../../security/servers/restore.ts'
 import { certificateOf } from '../../security/servers/shared-authority.ts'
 import { type Host, locally } from '../daemon/host.ts'
-import { dirFlag } from '../daemon/launch.ts'
 import { listOf, meetServer } from '../daemon/requests.ts'
+import { dirFlag } from '../setup/launch.ts'
 import type { Finding } from './finding.ts'
 
 /** How many logins a finding names. */

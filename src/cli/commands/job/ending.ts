@@ -9,8 +9,8 @@ import { CommandError, exitCodeFor, exitCodes, usage } from '../../../base/comma
 import { counted } from '../../../base/counted.ts'
 import { forEachAtOnce } from '../../../cluster/at-once.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { listed } from '../../../cluster/health/problems.ts'
 import { agrees, namesIn } from '../../../cluster/ids.ts'
+import { listed } from '../../../health/problems.ts'
 import * as option from '../../../settings/option.ts'
 import { yesSetting } from '../../../settings/shared-settings.ts'
 import {

@@ -10,16 +10,16 @@ import {
 } from '../../../../protocol/servers.ts'
 import { lastingInPlaceOf } from '../../../adapters/system/own-addresses.ts'
 import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
-import { checkAddress, parseServers } from '../../../host/daemon/addresses.ts'
 import { Host } from '../../../host/daemon/host.ts'
 import { requireOriginal } from '../../../host/daemon/identity.ts'
-import { launch, launchSettings, stopLine } from '../../../host/daemon/launch.ts'
 import { noteEvenCount } from '../../../host/daemon/membership.ts'
-import { requireAnnounced } from '../../../host/daemon/obstacles.ts'
 import { asksForProxy, checkProxy, saveProxy } from '../../../host/daemon/proxy.ts'
 import { callServer, listOf, meetServer } from '../../../host/daemon/requests.ts'
 import { retireIfReplaced } from '../../../host/daemon/retired-server.ts'
 import { retirementOf } from '../../../host/daemon/retirement.ts'
+import { checkAddress, parseServers } from '../../../host/setup/addresses.ts'
+import { launch, launchSettings, stopLine } from '../../../host/setup/launch.ts'
+import { requireAnnounced } from '../../../host/setup/obstacles.ts'
 import {
   checkHost,
   checkReachable,
@@ -30,7 +30,7 @@ import {
   saveHost,
   savePreemption,
   setupSettings,
-} from '../../../host/daemon/setup.ts'
+} from '../../../host/setup/setup.ts'
 import { decodeText } from '../../../input/file-text.ts'
 import { joinTokenPrefix, parseJoinToken, pinOf } from '../../../security/servers/join-tokens.ts'
 import { pinsOf } from '../../../security/servers/replacement.ts'

@@ -4,7 +4,7 @@ import { RemoveService, ScaleService, type ServiceState } from '../../../../prot
 import { usage } from '../../../base/command-error.ts'
 import { shownState } from '../../../client/service-state.ts'
 import { withCluster } from '../../../cluster/connection.ts'
-import { silentAgents } from '../../../cluster/health/work.ts'
+import { silentAgents } from '../../../cluster/work-health.ts'
 import * as option from '../../../settings/option.ts'
 import {
   connectionSettings,

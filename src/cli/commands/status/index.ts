@@ -5,8 +5,8 @@ import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
 import { lacksInstances } from '../../../client/service-state.ts'
 import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
-import { judge, readFacts } from '../../../cluster/health/index.ts'
-import { readWork, type Work } from '../../../cluster/health/work.ts'
+import { readWork, type Work } from '../../../cluster/work-health.ts'
+import { judge, readFacts } from '../../../health/index.ts'
 import {
   connectionSettings,
   outputSettings,

@@ -5,7 +5,7 @@ import {
   type ConnectionOptions,
   credentialsFileOf,
 } from '../../../cluster/connection.ts'
-import { judge, type Problem } from '../../../cluster/health/index.ts'
+import { judge, type Problem } from '../../../health/index.ts'
 import { serverWith } from '../../../host/authority/place.ts'
 import { failedDisks } from '../../../host/checks/checks.ts'
 import { lookFromServer } from '../../../host/daemon/health.ts'

@@ -1,7 +1,7 @@
 /** `meseta security replace-keys`. Guide: docs/operate/keys.md. */
 
 import { directorySetting, placeOf } from '../../../../host/authority/place.ts'
-import { launchSettings } from '../../../../host/daemon/launch.ts'
+import { launchSettings } from '../../../../host/setup/launch.ts'
 import { withOpenssl } from '../../../../security/broker/openssl.ts'
 import { yesSetting } from '../../../../settings/shared-settings.ts'
 import { command } from '../../../options/command.ts'

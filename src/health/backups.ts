@@ -1,5 +1,5 @@
 /** Problems of the regular backups of servers. */
-import { age } from '../../terminal/times.ts'
+import { age } from '../terminal/times.ts'
 import { daemonName, type Picture } from './picture.ts'
 import { type Problem, problem } from './problems.ts'
 import { stepsOn } from './steps.ts'

@@ -13,9 +13,9 @@ import { importFile } from '../../bundled.ts'
 import { transportOf } from '../../cluster/connection.ts'
 import { installedFile } from '../../installed.ts'
 import type { Ports } from '../../runtime/ports.ts'
+import type { Host } from '../daemon/host.ts'
+import { agentDirectory } from '../daemon/identity.ts'
 import { readRecord, recordName } from '../machine/record.ts'
-import type { Host } from './host.ts'
-import { agentDirectory } from './identity.ts'
 
 /** What an agent keeps in its work directory. One that the settings name may hold other things too. */
 const ofAgent =

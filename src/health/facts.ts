@@ -1,5 +1,5 @@
 /** What is known about a cluster's health, and how to ask for it with any login. */
-import type { Message, Reply } from '../../../protocol/message.ts'
+import type { Message, Reply } from '../../protocol/message.ts'
 import {
   type AgedReport,
   type AgentHealth,
@@ -11,9 +11,9 @@ import {
   noAnswer,
   type OverdueVictim,
   type Verdict,
-} from '../../../protocol/operator/index.ts'
-import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import type { ServiceState } from '../../../protocol/work/index.ts'
+} from '../../protocol/operator/index.ts'
+import type { AgentInfo } from '../../protocol/v1/agent.ts'
+import type { ServiceState } from '../../protocol/work/index.ts'
 
 /** `none`: the cluster runs without one. `denied`: the login may not ask it. */
 export type SchedulerFact = 'up' | 'silent' | 'none' | 'denied'

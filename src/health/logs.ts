@@ -1,7 +1,7 @@
 /** Problems of the replicated logs, and of the nodes that hold their replicas. */
-import { noAnswer } from '../../../protocol/operator/index.ts'
-import { groupBy } from '../../base/group-by.ts'
-import { nodeName, routePort } from '../../security/servers/server.ts'
+import { noAnswer } from '../../protocol/operator/index.ts'
+import { groupBy } from '../base/group-by.ts'
+import { nodeName, routePort } from '../security/servers/server.ts'
 import { isDown, type LogHealth, type Picture, replicatedParts } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
 import { joinLine, restoreFrom, steps, stepsOn, stepsOnAny, withPeers } from './steps.ts'

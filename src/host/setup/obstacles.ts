@@ -3,8 +3,8 @@ import { connect } from 'node:net'
 import { afterInput } from '../../adapters/system/timers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Address, clientPort, isSamePlace, routePort } from '../../security/servers/server.ts'
-import type { Host } from './host.ts'
-import { clockAdvice, clocksText, listOf, timeOf } from './requests.ts'
+import type { Host } from '../daemon/host.ts'
+import { clockAdvice, clocksText, listOf, timeOf } from '../daemon/requests.ts'
 
 export interface Obstacle {
   readonly cause: string

@@ -1,7 +1,7 @@
 /** Puts into words the problems that the nodes of a service report (protocol/work/problems.ts). */
-import type { ServiceState } from '../../../protocol/work/index.ts'
-import { type NodeProblemCode, nodeProblemCodes } from '../../../protocol/work/problems.ts'
-import { counted } from '../../base/counted.ts'
+import type { ServiceState } from '../../protocol/work/index.ts'
+import { type NodeProblemCode, nodeProblemCodes } from '../../protocol/work/problems.ts'
+import { counted } from '../base/counted.ts'
 import { type Problem, problem } from './problems.ts'
 
 interface Wording {

@@ -6,13 +6,13 @@ import {
   type LogView,
   noAnswer,
   reportIntervalMs,
-} from '../../../protocol/operator/index.ts'
-import { groupBy } from '../../base/group-by.ts'
-import type { Ask } from '../../framework/asking.ts'
-import { pid } from '../../runtime/index.ts'
-import type { ClusterClient } from '../connection.ts'
-import { nodesOf } from '../nodes.ts'
-import { look } from '../replicas.ts'
+} from '../../protocol/operator/index.ts'
+import { groupBy } from '../base/group-by.ts'
+import type { Ask } from '../framework/asking.ts'
+import { pid } from '../runtime/index.ts'
+import type { ClusterClient } from './connection.ts'
+import { nodesOf } from './nodes.ts'
+import { look } from './replicas.ts'
 
 export interface Place {
   readonly node: string

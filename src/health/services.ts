@@ -1,6 +1,6 @@
 /** Services and routes that are down for a reason of the cluster's. A program that fails is its owner's matter. */
-import type { ReasonCode } from '../../../protocol/work/reasons.ts'
-import { lacksInstances } from '../../client/service-state.ts'
+import type { ReasonCode } from '../../protocol/work/reasons.ts'
+import { lacksInstances } from '../client/service-state.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'

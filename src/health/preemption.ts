@@ -1,5 +1,5 @@
 /** Victims of preemption that keep another role waiting. */
-import type { OverdueVictim } from '../../../protocol/operator/index.ts'
+import type { OverdueVictim } from '../../protocol/operator/index.ts'
 import { listed, type Problem, problem } from './problems.ts'
 
 export function preemptionProblems([first, ...others]: readonly OverdueVictim[]): Problem[] {

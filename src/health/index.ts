@@ -2,9 +2,9 @@
  * The one judgement of a cluster's health, for `status`, `doctor`, `server ls`, the web UI and the
  * metrics. A cluster is healthy if it works, and survives as many failures as its size promises.
  */
-import type { Verdict } from '../../../protocol/operator/index.ts'
-import { nodeProblemCodes } from '../../../protocol/work/problems.ts'
-import type { Server } from '../../security/servers/server.ts'
+import type { Verdict } from '../../protocol/operator/index.ts'
+import { nodeProblemCodes } from '../../protocol/work/problems.ts'
+import type { Server } from '../security/servers/server.ts'
 import { agentProblems } from './agents.ts'
 import { backupProblems } from './backups.ts'
 import { checkProblems, failuresIn } from './checks.ts'

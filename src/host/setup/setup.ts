@@ -29,15 +29,15 @@ import {
 import { parseShared } from '../../security/servers/shared-authority.ts'
 import { confirmed } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { askDaemon, socketOf } from '../daemon/control.ts'
+import type { Host, ServerFile } from '../daemon/host.ts'
+import { requireOriginal } from '../daemon/identity.ts'
+import { configured } from '../daemon/programs.ts'
+import { proxySettings, saveProxyLogin } from '../daemon/proxy.ts'
+import { retirementOf } from '../daemon/retirement.ts'
 import { bindToMachine, readRecord } from '../machine/record.ts'
 import { makeWritable } from '../node/host.ts'
 import { portTaken } from '../up/occupied.ts'
-import { askDaemon, socketOf } from './control.ts'
-import type { Host, ServerFile } from './host.ts'
-import { requireOriginal } from './identity.ts'
-import { configured } from './programs.ts'
-import { proxySettings, saveProxyLogin } from './proxy.ts'
-import { retirementOf } from './retirement.ts'
 
 /** So that the output of one task cannot fill the disk of a new agent. */
 const taskOutputMb = 50

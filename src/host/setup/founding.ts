@@ -19,12 +19,12 @@ import {
 } from '../../security/servers/shared-authority.ts'
 import { confirmed } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { issueAgent } from '../daemon/admission.ts'
+import { collectNotices } from '../daemon/generations.ts'
+import type { Host, ServerFile } from '../daemon/host.ts'
+import { moveToRetired, retiredError, retirementOf } from '../daemon/retirement.ts'
 import { checkAddress, ownAddress } from './addresses.ts'
-import { issueAgent } from './admission.ts'
-import { collectNotices } from './generations.ts'
-import type { Host, ServerFile } from './host.ts'
 import { dirFlag, stopDaemon } from './launch.ts'
-import { moveToRetired, retiredError, retirementOf } from './retirement.ts'
 import { checkHost, checkServerNeeds, nameOf, refuseChanges, saveHost } from './setup.ts'
 
 export interface Founding {

@@ -1,19 +1,19 @@
 /** Whether the scheduler answers a command, its services and jobs, and the agents on which it cannot see them. */
-import type { Message, Reply } from '../../../protocol/message.ts'
-import { isList } from '../../../protocol/paging.ts'
+import type { Message, Reply } from '../../protocol/message.ts'
+import { isList } from '../../protocol/paging.ts'
 import {
   type FailingHost,
   GetJobs,
   GetServices,
   type JobState,
   type ServiceState,
-} from '../../../protocol/work/index.ts'
-import { CommandError } from '../../base/command-error.ts'
-import { expectsScheduler } from '../../client/work-scheduler.ts'
-import { readList } from '../../paging/reading.ts'
-import type { ClusterClient } from '../connection.ts'
-import { ignoreRefusal } from '../refusals.ts'
-import { type AskMaster, readAgents } from './facts.ts'
+} from '../../protocol/work/index.ts'
+import { CommandError } from '../base/command-error.ts'
+import { expectsScheduler } from '../client/work-scheduler.ts'
+import { type AskMaster, readAgents } from '../health/facts.ts'
+import { readList } from '../paging/reading.ts'
+import type { ClusterClient } from './connection.ts'
+import { ignoreRefusal } from './refusals.ts'
 
 export type Work =
   | {

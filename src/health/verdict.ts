@@ -1,5 +1,5 @@
 /** The problems as a member of a team sees them: without the servers' names, addresses and files. */
-import type { Verdict } from '../../../protocol/operator/index.ts'
+import type { Verdict } from '../../protocol/operator/index.ts'
 import type { Code, Problem } from './problems.ts'
 
 /** Members may list the agents, so the causes that name those stay. */

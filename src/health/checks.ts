@@ -1,6 +1,6 @@
 /** Problems that hosts have found by trying what users depend on. Each covers all hosts that have it. */
-import { checksFreshMs, type FailedCheck } from '../../../protocol/host-checks.ts'
-import { groupBy } from '../../base/group-by.ts'
+import { checksFreshMs, type FailedCheck } from '../../protocol/host-checks.ts'
+import { groupBy } from '../base/group-by.ts'
 import type { Facts } from './facts.ts'
 import { listed, type Problem, problem } from './problems.ts'
 

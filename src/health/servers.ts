@@ -1,6 +1,6 @@
 /** Problems of the servers of `meseta init`: their addresses, their ports, and whether they run. */
-import { groupBy } from '../../base/group-by.ts'
-import { nodeName, type Server } from '../../security/servers/server.ts'
+import { groupBy } from '../base/group-by.ts'
+import { nodeName, type Server } from '../security/servers/server.ts'
 import { silentNodeProblem } from './logs.ts'
 import { daemonName, elsewhere, isDown, type Picture, replicatedParts } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'

@@ -1,6 +1,6 @@
 /** Problems of agents. Each one covers all agents that have it, because there may be thousands. */
-import { isFull } from '../../../protocol/disk-space.ts'
-import type { AgentHealth } from '../../../protocol/operator/index.ts'
+import { isFull } from '../../protocol/disk-space.ts'
+import type { AgentHealth } from '../../protocol/operator/index.ts'
 import type { Agents } from './facts.ts'
 import { spaceText } from './hosts.ts'
 import { isDown, type Picture } from './picture.ts'

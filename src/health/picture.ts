@@ -5,10 +5,10 @@ import {
   type ReplicaView,
   reportFreshMs,
   type ServerView,
-} from '../../../protocol/operator/index.ts'
-import { groupBy } from '../../base/group-by.ts'
-import { nodeName, type Server } from '../../security/servers/server.ts'
-import { latestEnsembles } from '../ensembles.ts'
+} from '../../protocol/operator/index.ts'
+import { groupBy } from '../base/group-by.ts'
+import { nodeName, type Server } from '../security/servers/server.ts'
+import { latestEnsembles } from './ensembles.ts'
 
 export interface LogHealth {
   readonly log: string
