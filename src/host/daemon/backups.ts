@@ -72,20 +72,27 @@ export class RegularBackups {
 
   /** @param isReady whether all nodes of the server run */
   async run(isReady: () => boolean, signal: AbortSignal): Promise<void> {
-    while (await pauseUnless(signal, settingsMs)) {
-      try {
-        this.#readSchedule()
-        const isStarting = performance.now() - this.#sinceMs < startMs && !isReady()
-        // A backup of a cluster that is still being restored would pass for a good one.
-        if (this.#schedule === undefined || isStarting || this.#host.shared.restoring) continue
+    while (await pauseUnless(signal, settingsMs)) await this.look(isReady, signal)
+  }
+
+  /**
+   * Saves a backup if one is due. It never rejects: `view` shows a failure.
+   * @returns the time until the next look
+   */
+  async look(isReady: () => boolean, signal: AbortSignal): Promise<number> {
+    try {
+      this.#readSchedule()
+      const isStarting = performance.now() - this.#sinceMs < startMs && !isReady()
+      // A backup of a cluster that is still being restored would pass for a good one.
+      if (this.#schedule !== undefined && !isStarting && !this.#host.shared.restoring)
         await this.#saveIfDue(this.#schedule, signal)
-      } catch (error) {
-        const { message } = error as Error
-        if (message !== this.#failure && !signal.aborted)
-          this.#log.write('error', `the regular backup has failed: ${message}`)
-        this.#failure = message
-      }
+    } catch (error) {
+      const { message } = error as Error
+      if (message !== this.#failure && !signal.aborted)
+        this.#log.write('error', `the regular backup has failed: ${message}`)
+      this.#failure = message
     }
+    return settingsMs
   }
 
   #readSchedule(): void {
