@@ -398,7 +398,10 @@ export const Allocation = message(
   'ALLOCATION',
   'Allocated resources, one offer for each entry. The next batch follows the answer, which the master sends when it has made the offers.',
   Type.Object({ shares: Type.Array(Share) }),
-  Type.Object({}),
+  Type.Object({
+    /** How far the master is behind with the calls of frameworks. */
+    backlog_ms: Type.Optional(Type.Number()),
+  }),
 )
 
 /**

@@ -12,30 +12,36 @@ import {
 } from '../../src/resources/index.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
 import { admissionTo } from './constraints.ts'
-import type { Agent, Need } from './model.ts'
+import type { Agent, Amount, Need } from './model.ts'
 
-export function needOf(
-  { count, together = false, ...request }: Request,
-  names: ResourceNames,
-): Need {
-  const { agent_id, attribute_constraints = [], resources = [] } = request
-  const isNumber = (resource: Resource) => resource.type === 'SCALAR' && resource.disk === undefined
-  const numbers = resources.filter(isNumber)
-  const ports = numbers.filter(({ name }) => name === 'ports')
+/** Frameworks repeat all their requests after each launch, so this must be cheap. */
+export function needOf(request: Request, names: ResourceNames): Need {
+  const { count, together = false, agent_id, attribute_constraints = [], resources = [] } = request
+  const amounts: Amount[] = []
+  const unique: Resource[] = []
+  let ports = 0
+  let kind = `${together} ${request.role} ${agent_id?.value}`
+  for (const resource of resources) {
+    if (resource.type !== 'SCALAR' || resource.disk !== undefined) {
+      unique.push(resource)
+      continue
+    }
+    const { name } = resource
+    const millis = quantityMillis(resource)
+    const revocable = isRevocable(resource)
+    kind += ` ${name}:${millis}:${revocable}`
+    if (name === 'ports') ports += millis / 1000
+    else if (millis > 0) amounts.push({ name, number: names.number(name), millis, revocable })
+  }
+  if (unique.length + attribute_constraints.length > 0)
+    kind += JSON.stringify([unique, attribute_constraints])
   return {
-    kind: JSON.stringify({ together, ...request }),
+    kind,
     count: together || count === undefined ? Number.POSITIVE_INFINITY : count,
     atOnce: together ? (count ?? 1) : 1,
-    amounts: numbers
-      .filter((resource) => resource.name !== 'ports' && quantityMillis(resource) > 0)
-      .map((resource) => ({
-        name: resource.name,
-        number: names.number(resource.name),
-        millis: quantityMillis(resource),
-        revocable: isRevocable(resource),
-      })),
-    ports: ports.reduce((sum, resource) => sum + quantityMillis(resource) / 1000, 0),
-    unique: resources.filter((resource) => !isNumber(resource)),
+    amounts,
+    ports,
+    unique,
     admits: admissionTo(agent_id?.value, attribute_constraints),
   }
 }
@@ -53,7 +59,15 @@ export interface Stock {
   readonly ports: number
 }
 
-export function stockOf({ resources, millis }: Bundle, names: ResourceNames): Stock {
+/** A run compares one bundle with the needs of one client after another. */
+let latest: { readonly bundle: Bundle; readonly stock: Stock } | undefined
+
+export function stockOf(bundle: Bundle, names: ResourceNames): Stock {
+  if (latest?.bundle !== bundle) latest = { bundle, stock: countStock(bundle, names) }
+  return latest.stock
+}
+
+function countStock({ resources, millis }: Bundle, names: ResourceNames): Stock {
   const own = new Float64Array(millis.length)
   const lent = new Float64Array(millis.length)
   let ports = 0

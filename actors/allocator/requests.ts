@@ -60,7 +60,8 @@ export function requestedOf(
   const stock = stockOf(bundle, names)
   const fitting: Array<[Need, number]> = []
   for (const [index, need] of needs.entries()) {
-    const tasks = admits(need, agent) ? tasksIn(stock, need, left[index]!) : 0
+    if (left[index]! <= 0 || !admits(need, agent)) continue
+    const tasks = tasksIn(stock, need, left[index]!)
     if (tasks > 0) fitting.push([need, tasks])
   }
   return fitting.length > 0 ? partFor(fitting, bundle, names) : EMPTY

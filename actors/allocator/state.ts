@@ -44,6 +44,8 @@ export interface AllocatorState {
   isGeneral: boolean
   /** The size of the next run's portion: see portions.ts. */
   portion: number
+  /** Only a general run may start now: see pacing.ts. */
+  isPausing: boolean
   /** A run is planned for the waiting clients that quotas may have held back. */
   isQuotaRunPlanned: boolean
   /** The next run is the periodic one over all agents. */
@@ -73,6 +75,8 @@ export interface RunUnderWay {
   ms: number
   /** The value of `ms` when the master last got shares. */
   sentMs: number
+  /** From the master's last answer. */
+  backlogMs: number
   readonly ofInterval: boolean
 }
 
@@ -91,6 +95,7 @@ export function newState(
     queuedMs: undefined,
     isGeneral: false,
     portion: FIRST_PORTION,
+    isPausing: false,
     isQuotaRunPlanned: false,
     intervalDue: false,
     dueMs: cx.monotonic(),

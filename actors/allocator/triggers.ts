@@ -13,6 +13,7 @@ import { drawNext } from './draw.ts'
 import { reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
+import { pauseAfterRun } from './pacing.ts'
 import { FIRST_PORTION, offersMax, PORTION_GROWTH, pauseAfterPortion } from './portions.ts'
 import { advanceRound } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
@@ -74,9 +75,16 @@ function requestRun(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: 
   if (state.awaited !== undefined) return
   if (agents === 'all') state.candidates = 'all'
   else if (state.candidates !== 'all') for (const agent of agents) state.candidates.add(agent)
+  if (state.isPausing && state.isGeneral) resume(state, cx)
   if (state.queuedMs !== undefined) return
   state.queuedMs = cx.monotonic()
-  if (state.current === undefined) cx.send(cx.self, RunAllocation, {})
+  if (state.current === undefined && !state.isPausing) cx.send(cx.self, RunAllocation, {})
+}
+
+function resume(state: AllocatorState, cx: Context): void {
+  state.isPausing = false
+  cx.cancel('pause')
+  if (state.queuedMs !== undefined) cx.send(cx.self, RunAllocation, {})
 }
 
 /**
@@ -120,6 +128,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
     isPartial: false,
     ms: 0,
     sentMs: 0,
+    backlogMs: 0,
     ofInterval,
   }
   state.timings.latency.add(beganMs - queuedMs)
@@ -163,7 +172,10 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
     // Making offers takes the master longer than it takes the allocator. Waiting for its answer
     // prevents a backlog in its mailbox, which would delay all requests. The message is frozen and
     // therefore not copied: the receiver owns the shares, and their resources are deeply frozen.
-    cx.ask(state.master, Allocation, Object.freeze({ shares }), {}, goOn)
+    cx.ask(state.master, Allocation, Object.freeze({ shares }), {}, (outcome) => {
+      if (outcome.ok) current.backlogMs = outcome.value.backlog_ms ?? 0
+      goOn()
+    })
   } else if (over) endRun(state, current, cx)
   // Uses a timer, because a message to itself would be handled within the same turn.
   else cx.after('slice', 0, goOn)
@@ -211,5 +223,9 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
       serveWaiting(state, cx)
     })
   }
-  if (state.queuedMs !== undefined) cx.send(cx.self, RunAllocation, {})
+  const pauseMs =
+    state.isGeneral || current.run.isGeneral ? 0 : pauseAfterRun(ms, current.backlogMs)
+  if (pauseMs === 0) return void resume(state, cx)
+  state.isPausing = true
+  cx.after('pause', pauseMs, () => resume(state, cx))
 }

@@ -24,6 +24,11 @@ export function noteBacklog(state: MasterState, waitedMs: number, cx: Context): 
   state.backlogUntilMs = Math.max(state.backlogUntilMs, untilMs)
 }
 
+/** The time that the master may need to catch up with the calls. */
+export function backlogOf({ backlogUntilMs }: MasterState, nowMs: number): number {
+  return Math.max(0, backlogUntilMs - nowMs)
+}
+
 /** Checks for overdue offers for as long as there are exclusive ones. */
 export function awaitOverdue(state: MasterState, cx: Context): void {
   const { offers, options } = state
@@ -41,7 +46,7 @@ function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
   const nowMs = cx.monotonic()
   // If this check is late, the master has stalled, and answers may be waiting to be read.
   const stallMs = nowMs - dueMs
-  const backlogMs = Math.max(0, state.backlogUntilMs - nowMs)
+  const backlogMs = backlogOf(state, nowMs)
   const oldest = state.offers.oldestByFramework()
   const frameworks = [...state.frameworks.values()]
   const [quickest, second] = frameworks
