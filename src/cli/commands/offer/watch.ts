@@ -3,7 +3,7 @@ import { WatchOffers } from '../../../../protocol/operator/index.ts'
 import { type Event, validateEvent } from '../../../../protocol/scheduler.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { frameworkCandidates } from '../../../cluster/frameworks.ts'
+import { frameworkCandidates, frameworksOf } from '../../../cluster/frameworks.ts'
 import { idFilter } from '../../../cluster/ids.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
@@ -44,14 +44,21 @@ export const watchCommand = clusterCommand({
     const { framework } = options
     const frameworks = framework === '' ? [] : await frameworkCandidates(client)
     const isMeant = idFilter('framework', framework, frameworks, terminal.note)
-    const { show, ended } = eventLines(options, terminal, line)
+    const roles = new Map<string, string>()
+    const { show, ended } = eventLines(options, terminal, (change: Change) =>
+      line(change, roles, terminal),
+    )
+    let shown = Promise.resolve()
     client.connection.subscribe(client.subjects.allOffers, ({ subject, data }) => {
       const id = client.subjects.parseOffers(subject)
       if (id === undefined || !isMeant(id)) return
       const decoded = decode(data)
       const event = decoded.ok ? validateEvent(decoded.value.value) : decoded
       if (!event.ok) return terminal.note('skipped a malformed event')
-      for (const change of changesOf(id, event.value)) show(change)
+      shown = shown.then(async () => {
+        if (!roles.has(id)) await learnRoles(client, id, roles)
+        for (const change of changesOf(id, event.value)) show(change)
+      })
     })
     await client.connection.flush()
     await client.master(WatchOffers)
@@ -79,6 +86,19 @@ function renew(client: ClusterClient, terminal: Terminal): () => void {
   return () => clearInterval(timer)
 }
 
+/** Asks once for each unknown framework. If that fails, its offers are shown without a role. */
+async function learnRoles(
+  client: ClusterClient,
+  id: string,
+  roles: Map<string, string>,
+): Promise<void> {
+  roles.set(id, '-')
+  for (const { framework } of await frameworksOf(client).catch(() => [])) {
+    const info = framework.framework_info
+    roles.set(info.id!.value, info.role ?? '*')
+  }
+}
+
 function changesOf(framework_id: string, event: Event): Change[] {
   if (event.type === 'OFFERS') {
     const { offers = [] } = event.offers
@@ -88,11 +108,12 @@ function changesOf(framework_id: string, event: Event): Change[] {
   return [{ type: 'RESCIND', framework_id, offer_id: event.rescind.offer_id.value }]
 }
 
-function line(change: Change, { color }: Terminal): string {
+function line(change: Change, roles: ReadonlyMap<string, string>, { color }: Terminal): string {
   const head = (id: string) =>
     `${color.dim(timestamp(Date.now()))}  ${change.type.padEnd(7)}  ${id}  ${change.framework_id}`
   if (change.type === 'RESCIND') return head(change.offer_id)
   const { id, hostname, allocation_info, resources } = change.offer
-  const role = allocation_info?.role ?? '*'
+  // The offers of a framework with a single role do not name it.
+  const role = allocation_info?.role ?? roles.get(change.framework_id) ?? '-'
   return `${head(id.value)}  ${hostname}  ${role}  ${amountsText(resources)}`
 }
