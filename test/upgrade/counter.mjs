@@ -1,8 +1,43 @@
-/** Each node counts in a variable of its own, and notes each number that the state has acknowledged. */
+/** Each node counts in a variable and in an entity of its own, and notes each number that was acknowledged. */
 import { appendFileSync } from 'node:fs'
-import { FetchVariable, StoreVariable } from 'meseta/protocol'
+import { entities, entitiesOf, entity } from 'meseta/entities'
+import { FetchVariable, message, StoreVariable } from 'meseta/protocol'
 import { child, nodeModule, pid, Type, table } from 'meseta/runtime'
-import { replicatedState } from 'meseta/state'
+import { assign, createMachine } from 'meseta/xstate'
+
+const Add = message('ADD', 'Adds one.', Type.Object({}), Type.Integer())
+
+/** It takes the next message only after its timer, so a lost timer stops the count. */
+const Tally = entity({
+  label: 'tally',
+  messages: [Add],
+  answer: ({ context }) => context.count,
+  machine: createMachine({
+    context: { count: 0 },
+    initial: 'ready',
+    states: {
+      ready: {
+        on: {
+          ADD: {
+            target: 'resting',
+            actions: assign({ count: ({ context }) => context.count + 1 }),
+          },
+        },
+      },
+      resting: { meta: { defers: ['ADD'] }, after: { 500: 'ready' } },
+    },
+  }),
+})
+
+function tally(handle, cx) {
+  cx.job(
+    () => handle.ask(Add, {}),
+    (outcome) => {
+      if (outcome.ok) appendFileSync('data/answered', `${outcome.value}\n`)
+      cx.after('tally', 300, () => tally(handle, cx))
+    },
+  )
+}
 
 function count(cx) {
   const again = () => cx.after('count', 300, () => count(cx))
@@ -25,6 +60,7 @@ const behaviour = table({
   messages: [],
   init(_args, cx) {
     count(cx)
+    tally(entitiesOf(cx, Tally).get(cx.node), cx)
     return {}
   },
   handlers: {},
@@ -34,5 +70,5 @@ export default nodeModule({
   name: 'counter',
   summary: 'Counts in a replicated state.',
   options: Type.Object({}),
-  children: () => [replicatedState(), child({ id: 'counter', behaviour, restart: 'permanent' })],
+  children: () => [entities([Tally]), child({ id: 'counter', behaviour, restart: 'permanent' })],
 })

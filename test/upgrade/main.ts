@@ -1,7 +1,7 @@
 /**
- * `npm run upgrade`: three servers and an agent go from 0.4.0 to this tree, with Debian
+ * `npm run upgrade`: three servers and an agent go from 0.5.0 to this tree, with Debian
  * packages, as docs/operate/upgrading.md says. Meanwhile clients write to the PostgreSQL of a
- * Compose project, and two teams run a service with storage, one with a replicated state, and a job.
+ * Compose project, and two teams run a service with storage, one with entities, and a job.
  */
 import { basename, join } from 'node:path'
 import { Cluster } from '../bad-year/cluster.ts'
@@ -17,7 +17,7 @@ if (problem !== undefined) {
   process.exit(2)
 }
 
-const former = await checkOut('f5d69f47')
+const former = await checkOut('0654076e')
 const [formerPackage, newPackage] = await Promise.all([debianPackageOf(former), testedPackage()])
 
 const settings = `
@@ -47,7 +47,7 @@ overlap = "allow"
 retries = 0
 `
 
-const test = suite('from 0.4.0 to this release')
+const test = suite('from 0.5.0 to this release')
 const slow = { timeoutMs: 900_000 }
 const hosts = new Hosts()
 const cluster = new Cluster(hosts, settings)
@@ -84,11 +84,11 @@ async function instances(): Promise<string[]> {
   return tasks.filter((id) => !id.includes('tick')).sort()
 }
 
-/** For each node, the numbers that its state has acknowledged. */
+/** For each node, the numbers that its variable and its entity have acknowledged. */
 async function counted(): Promise<number[][]> {
-  const files = 'find /var/lib/meseta/agent/volumes -name acknowledged | sort'
+  const files = 'find /var/lib/meseta/agent/volumes -name acknowledged -o -name answered | sort'
   const text = await cluster.agents[0]!.run(`${files} | xargs paste -s`)
-  return text.split('\n', 3).map((line) => line.split('\t').map(Number))
+  return text.split('\n', 6).map((line) => line.split('\t').map(Number))
 }
 
 /** A number that was lost would be counted again. */
@@ -96,7 +96,9 @@ async function checkCounters(): Promise<void> {
   const before = await counted()
   const after = await soon('all three nodes to count', async () => {
     const now = await counted()
-    return [0, 1, 2].every((node) => now[node]?.length > (before[node]?.length ?? 0)) && now
+    return (
+      [0, 1, 2, 3, 4, 5].every((file) => now[file]?.length > (before[file]?.length ?? 0)) && now
+    )
   })
   for (const numbers of after) assert.equal(numbers, [...new Set(numbers)])
 }
@@ -121,7 +123,7 @@ async function upgrade(host: Host): Promise<void> {
   await guestbook.answersWith('an answer', () => true)
 }
 
-test('0.4.0 runs a Compose project and the work of two teams', slow, async () => {
+test('0.5.0 runs a Compose project and the work of two teams', slow, async () => {
   guestbook = await Guestbook.install(await hosts.add(4, { empty: true }))
   await first().copy(join(former, 'examples', 'guestbook'), '/root')
   await first().copy(join(import.meta.dirname, 'counter.mjs'), '/root')
