@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { bundleCommand, includePerl } from './packages/bundle.mjs'
+import { bundleCommand, includePerl, keepOnDemand } from './packages/bundle.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const forDevelopment = process.argv.includes('--development')
@@ -35,7 +35,7 @@ const components = ['agent', 'authority', 'gateway', 'master', 'proxy', 'schedul
   (name) => `actors/${name}/index`,
 )
 
-if (existsSync(join(root, 'node_modules', 'esbuild'))) {
+if (existsSync(join(root, 'node_modules', 'typescript'))) {
   if (!isFresh()) await build()
 } else {
   say('not built, because the development dependencies are missing; "npm ci" installs them')
@@ -99,6 +99,8 @@ async function bundle() {
         { name: 'typebox', setup: bundleTypebox },
         { name: 'tests', setup: keepPlaceOfTests },
         includePerl(root),
+        // Several entry points share its importers, so those are in chunks.
+        keepOnDemand('.'),
       ],
     }),
     // In one file, because each further module would delay every command.
@@ -110,10 +112,19 @@ async function bundle() {
   ])
   const license = join(out, 'src', 'chunks', 'typebox.license')
   copyFileSync(join(root, 'node_modules', 'typebox', 'license'), license)
+  const onDemand = join(out, 'src', 'chunks', 'on-demand.cjs')
+  copyFileSync(join(root, 'src', 'adapters', 'on-demand.cjs'), onDemand)
   const written = results.flatMap(outputsOf)
   const directory = join(out, 'src', 'cli', 'bundles')
   const command = await bundleCommand(esbuild, { root, directory, components, define })
-  return new Set([license, ...written, ...command, ...copyScala(), ...(await bundlePages(esbuild))])
+  return new Set([
+    license,
+    onDemand,
+    ...written,
+    ...command,
+    ...copyScala(),
+    ...(await bundlePages(esbuild)),
+  ])
 }
 
 /** `meseta spark` compiles it against the user's Spark. Returns the paths of the copies. */

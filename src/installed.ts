@@ -3,7 +3,8 @@ import { createRequire } from 'node:module'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const here = fileURLToPath(import.meta.url)
+// A user's bundle in CommonJS has no `import.meta`.
+const here = import.meta.url ? fileURLToPath(import.meta.url) : __filename
 /**
  * The directory that contains `src`, `actors` and `protocol`. The bundler also puts this file below
  * `src`.

@@ -3,20 +3,20 @@
  * runtime drives, and TypeBox, whose formats it checks. Imports of these lead to the command's copy. So the module
  * needs no project, and the process has one instance of each. The same hooks compile its TypeScript.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import Module, { type LoadHook, type ResolveHook } from 'node:module'
-import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import manifest from '../../package.json' with { type: 'json' }
 import { installedFile } from '../installed.ts'
-import { compile, sourceFor, TYPESCRIPT } from './typescript.ts'
+import { findPackage, packageFolders } from './packages.ts'
+import { compile, isEsModule, sourceFor, TYPESCRIPT } from './typescript.ts'
 
-const shared = /^(meseta|xstate|typebox)(\/.*)?$/
+export const SHARED = /^(meseta|xstate|typebox)(\/.*)?$/
 const ownFile = installedFile('src/input/shared-packages')
 const ownUrl = pathToFileURL(ownFile).href
 
 /** The user has chosen a compiler, which may know more of the project. */
-const hasCompiler = /(?:^|[\s=/])(?:tsx|ts-node)(?:$|[\s/])/.test(
+export const hasCompiler = /(?:^|[\s=/])(?:tsx|ts-node)(?:$|[\s/])/.test(
   [...process.execArgv, process.env.NODE_OPTIONS].join(' '),
 )
 
@@ -29,17 +29,33 @@ interface Loader {
   _resolveFilename(request: string, parent?: { filename?: string }, ...rest: unknown[]): string
 }
 
+/** JavaScript that is ready, by the URL that it stands for. */
+type Compiled = ReadonlyMap<string, string | undefined>
+
+const compiled = new Map<string, string | undefined>()
 let isShared = false
 
-/** Applies to all later imports of this process. */
-export function sharePackages(isTypeScript: boolean): void {
-  if (isShared) return
-  isShared = true
+/** Node's hook for the data of `register`. */
+export function initialize(given: Compiled = new Map()): void {
+  for (const [url, code] of given) compiled.set(url, code)
+}
+
+/**
+ * Applies to all later imports of this process.
+ * @param typeScript given if the module is TypeScript
+ */
+export function sharePackages(typeScript?: Compiled): void {
+  if (isShared && typeScript === undefined) return
   const loader = Module as unknown as Loader
   // Before Node 22.15, hooks need a thread of their own.
-  if (loader.registerHooks === undefined) Module.register(ownUrl)
-  // A hook for `load` changes how Node loads CommonJS, so other modules go without it.
-  else loader.registerHooks({ resolve, ...(isTypeScript && { load }) })
+  if (loader.registerHooks === undefined) Module.register(ownUrl, { data: typeScript })
+  else {
+    initialize(typeScript)
+    // A hook for `load` changes how Node loads CommonJS, so other modules go without it.
+    loader.registerHooks({ resolve, ...(typeScript && { load }) })
+  }
+  if (isShared) return
+  isShared = true
   // Those hooks do not see `require`, and the others cannot change where it looks.
   const resolveFilename = loader._resolveFilename.bind(loader)
   const own = Object.assign(new Module(ownFile), {
@@ -55,42 +71,40 @@ export function sharePackages(isTypeScript: boolean): void {
 /** Node's hook for `import`. */
 export const resolve: ResolveHook = (specifier, context, next) => {
   const { parentURL = '' } = context
-  if (/^file:.*\.m?ts$/.test(parentURL) && /^\.\.?\//.test(specifier)) {
-    const path = fileURLToPath(new URL(specifier, parentURL))
-    const source = statSync(path, { throwIfNoEntry: false })?.isFile() ? undefined : sourceFor(path)
+  if (/^file:.*\.m?ts(?:$|\?)/.test(parentURL) && /^\.\.?\//.test(specifier)) {
+    const source = sourceFor(fileURLToPath(new URL(specifier, parentURL)))
     if (source !== undefined) return next(pathToFileURL(source).href, context)
   }
-  const isCandidate = parentURL.startsWith('file:') && shared.test(specifier)
+  const isCandidate = parentURL.startsWith('file:') && SHARED.test(specifier)
   const replaced = isCandidate ? replacement(specifier, fileURLToPath(parentURL)) : undefined
   if (replaced === undefined) return next(specifier, context)
-  if (shared.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
+  if (SHARED.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
   return { url: pathToFileURL(replaced).href, shortCircuit: true }
 }
 
 /** Node's hook for the files of `import`. */
 export const load: LoadHook = (url, context, next) => {
   const path = url.startsWith('file:') ? fileURLToPath(url) : ''
+  const ready = compiled.get(url)
+  compiled.delete(url)
+  if (ready !== undefined && url.endsWith('?bundle'))
+    return { format: 'module', source: ready, shortCircuit: true }
   if (!TYPESCRIPT.test(path) || hasCompiler) return next(url, context)
   const source = readFileSync(path, 'utf8')
-  // Whatever its package.json says: `npm init` writes "commonjs", and tsc would convert the file.
-  if (
-    !/^\s*(?:import|export)\b(?!\s+type\b)/m.test(source) &&
-    /\b(?:require\(|exports\b)/.test(source)
-  )
-    return next(url, context)
-  return { format: 'module', source: compile(source, path), shortCircuit: true }
+  if (!isEsModule(source)) return next(url, context)
+  return { format: 'module', source: ready ?? compile(source, path), shortCircuit: true }
 }
 
 /**
  * What the command would import instead: a path, or the name of a package. Undefined if the import stays as it is.
  * @throws Error NEWER_MESETA
  */
-function replacement(specifier: string, importer: string): string | undefined {
-  const [, name, subpath = ''] = shared.exec(specifier) ?? []
+export function replacement(specifier: string, importer: string): string | undefined {
+  const [, name, subpath = ''] = SHARED.exec(specifier) ?? []
   if (name === undefined) return undefined
-  const theirs = copyOf(name, importer)
+  const theirs = findPackage(name, importer)
   if (name !== manifest.name) {
-    const ours = copyOf(name, ownFile)?.version ?? ''
+    const ours = findPackage(name, ownFile)?.version ?? ''
     // Another major version, or a later one, may have functions that the command's lacks.
     const isCovered =
       theirs === undefined ||
@@ -106,21 +120,6 @@ function replacement(specifier: string, importer: string): string | undefined {
   const entry = entries[`.${subpath}`]
   if (typeof entry !== 'object') return specifier
   return installedFile(entry.default.replace(/^\.\/dist\/(.*)\.js$/, '$1'))
-}
-
-/** The package that Node would find for a file. */
-function copyOf(name: string, importer: string): { folder: string; version: string } | undefined {
-  const folder = packageFolders(importer)
-    .map((each) => join(each, name))
-    .find((each) => existsSync(join(each, 'package.json')))
-  if (folder === undefined) return undefined
-  const { version = '' } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  return { folder, version }
-}
-
-function packageFolders(path: string): string[] {
-  const parent = dirname(path)
-  return parent === path ? [] : [join(parent, 'node_modules'), ...packageFolders(parent)]
 }
 
 /** Patch releases add nothing, so only the first two numbers count. */

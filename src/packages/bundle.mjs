@@ -84,7 +84,11 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
     supported: { 'dynamic-import': false },
     // They load native code from their folders.
     external: ['classic-level', 'msgpackr-extract'],
-    plugins: [includePerl(root), ...(command === undefined ? [] : [onlyCommand(command)])],
+    plugins: [
+      includePerl(root),
+      keepOnDemand('../../chunks'),
+      ...(command === undefined ? [] : [onlyCommand(command)]),
+    ],
     legalComments: 'none',
     // Every process reads the whole file and keeps it. Names stay, for stack traces.
     minifyWhitespace: true,
@@ -109,6 +113,16 @@ export function includePerl(root) {
       loader: 'ts',
     }))
   return { name: 'perl', setup }
+}
+
+/** Imports `on-demand.cjs` from its copy, in a folder that is relative to the output. */
+export function keepOnDemand(folder) {
+  const setup = ({ onResolve }) =>
+    onResolve({ filter: /\/on-demand\.cjs$/ }, () => ({
+      path: `${folder}/on-demand.cjs`,
+      external: true,
+    }))
+  return { name: 'on-demand', setup }
 }
 
 /** Leaves out the other commands that `cli/program.ts` lists. */

@@ -34,7 +34,7 @@ export async function applyWork(
   given: Partial<WorkloadDocuments>,
   planned?: readonly AnsweredChange[],
 ): Promise<readonly AnsweredChange[]> {
-  const packed = packFiles(given)
+  const packed = await packFiles(given)
   const { documents } = packed
   const hasServices = Object.keys(documents.service ?? {}).length > 0
   const plan = planned ?? (hasServices ? await dryRun(client, packed) : [])
@@ -58,7 +58,7 @@ export async function planWork(
   given: WorkloadDocuments,
   planned?: readonly AnsweredChange[],
 ): Promise<readonly PlannedChange[]> {
-  const packed = packFiles(given)
+  const packed = await packFiles(given)
   const { documents, files } = packed
   const changes = planned ?? (await dryRun(client, packed))
   const placed = await withPlaceWarnings(client, documents, changes)

@@ -1,5 +1,5 @@
 /** Reads the files and folders that documents name in `files` and `module`, and sends them to the scheduler. */
-import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { roleOfName } from '../../protocol/work/names.ts'
 import {
@@ -11,6 +11,7 @@ import {
 } from '../../protocol/work/task-files.ts'
 import { usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import { isFile } from '../input/typescript.ts'
 import { localModuleOf } from '../workloads/module.ts'
 import { mapDocuments } from '../workloads/sources.ts'
 import type {
@@ -20,9 +21,10 @@ import type {
   WorkloadDocuments,
 } from '../workloads/spec.ts'
 import { substituteAll, type Variables } from '../workloads/substitution.ts'
-import { isBelow, isLocal, mapFiles } from '../workloads/task-files.ts'
+import { isLocal, mapFiles } from '../workloads/task-files.ts'
 import { tomlKey } from '../workloads/toml-text.ts'
-import { moduleFiles } from './module-files.ts'
+import { type ModuleFiles, moduleFiles, type Source } from './module-files.ts'
+import { runningPart } from './module-folder.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
 
 type Document = ServiceDocument | JobDocument
@@ -38,9 +40,10 @@ export interface PackedWork<Documents = Partial<WorkloadDocuments>> {
 }
 
 /** @throws CommandError USAGE with a line for each source that cannot be used */
-export function packFiles<Documents extends Partial<WorkloadDocuments>>(
+export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
   given: Documents,
-): PackedWork<Documents> {
+): Promise<PackedWork<Documents>> {
+  const modules = await findModules(given)
   const files: Array<readonly [string, FileToSend]> = []
   const problems: string[] = []
   const documents = mapDocuments(given, (document, kind, name) => {
@@ -71,10 +74,11 @@ export function packFiles<Documents extends Partial<WorkloadDocuments>>(
     try {
       if (Object.hasOwn(sent.files ?? {}, MODULE_FOLDER))
         throw new Error(`it is sent as "${MODULE_FOLDER}", so files cannot have that path too`)
-      const { root, main, paths } = moduleFiles(module)
-      const address = send(read(root, room, paths), place)
+      const found = modules.get(document)
+      if (found instanceof Error) throw found
+      const address = send(readModule(module, found, room), place)
       const files = { ...sent.files, [MODULE_FOLDER]: address }
-      return { ...sent, module: posix.join(MODULE_FOLDER, main), files }
+      return { ...sent, module: posix.join(MODULE_FOLDER, found?.main ?? ''), files }
     } catch (error) {
       problems.push(`${place}: ${(error as Error).message}`)
       return sent
@@ -85,49 +89,83 @@ export function packFiles<Documents extends Partial<WorkloadDocuments>>(
   return { documents, files }
 }
 
+/** The files of each module that is named by its entry file, or why they cannot be sent. */
+async function findModules({ service = {}, job = {} }: Partial<WorkloadDocuments>) {
+  const modules = new Map<Document, ModuleFiles | Error>()
+  for (const document of [...Object.values(service), ...Object.values(job)]) {
+    const module = localModuleOf(document)
+    if (module === undefined || !isFile(module)) continue
+    const hasPackages =
+      'NODE_PATH' in document.env ||
+      Object.keys(document.files ?? {}).some((path) => path.includes('node_modules'))
+    modules.set(document, await moduleFiles(module, hasPackages).catch((error: Error) => error))
+  }
+  return modules
+}
+
+/** What a service or job may still have. */
+interface Room {
+  bytes: number
+  count: number
+}
+
+function readModule(module: string, found: ModuleFiles | undefined, room: Room): PackedEntry[] {
+  if (found !== undefined)
+    return read(module, room, found.sources, 'import fewer packages, or get its data with fetch')
+  try {
+    return read(module, { ...room })
+  } catch (error) {
+    if (!existsSync(module)) throw error
+    // The whole folder is too large, or has a link that cannot be followed.
+    const advice = 'name its entry file as the module, so that only the code in use is sent'
+    return read(module, room, runningPart(module).sources, advice)
+  }
+}
+
 /**
  * Links are followed, because their targets are not on the agents. Times and owners are left out, so
  * that the same files make the same version on every machine.
- * @param room what the service or job may still have
- * @param only the files below `root` to take; default: all
+ * @param sources by the paths that they get; default: all of `root`
+ * @param advice what to do if there is no room
  */
 function read(
   root: string,
-  room: { bytes: number; count: number },
-  only?: readonly string[],
+  room: Room,
+  sources: ReadonlyMap<string, Source> = new Map([['', root]]),
+  advice = 'put more into an image, or use fetch',
 ): PackedEntry[] {
-  const isTaken = (path: string) =>
-    only?.some((each) => each === path || isBelow(each, path)) ?? true
-  const entries: PackedEntry[] = []
-  const add = (path: string, above: readonly string[]) => {
-    const source = join(root, path)
+  const entries = new Map<string, PackedEntry>()
+  const tooMuch = (limit: string) =>
+    new Error(`${root} exceeds the limit of ${limit} for a service or job; ${advice}`)
+  const enter = (path: string, bytes = 0, contents: () => Partial<PackedEntry> = () => ({})) => {
+    const folder = path.replace(/\/?[^/]*$/, '')
+    if (path !== '' && !entries.has(folder)) enter(folder)
+    if (--room.count < 0) throw tooMuch(`${FILES_COUNT_MAX} files and folders`)
+    room.bytes -= bytes
+    if (room.bytes < 0) throw tooMuch(`${FILES_BYTES_MAX / 2 ** 20} MiB of files`)
+    entries.set(path, { path, ...contents() })
+  }
+  const add = (path: string, source: Source, above: readonly string[]) => {
+    if (typeof source !== 'string') return enter(path, source.length, () => ({ data: source }))
     const stats = statSync(source, { throwIfNoEntry: false })
     if (stats === undefined) throw new Error(`${source} does not exist`)
-    if (--room.count < 0) throw tooMuch(root, `${FILES_COUNT_MAX} files and folders`)
-    if (stats.isFile()) {
-      room.bytes -= stats.size
-      if (room.bytes < 0) throw tooMuch(root, `${FILES_BYTES_MAX / 2 ** 20} MiB of files`)
-      const data = readFileSync(source)
-      entries.push({ path, data, ...((stats.mode & 0o100) !== 0 && { executable: true }) })
-      return
-    }
+    if (stats.isFile())
+      return enter(path, stats.size, () => ({
+        data: readFileSync(source),
+        ...((stats.mode & 0o100) !== 0 && { executable: true }),
+      }))
     if (!stats.isDirectory()) throw new Error(`${source} is not a file or a folder`)
     const real = realpathSync(source)
     if (above.includes(real)) throw new Error(`${source} is a link to a folder above it`)
-    entries.push({ path })
-    const below = readdirSync(source)
-      .sort()
-      .map((name) => posix.join(path, name))
-    for (const each of below.filter(isTaken)) add(each, [...above, real])
+    enter(path)
+    for (const name of readdirSync(source).sort())
+      add(posix.join(path, name), join(source, name), [...above, real])
   }
-  add('', [])
-  return entries
-}
-
-function tooMuch(source: string, limit: string): Error {
-  return new Error(
-    `${source} exceeds the limit of ${limit} for a service or job; put more into an image, or use fetch`,
-  )
+  // The same order as in a walk of the folders.
+  const keyOf = (path: string) => path.replaceAll('/', '\0')
+  for (const [path, source] of [...sources].sort(([a], [b]) => (keyOf(a) < keyOf(b) ? -1 : 1)))
+    add(path, source, [])
+  return [...entries.values()]
 }
 
 /** Sends what the scheduler does not have yet. */

@@ -1,28 +1,24 @@
 /** `meseta start ./module` with the built command, wherever the module lies and whatever lies beside it. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { cpSync, symlinkSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { build } from 'esbuild'
 import { version } from '../../src/version.ts'
 import { userEnvironment } from '../support/cluster.ts'
 import { installNewestNode } from '../support/newest-node.ts'
+import {
+  type Files,
+  ordinaryProject,
+  ordinaryReport,
+  padFromPnpm,
+  project,
+} from '../support/project.ts'
 import { assert, suite } from '../support/suite.ts'
-import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('modules and copies of packages')
 const root = resolve(import.meta.dirname, '..', '..')
 const newest = (await installNewestNode()) ?? ''
 const nodes = [process.execPath, newest]
-
-type Files = Record<string, string>
-
-function project(files: Files): string {
-  const directory = temporaryDirectory('project')
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(directory, name)), { recursive: true })
-    writeFileSync(join(directory, name), text)
-  }
-  return directory
-}
 
 function run(cwd: string, args: readonly string[], node = process.execPath) {
   const env = { ...userEnvironment(), NODE_OPTIONS: '' }
@@ -113,7 +109,46 @@ test('TypeScript runs on every Node, and errors name its lines', () => {
   }
 })
 
+test("an ordinary project runs on every Node, with the command's packages", () => {
+  const module = moduleWith(
+    `import { report } from '@/report'
+    import { setup } from 'xstate'`,
+    `report + ' ' + (setup === require('meseta/xstate').setup)`,
+  )
+  const files = { 'src/module.ts': module, ...ordinaryProject, ...copy('xstate', '5.2.0') }
+  for (const node of nodes) assert.match(load(files, node).text, `${ordinaryReport} true`)
+})
+
+test('a program that its author has bundled needs no other file, not even for its log', async () => {
+  const directory = project({
+    'node_modules/meseta': `-> ${root}`,
+    'program.mjs': `import { systemPorts } from 'meseta/runtime'
+      systemPorts({}).log.write('warn', 'it logs')`,
+  })
+  const outfile = join(project({}), 'program.cjs')
+  const entryPoints = [join(directory, 'program.mjs')]
+  await build({ entryPoints, outfile, bundle: true, platform: 'node', logLevel: 'error' })
+  assert.match(run('/', [outfile]).text, '"msg":"it logs"')
+})
+
 test.leaveRestToRelease()
+
+test('TypeScript imports names from CommonJS, and computed paths share their modules', () => {
+  const named = moduleWith(`import { pad } from 'pad'`, `pad('named')`)
+  const computed = {
+    'module.ts': moduleWith(
+      `import { seen } from 'DOT/seen.js'
+      await import(new URL('plugin.ts', import.meta.url).href)`,
+      `'seen: ' + seen`,
+    ),
+    'seen.ts': 'export const seen: string[] = []',
+    'plugin.ts': `import { seen } from 'DOT/seen.js'\nseen.push('plugin' as string)`,
+  }
+  for (const node of nodes) {
+    assert.match(load({ 'module.ts': named, ...padFromPnpm }, node).text, '__named')
+    assert.match(load(computed, node).text, 'seen: plugin')
+  }
+})
 
 test('what tsc writes loads, for each kind of module', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')

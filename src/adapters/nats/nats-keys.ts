@@ -1,5 +1,5 @@
 /** Creates and reads the keys that sign NATS logins. */
-import { createRequire } from 'node:module'
+import { loadNats } from '../on-demand.cjs'
 import type { KeyPair } from './nats-client.ts'
 
 interface Nkeys {
@@ -15,5 +15,5 @@ interface Nkeys {
  * it.
  */
 export function nkeys(): Nkeys {
-  return (createRequire(import.meta.url)('nats') as { readonly nkeys: Nkeys }).nkeys
+  return (loadNats() as { readonly nkeys: Nkeys }).nkeys
 }

@@ -2,12 +2,12 @@
 
 import type { EventEmitter } from 'node:events'
 import { fstatSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'
 import type { DestinationStream, Logger } from 'pino'
 import { escapeControls } from '../../base/control-characters.ts'
 import { Journal, type JournaledLog } from '../../runtime/inspect/log-journal.ts'
 import type { Log, LogLevel } from '../../runtime/ports.ts'
+import { loadPino, loadPinoPretty } from '../on-demand.cjs'
 import { isNoSpace } from '../storage/disk.ts'
 
 export interface PinoLogOptions {
@@ -41,10 +41,9 @@ export function pinoLog(options: PinoLogOptions = {}): Log & JournaledLog {
 
 /** The library is loaded at the first line: a command that logs nothing starts in half the time. */
 function open({ fd = 2, base = {}, pretty = isatty(fd) }: PinoLogOptions): Logger {
-  const load = createRequire(import.meta.url)
-  const { destination, pino, stdSerializers, symbols } = load('pino') as typeof import('pino')
+  const { destination, pino, stdSerializers, symbols } = loadPino() as typeof import('pino')
   const stream = pretty
-    ? (load('pino-pretty') as typeof import('pino-pretty'))({
+    ? (loadPinoPretty() as typeof import('pino-pretty'))({
         destination: fd,
         sync: true,
         ignore: 'pid',

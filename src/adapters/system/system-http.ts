@@ -1,6 +1,5 @@
 /** HTTP servers of Node, behind the `Http` port. */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
-import { createRequire } from 'node:module'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import {
   type Http,
@@ -9,6 +8,7 @@ import {
   type HttpExchange,
   type HttpTls,
 } from '../../runtime/ports.ts'
+import { loadHonoServer } from '../on-demand.cjs'
 import { watchConnections } from './http-connections.ts'
 
 /**
@@ -24,14 +24,12 @@ const backlog = 4096
 /** How often to check for idle connections while the server is closing. */
 const idleCheckMs = 20
 
-const load = createRequire(import.meta.url)
 /** Loaded on demand, because most processes never need them. */
-const http = () => load('node:http') as typeof import('node:http')
-const https = () => load('node:https') as typeof import('node:https')
+const http = () => process.getBuiltinModule('node:http')
+const https = () => process.getBuiltinModule('node:https')
 
 /** Loaded with the first server, because it would make every command a tenth slower. */
-const listenerOf = () =>
-  (load('@hono/node-server') as typeof import('@hono/node-server')).getRequestListener
+const listenerOf = () => (loadHonoServer() as typeof import('@hono/node-server')).getRequestListener
 
 const codes: Readonly<Record<string, HttpErrorCode>> = {
   EADDRINUSE: 'ADDRESS_IN_USE',

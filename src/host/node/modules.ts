@@ -6,9 +6,9 @@
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { importFile } from '../../bundled.ts'
 import { findModuleFile } from '../../input/module-file.ts'
-import { NEWER_MESETA, sharePackages } from '../../input/shared-packages.ts'
+import { importUserModule } from '../../input/module-import.ts'
+import { NEWER_MESETA } from '../../input/shared-packages.ts'
 import { nearest } from '../../input/suggestions.ts'
-import { TYPESCRIPT } from '../../input/typescript.ts'
 import { installedData, installedFile } from '../../installed.ts'
 import type { NodeModule } from '../../runtime/index.ts'
 
@@ -42,9 +42,8 @@ export function findModule(name: string, workingDirectory = process.cwd()): stri
  */
 export async function loadModule(name: string, workingDirectory?: string): Promise<NodeModule> {
   const file = findModule(name, workingDirectory)
-  if (!file.startsWith(installedData('actors/'))) sharePackages(TYPESCRIPT.test(file))
-  if (TYPESCRIPT.test(file)) process.setSourceMapsEnabled(true)
-  const loaded = (await importFile(file).catch((error: unknown) => {
+  const load = file.startsWith(installedData('actors/')) ? importFile : importUserModule
+  const loaded = (await load(file).catch((error: unknown) => {
     throw loadFailed(file, error)
   })) as { readonly default?: unknown }
   // For CommonJS, which tsc writes in a new project, Node's default export is the whole of `exports`.
@@ -90,7 +89,15 @@ const hints: ReadonlyArray<readonly [RegExp, string]> = [
     'Correct the name. In TypeScript, import a type with "import type".',
   ],
   [
-    /Cannot find package/,
+    /Dynamic require of/,
+    'This bundle lacks "require". Bundle it with --format=cjs, or name its entry file: the command bundles that itself.',
+  ],
+  [
+    /^ERR_DLOPEN_FAILED|No native build was found/,
+    'A native addon does not fit this system, processor or Node. Install it on a machine like this one.',
+  ],
+  [
+    /Cannot find package|Could not resolve "[^./]/,
     'Install the package beside the module. The command provides only meseta, xstate and typebox.',
   ],
 ]

@@ -86,8 +86,8 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
     localHosts,
     hasOtherHosts,
     isTemporary: workDirs.some((path) => isTemporaryAgent(path)),
-    dryRun: (documents) =>
-      dryRun(client, packFiles(documents)).then(ok, (error) => {
+    dryRun: async (documents) =>
+      dryRun(client, await packFiles(documents)).then(ok, (error) => {
         if (error instanceof CommandError) return err(error)
         throw error
       }),

@@ -16,21 +16,21 @@ const test = suite('the module of a document')
 const quoted = (path: string) => `'${path}'`
 
 /** Packs `app/shop.toml` among these files. */
-function pack(module: string, files: Record<string, string>) {
+async function pack(module: string, files: Record<string, string>) {
   const root = temporaryDirectory('module')
   const all = { 'app/shop.toml': `[service.shop]\nmodule = "${module}"`, ...files }
   for (const [path, text] of Object.entries(all)) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), text)
   }
-  const { documents, files: sent } = packFiles(readWork([join(root, 'app/shop.toml')]))
+  const { documents, files: sent } = await packFiles(readWork([join(root, 'app/shop.toml')]))
   const entries = sent[0] && unpackEntries(sent[0][1].data)
   const paths = entries?.ok ? entries.value.filter(({ data }) => data).map(({ path }) => path) : []
   return { document: documents.service.shop!, paths, root }
 }
 
-test('a module is sent with the files that it imports, and no others', () => {
-  const { document, paths } = pack('./shop.mjs', {
+test('a module is sent with the files that it imports, and no others', async () => {
+  const { document, paths } = await pack('./shop.mjs', {
     'app/shop.mjs': `import { a } from ${quoted('./parts/a.mjs')}\nimport 'meseta/runtime'\nimport fs from 'node:fs'\n// from ${quoted('./gone.mjs')}`,
     'app/parts/a.mjs': `export * from ${quoted('../../lib/b.cjs')}\nawait import(${quoted('../shop.mjs')})\nnew URL('./prices.csv', import.meta.url)`,
     'app/parts/prices.csv': '',
@@ -48,7 +48,7 @@ test('a module is sent with the files that it imports, and no others', () => {
   ])
 })
 
-test('a comment sends no file, and what only looks like a comment hides none', () => {
+test('a comment sends no file, and what only looks like a comment hides none', async () => {
   const secret = `require('./secret.json')`
   for (const code of [
     `a = 'http://b' + "/*" + '\\'//' + '\\\\'`,
@@ -58,7 +58,7 @@ test('a comment sends no file, and what only looks like a comment hides none', (
     `a = (b) / 2 // ${secret}\n`,
     `/*\nimport pad from 'pad'\n${secret}\n*/`,
   ]) {
-    const { paths } = pack('./shop.js', {
+    const { paths } = await pack('./shop.js', {
       'app/shop.js': `${code}; require('./used.json') // it's ${secret} */`,
       'app/used.json': '',
       'app/secret.json': '',
@@ -67,22 +67,24 @@ test('a comment sends no file, and what only looks like a comment hides none', (
   }
 })
 
-test('a folder is sent whole, and only a folder can bring packages', () => {
+test('a folder is sent whole', async () => {
   const files = {
     'app/x/index.mjs': `import {\n  pad,\n} from 'pad'`,
     'app/x/node_modules/pad/index.js': '',
   }
-  assert.equal(pack('x/', files).paths, ['index.mjs', 'node_modules/pad/index.js'])
-  assert.throws(() => pack('x/index.mjs', files), /imports pad, which agents do not have/)
-  assert.throws(() => pack('y.mjs', files), /service.shop.module: .*y.mjs does not exist/)
+  assert.equal((await pack('x/', files)).paths, ['index.mjs', 'node_modules/pad/index.js'])
+  assert.match(
+    await pack('y.mjs', files).catch(String),
+    /service.shop.module: .*y.mjs does not exist/,
+  )
 })
 
-test('an exported document applies without a change', () => {
-  const { document, root } = pack('./shop.mjs', { 'app/shop.mjs': '' })
+test('an exported document applies without a change', async () => {
+  const { document, root } = await pack('./shop.mjs', { 'app/shop.mjs': '' })
   const small = { ...document, mem: 32 }
   const path = join(root, 'exported.toml')
   writeFileSync(path, renderDocuments('service', new Map([['shop', small]]), 'table'))
-  assert.equal(packFiles(readWork([path])).documents.service.shop, small)
+  assert.equal((await packFiles(readWork([path]))).documents.service.shop, small)
 })
 
 test('a module brings a login and enough memory', () => {

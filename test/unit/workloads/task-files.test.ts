@@ -43,21 +43,22 @@ for (const [files, more, problem] of [
   })
 }
 
-test('an address depends on contents and execute bits, and not on times or the name of the source', () => {
+test('an address depends on contents and execute bits, and not on times or the name of the source', async () => {
   const directory = temporaryDirectory('files')
-  const address = (source) => packed(directory, { app: source }).documents.service.web.files.app
+  const address = async (source) =>
+    (await packed(directory, { app: source })).documents.service.web.files.app
   for (const name of ['one', 'two']) {
     mkdirSync(join(directory, name, 'empty'), { recursive: true })
     writeFileSync(join(directory, name, 'run'), 'true')
   }
   utimesSync(join(directory, 'two/run'), 1, 1)
   chmodSync(join(directory, 'two/run'), 0o600)
-  assert.is(address('one'), address('two'))
+  assert.is(await address('one'), await address('two'))
   chmodSync(join(directory, 'two/run'), 0o700)
-  assert.is.not(address('one'), address('two'))
+  assert.is.not(await address('one'), await address('two'))
 })
 
-test('all sources that cannot be used are named at once', () => {
+test('all sources that cannot be used are named at once', async () => {
   const directory = temporaryDirectory('files')
   mkdirSync(join(directory, 'loop'))
   symlinkSync('.', join(directory, 'loop/self'))
@@ -71,8 +72,8 @@ test('all sources that cannot be used are named at once', () => {
     'files.c: .*/app.conf:2: the task has no variable PORT_HTPP; did you mean PORT_HTTP\\?',
     'files.d: .*/large exceeds the limit of 8 MiB',
   ]
-  assert.throws(
-    () => packed(directory, files, { ports: ['http'] }),
+  assert.match(
+    await packed(directory, files, { ports: ['http'] }).catch(String),
     new RegExp(expected.join('\n.*')),
   )
 })

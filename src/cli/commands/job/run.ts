@@ -101,7 +101,7 @@ export const runCommand = command({
     ...documentHints,
     '--timeout': 'Use --time-limit for a run, or --task-time-limit for each task.',
   },
-  run: ({ options, operands: [stem = '', ...rest], terminal }) => {
+  run: async ({ options, operands: [stem = '', ...rest], terminal }) => {
     if (/^--?\w/.test(rest[0] ?? ''))
       throw usage(`put ${rest[0]} with the other options: all before ${stem}, or all after it`)
     const words = wordsOf(rest)
@@ -137,7 +137,7 @@ export const runCommand = command({
         `--args: ${replace} stands for the line only in a command; read $MESETA_ITEM instead`,
       )
     const inputs = inputsOf(options, terminal)
-    const packed = packFiles({
+    const packed = await packFiles({
       job: Object.fromEntries(
         Object.entries(given).map(([each, document]) => [each, inputs.addTo(document)]),
       ),

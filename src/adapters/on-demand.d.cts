@@ -1,0 +1,4 @@
+export function loadPino(): unknown
+export function loadPinoPretty(): unknown
+export function loadNats(): unknown
+export function loadHonoServer(): unknown

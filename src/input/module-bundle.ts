@@ -1,0 +1,147 @@
+/**
+ * Bundles a module with its packages, by the rules of its tsconfig.json. The bundle runs in the folder of the entry file,
+ * and each file in it keeps its own `import.meta` and `__dirname`. A bundle for an agent has only relative paths, so
+ * the same project makes the same bytes on every machine.
+ */
+import { readFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
+import { basename, dirname, relative, resolve } from 'node:path'
+import type { Message, OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from 'esbuild'
+import type { Destination } from './module-survey.ts'
+import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
+import { replacement } from './shared-packages.ts'
+import { ANY_TYPESCRIPT, CODE, esbuild, loaderOf, messagesOf, sourceFor } from './typescript.ts'
+
+export interface ModuleBundle {
+  readonly code: string
+  /** Belongs in `OUTFILE.map`. A bundle for the project contains its map instead. */
+  readonly map: string | undefined
+  /** The files whose code it has. */
+  readonly inputs: readonly string[]
+}
+
+/** Matches the code that may read the files around it. */
+export const USES_LOCATION = /\bimport\s*\.\s*meta\b|\b__(?:dir|file)name\b/
+
+/** Smaller bundles keep their lines, so that `meseta plan` can show what has changed. */
+const READABLE_LENGTH_MAX = 2 ** 21
+const ERRORS_SHOWN_MAX = 10
+
+const banner = `const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);
+function __importMetaOf(path) {
+  const { dirname, resolve } = require('node:path'), filename = resolve(import.meta.dirname, path);
+  const url = require('node:url').pathToFileURL(filename).href;
+  return { url, filename, dirname: dirname(filename), resolve: (name) => name[0] === '.' ? new URL(name, url).href : import.meta.resolve(name) };
+}`
+
+/**
+ * @param entry a path without links
+ * @param outfile where the bundle will be, in the same folder
+ * @throws Error with a line for each problem, which names its file and line
+ */
+export async function bundleModule(
+  entry: string,
+  destination: Destination,
+  outfile = `${entry}.mjs`,
+): Promise<ModuleBundle> {
+  const folder = dirname(entry)
+  const setup = (build: PluginBuild) => {
+    build.onResolve({ filter: /^/, namespace: 'file' }, externalImports(build, destination))
+    build.onLoad({ filter: CODE, namespace: 'file' }, ({ path }) => load(path, entry))
+  }
+  const build = async (minifyWhitespace: boolean): Promise<ModuleBundle> => {
+    const { outputFiles, metafile } = await esbuild().build({
+      absWorkingDir: folder,
+      entryPoints: [entry],
+      outfile,
+      write: false,
+      allowOverwrite: true,
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+      target: 'node20.19',
+      // The default adds `module`, which Node does not know.
+      conditions: [],
+      keepNames: true,
+      minifyWhitespace,
+      banner: { js: banner },
+      define: {
+        'import.meta': '__importMeta',
+        __dirname: '__importMeta.dirname',
+        __filename: '__importMeta.filename',
+      },
+      sourcemap: destination === 'agent' ? 'linked' : 'inline',
+      sourcesContent: false,
+      metafile: true,
+      logLevel: 'silent',
+      plugins: [{ name: 'meseta', setup }],
+    })
+    const textOf = (path: string) => outputFiles.find((file) => file.path === path)?.text
+    const inputs = Object.keys(metafile.inputs).map((path) =>
+      resolve(folder, path.replace(/ with \{.*/, '')),
+    )
+    return { code: textOf(outfile) as string, map: textOf(`${outfile}.map`), inputs }
+  }
+  try {
+    const readable = await build(false)
+    const isLarge = destination === 'agent' && readable.code.length > READABLE_LENGTH_MAX
+    return isLarge ? await build(true) : readable
+  } catch (error) {
+    const messages = messagesOf(error).slice(0, ERRORS_SHOWN_MAX)
+    const thrown = messages.find(({ detail }) => detail instanceof Error)?.detail
+    throw thrown ?? new Error(messages.map((message) => describe(message, folder)).join('\n'))
+  }
+}
+
+/** Finds the imports that stay out of the bundle. For all others, esbuild must resolve the path, or it ignores tsconfig.json. */
+function externalImports(build: PluginBuild, destination: Destination) {
+  const natives = new Map<string, boolean>()
+  const hasAddon = (found: Package) => {
+    if (!natives.has(found.folder)) natives.set(found.folder, isNative(found))
+    return natives.get(found.folder)
+  }
+  return async ({ path, importer, kind, resolveDir }: OnResolveArgs) => {
+    if (importer === '' || isBuiltin(path)) return undefined
+    if (replacement(path, importer) !== undefined) return { external: true }
+    const installed = /^[./]/.test(path) ? undefined : findPackage(path, importer)
+    const isAddon = path.endsWith('.node') || (installed !== undefined && hasAddon(installed))
+    if (kind === 'import-statement' && !isAddon) return undefined
+    const { path: found } = await build.resolve(path, { kind, resolveDir })
+    // Packages try to load others that need not be installed.
+    if (found === '') return kind === 'import-statement' ? undefined : { external: true }
+    if (!found.endsWith('.node') && !(installed && hasAddon(installed))) return undefined
+    return destination === 'project'
+      ? { path: found, external: true }
+      : withoutAddon(path, importer)
+  }
+}
+
+/** A package that only runs faster with an addon, as `ws` does, can go without it. */
+function withoutAddon(specifier: string, importer: string): OnResolveResult {
+  const { optionalDependencies, peerDependencies } = packageOf(importer) ?? {}
+  if (packageName(specifier) in { ...optionalDependencies, ...peerDependencies })
+    return { external: true }
+  const text = `${specifier} is a native addon, which a bundle cannot contain. Use a package in JavaScript or WebAssembly. Or, if the agents have this machine's system and processor, name the project's folder as the module`
+  return { errors: [{ text }] }
+}
+
+function load(path: string, entry: string): OnLoadResult {
+  const mayBeOutput = ANY_TYPESCRIPT.test(entry) && !path.includes('/node_modules/')
+  const source = mayBeOutput ? sourceFor(path) : undefined
+  if (source !== undefined) {
+    // esbuild prefers what tsc has left beside a source. In TypeScript, the default export may be missing.
+    const from = `from ${JSON.stringify(`./${basename(source)}`)}`
+    return { contents: `export * ${from}; export { default } ${from}`, loader: 'ts' }
+  }
+  const text = readFileSync(path, 'utf8')
+  if (!USES_LOCATION.test(text)) return {}
+  // On the first line, so that all lines keep their numbers.
+  const meta = `var __importMeta = /* @__PURE__ */ __importMetaOf(${JSON.stringify(relative(dirname(entry), path))});`
+  return { contents: meta + text.replace(/^#!/, '//'), loader: loaderOf(path) }
+}
+
+function describe({ location, text }: Message, folder: string): string {
+  const where = location === null ? '' : `${resolve(folder, location.file)}:${location.line}: `
+  const advice = /^Could not resolve "[^./]/.test(text) ? '. Install it in the project' : ''
+  return `${where}${text}${advice}`
+}

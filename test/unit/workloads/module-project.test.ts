@@ -1,0 +1,119 @@
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import { unpackEntries } from '../../../protocol/work/task-files.ts'
+import { packFiles } from '../../../src/submit/local-files.ts'
+import { readWork } from '../../../src/submit/reading.ts'
+import {
+  type Files,
+  ordinaryProject,
+  ordinaryReport,
+  padFromPnpm,
+  project,
+} from '../../support/project.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('a project as the module of a document')
+
+async function pack(module: string, files: Files) {
+  const root = project({ 'shop.toml': `[service.shop]\nmodule = "${module}"`, ...files })
+  const { documents, files: sent } = await packFiles(readWork([join(root, 'shop.toml')]))
+  const { data, sha256 } = sent[0]![1]
+  const entries = unpackEntries(data).value.filter(({ data }) => data)
+  /** Runs it apart from its project, as an agent does. */
+  const run = () => {
+    const texts = entries.map(({ path, data }) => [`module/${path}`, `${Buffer.from(data)}`])
+    const options = { cwd: project(Object.fromEntries(texts)), env: {}, encoding: 'utf8' } as const
+    const args = ['--enable-source-maps', documents.service.shop!.module!]
+    return execFileSync(process.execPath, args, options).trim()
+  }
+  return { sha256, paths: entries.map(({ path }) => path), run }
+}
+
+const refusal = (module: string, files: Files) => pack(module, files).then(() => '', String)
+
+test('an ordinary project runs without its folder, and has the same version wherever it lies', async () => {
+  const files = {
+    ...ordinaryProject,
+    'src/main.ts': `import { report } from 'DOT/report'\nexport default console.log(report)`,
+  }
+  const { run, sha256 } = await pack('src/main.ts', files)
+  assert.is(run(), ordinaryReport)
+  assert.is((await pack('src/main.ts', files)).sha256, sha256)
+})
+
+test('a module that needs no bundle keeps the version that release 0.5.0 gave it', async () => {
+  const { paths, sha256 } = await pack('main.ts', {
+    ...padFromPnpm,
+    'main.ts': `import type { Size } from 'DOT/a/types.js'
+      import { Named, name } from 'DOT/a'
+      import { table } from 'meseta'
+      // import 'DOT/private.ts'
+      try { await import('pad') } catch {}
+      export default [name, table, () => import('absent'), (id) => import(\`DOT/a/\${id}.ts\`)]`,
+    'a.ts': 'export interface Named {}\nexport const name = typeof __dirname',
+    'a/types.ts': 'export type Size = 1',
+    'private.ts': '',
+  })
+  assert.equal(paths, ['a/types.ts', 'a.ts', 'main.ts'])
+  assert.is(sha256, 'a9bbf1be347da3e9d7171b13dabd8075950028c73c79ec048e65af3ddcdffcc5')
+})
+
+test('each feature that Node lacks is enough for a bundle', async () => {
+  for (const code of [
+    `export { Priced } from 'DOT/parts/price.ts'`,
+    `export { default } from 'DOT/settings.json'`,
+    `export { cents } from '@/parts/price'`,
+    'export default __dirname',
+    '@Object export class Till {}',
+  ]) {
+    const { paths } = await pack('src/main.ts', { ...ordinaryProject, 'src/main.ts': code })
+    assert.equal(paths, ['main.ts.mjs', 'main.ts.mjs.map'], code)
+  }
+})
+
+test('CommonJS and workers get their packages too', async () => {
+  const files = {
+    ...padFromPnpm,
+    'main.cjs': `console.log(require('pad').pad('required'))`,
+    'main.mjs': `import { Worker } from 'node:worker_threads'\nnew Worker(new URL('./worker.mjs', import.meta.url))`,
+    'worker.mjs': `import { pad } from 'pad'\nconsole.log(pad('worker'))`,
+  }
+  assert.is((await pack('main.cjs', files)).run(), '__required')
+  assert.is((await pack('main.mjs', files)).run(), '__worker')
+})
+
+test('a native addon is refused by name, unless its package can do without it', async () => {
+  const files = {
+    'node_modules/fast/package.json': '{}',
+    'node_modules/fast/index.js': `require(__dirname + '/build/fast.node')`,
+    'node_modules/fast/build/fast.node': '',
+    'node_modules/either/package.json': '{ "optionalDependencies": { "fast": "1" } }',
+    'node_modules/either/index.js': `try { require('fast') } catch { console.log('slow') }`,
+    'fast.ts': `\nimport 'fast'`,
+    'either.ts': `import 'either'`,
+  }
+  assert.match(await refusal('fast.ts', files), /fast.ts:2: fast is a native addon.*folder/)
+  assert.is((await pack('either.ts', files)).run(), 'slow')
+})
+
+test('a missing package or wrong syntax is refused with its file and line', async () => {
+  assert.match(await refusal('a.ts', { 'a.ts': `import 'pad'` }), /a.ts:1: .*"pad". Install it/)
+  assert.match(await refusal('a.ts', { 'a.ts': '\nlet a: = 1' }), 'a.ts:2: Unexpected')
+})
+
+test('a folder that is too large goes without Meseta and the tools for development', async () => {
+  const { paths, run } = await pack('./app', {
+    app: '-> project',
+    ...Object.fromEntries(
+      Object.entries(padFromPnpm).map(([path, text]) => [`project/${path}`, text]),
+    ),
+    'project/package.json': '{ "dependencies": { "pad": "1", "meseta": "*" } }',
+    'project/index.js': `console.log(require('pad').pad('folder'))`,
+    'project/node_modules/meseta/package.json': '{}',
+    'project/node_modules/typescript/tsc.js': ' '.repeat(2 ** 23),
+  })
+  assert.not.match(paths.join(), /meseta|typescript/)
+  assert.is(run(), '__folder')
+})
+
+test.run()
