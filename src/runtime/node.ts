@@ -161,14 +161,14 @@ export class Node {
     const heartbeatMs = options.heartbeatMs ?? 2000
     this.peers = new Peers(this, { heartbeatMs, silenceMs: options.silenceMs ?? 5 * heartbeatMs })
     const beat = () => {
-      this.#heartbeat = clock.setTimeout(beat, heartbeatMs)
+      this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep: true })
       this.steadyClock.now()
       this.deadLetters.warn()
       if (this.peers.beat() || this.#crashed) return
       clock.clearTimeout(this.#heartbeat)
       this.#heartbeat = clock.setTimeout(beat, 0)
     }
-    this.#heartbeat = clock.setTimeout(beat, heartbeatMs)
+    this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep: true })
   }
 
   /** @throws what a child's init threw. */

@@ -18,10 +18,22 @@ export interface Clock {
   /** Milliseconds since some fixed time; never goes back. All deadlines use it. */
   monotonic(): number
   /** Calls `run` once, after at least `delayMs`. */
-  setTimeout(run: () => void, delayMs: number): TimerHandle
+  setTimeout(run: () => void, delayMs: number, options?: TimerOptions): TimerHandle
   clearTimeout(handle: TimerHandle): void
   /** Calls `run` soon, but after the current turn and after pending input. */
   defer(run: () => void): void
+  /** Only a test's clock has it, if it skips the time in which nothing but upkeep would happen. */
+  readonly skipping?: {
+    /** A skip may come soon. An actor that polls for a deadline must set an ordinary timer for it. */
+    readonly isPlanned: boolean
+    /** The sum of all skips. */
+    readonly totalMs: number
+  }
+}
+
+export interface TimerOptions {
+  /** The timer repeats a check or a heartbeat that changes nothing while all is idle. A test may leave out rounds. */
+  readonly upkeep?: boolean
 }
 
 /** The result of `Clock.setTimeout`. Opaque: each clock knows only its own. */

@@ -32,6 +32,8 @@ export interface WorldOptions {
   /** Determines all randomness. Default 1. */
   readonly seed?: Seed
   readonly broker?: Partial<Omit<MemoryBrokerOptions, 'clock'>>
+  /** Whether `advance` and `run` leave out the heartbeats and checks of long idle spans. Default true. */
+  readonly skipsIdleTime?: boolean
 }
 
 export type WorldNodeOptions = Partial<Omit<NodeOptions, 'name'>> & {
@@ -92,7 +94,7 @@ export interface World {
 
 export function world(options: WorldOptions = {}): World {
   const seed = options.seed ?? 1
-  const clock = virtualClock()
+  const clock = virtualClock({ skipsIdleTime: options.skipsIdleTime ?? true })
   const broker = memoryBroker({ ...options.broker, clock })
   const hosts = new Map<string, MemoryPorts>()
   const running = new Set<Node>()
@@ -129,7 +131,7 @@ export function world(options: WorldOptions = {}): World {
         settled = true
       }
       promise.then(note, note)
-      await clock.advanceUntil(() => settled, limitMs)
+      await clock.advanceUntil(() => settled, limitMs, true)
       return promise
     },
     troubles: (name) =>

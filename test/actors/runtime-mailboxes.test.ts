@@ -93,6 +93,28 @@ test('a burst beyond the budget is kept for as long as the process can spare mem
   assert.equal({ ...node.cell('a')?.mailbox.memory }, { free: 8 * MIB, borrowed: 0 })
 })
 
+test('the log warns while a flood makes the node grow, each time that it doubles', async () => {
+  const [node, probe] = await small([stalled('a')])
+  node.ports.host.spareMemory = () => 20 * MIB
+  await flood(probe, ['a'], 700, bodies.text)
+  assert.equal(
+    w.troubles('n').map(({ message }) => /(\d+) MiB over their budget/.exec(message)?.[1]),
+    ['32', '64'],
+  )
+})
+
+test('an answer from a callback, which no request has reached, is reported', async () => {
+  const TAKE = (_state, _body, cx) =>
+    cx.job(
+      async () => true,
+      ({ value }) => cx.reply(value),
+    )
+  const late = table({ label: 'late', messages: [Take], init() {}, handlers: { TAKE } })
+  const [, probe] = await small([{ ...quiet, behaviour: late }])
+  await probe.ask(pid('quiet', 'n'), Take, 1)
+  assert.match(w.troubles('n')[0]?.message, 'Use cx.hold and cx.answer')
+})
+
 test('a host that cannot measure lends a quarter of its memory, but none beyond a mailboxMemory', async () => {
   const [node, probe] = await small([stalled('a'), stalled('b', { mailboxMemory: 8 * MIB })])
   node.ports.host.spareMemory = undefined

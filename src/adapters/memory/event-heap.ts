@@ -1,7 +1,8 @@
 /** One event at a point of virtual time. */
 export interface TimedEvent {
-  readonly time: number
+  time: number
   readonly sequence: number
+  readonly isUpkeep?: boolean
   /** Undefined once fired or cancelled. */
   run: (() => void) | undefined
 }
@@ -49,6 +50,20 @@ export class EventHeap {
     const { time, run } = top
     top.run = undefined
     return { time, run }
+  }
+
+  /** The time of the earliest event that is not upkeep. */
+  nextWork(): number {
+    return this.#items.reduce(
+      (earliest, { run, isUpkeep, time }) =>
+        run && !isUpkeep ? Math.min(earliest, time) : earliest,
+      Number.POSITIVE_INFINITY,
+    )
+  }
+
+  reschedule(timeOf: (time: number) => number): void {
+    for (const event of this.#items) event.time = timeOf(event.time)
+    this.#rebuild()
   }
 
   #rebuild(): void {

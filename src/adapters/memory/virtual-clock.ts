@@ -22,8 +22,9 @@ export interface VirtualClock extends Clock {
   /**
    * Fires timers one by one until `condition` holds after settling.
    * @throws Error if it does not hold within `limitMs` of virtual time
+   * @param maySkip whether idle time may be skipped, because the condition does not read the clock
    */
-  advanceUntil(condition: () => boolean, limitMs: number): Promise<void>
+  advanceUntil(condition: () => boolean, limitMs: number, maySkip?: boolean): Promise<void>
   /**
    * Runs deferred turns until none is left, without advancing time. Rejects after a million turns.
    */
@@ -39,9 +40,16 @@ export interface VirtualClock extends Clock {
 export interface VirtualClockOptions {
   /** Wall clock at the start, in ms since the Unix epoch. Default: 2026-01-01T00:00:00Z. */
   readonly startMs?: number
+  /** Skips long spans in which only timers with `upkeep` would fire. Default false. */
+  readonly skipsIdleTime?: boolean
 }
 
 const turnsMax = 1_000_000
+/** Upkeep first runs alone for this long, so that it finds dead nodes and whatever else leads to work. */
+const QUIET_MS = 20_000
+/** A skip ends this long before the next work, so that every check has run again by then. */
+const LEAD_MS = 10_000
+const SKIP_MS_MIN = 300_000
 
 export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   const timers = new EventHeap()
@@ -54,6 +62,8 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   /** After this many turns it is considered endless. */
   let turnsLimit = 0
   const untilDone = drainer()
+  const skipping = { isPlanned: false, totalMs: 0 }
+  let quietSince = 0
 
   /** Returns whether there was one. */
   function runDeferred(): boolean {
@@ -65,14 +75,31 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   }
 
   function fire(): void {
+    const isUpkeep = timers.peek()?.isUpkeep
     const event = timers.pop()
     if (event === undefined) return
     time = event.time
+    if (!isUpkeep) quietSince = time
     turnsLimit = ++turns + turnsMax
     event.run()
   }
 
+  function skipIdleTime(target: number): void {
+    skipping.isPlanned = options.skipsIdleTime === true && target - time > SKIP_MS_MIN
+    if (!skipping.isPlanned || time - quietSince < QUIET_MS) return
+    const end = Math.min(target, timers.nextWork()) - LEAD_MS
+    if (end - time >= SKIP_MS_MIN && Number.isFinite(end)) {
+      timers.reschedule((due) => (due >= end ? due : end + Math.min(due - time, LEAD_MS / 2)))
+      skipping.totalMs += end - time
+      time = end
+    }
+    quietSince = time
+  }
+
   function settleNow(): Promise<void> {
+    // The test may have changed anything since the clock last moved.
+    quietSince = time
+    skipping.isPlanned = false
     turnsLimit = turns + turnsMax
     return untilDone(() => !runDeferred())
   }
@@ -82,6 +109,7 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
     const target = time + ms
     await untilDone(() => {
       if (runDeferred()) return false
+      skipIdleTime(target)
       const next = timers.peek()
       if (next === undefined || next.time > target) return true
       fire()
@@ -90,12 +118,17 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
     time = target
   }
 
-  async function advanceUntilNow(condition: () => boolean, limitMs: number): Promise<void> {
+  async function advanceUntilNow(
+    condition: () => boolean,
+    limitMs: number,
+    maySkip = false,
+  ): Promise<void> {
     await settleNow()
     const limit = time + limitMs
     await untilDone(() => {
       if (runDeferred()) return false
       if (condition()) return true
+      if (maySkip) skipIdleTime(limit)
       const next = timers.peek()
       if (next === undefined || next.time > limit) {
         time = limit
@@ -111,9 +144,15 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   return {
     now: () => wallAtZero + time,
     monotonic: () => time,
-    setTimeout(run, delayMs) {
+    skipping,
+    setTimeout(run, delayMs, timerOptions) {
       if (Number.isNaN(delayMs)) throw new RangeError('the delay of a timer is not a number')
-      const event: TimedEvent = { time: time + Math.max(0, delayMs), sequence: sequence++, run }
+      const event: TimedEvent = {
+        time: time + Math.max(0, delayMs),
+        sequence: sequence++,
+        isUpkeep: timerOptions?.upkeep === true,
+        run,
+      }
       // An infinite delay is a timer that never fires, so nothing is stored.
       if (event.time < Number.POSITIVE_INFINITY) timers.push(event)
       else event.run = undefined
@@ -126,7 +165,7 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
       deferred.push(run)
     },
     advance: (ms) => inTurn(() => advanceNow(ms)),
-    advanceUntil: (condition, limitMs) => inTurn(() => advanceUntilNow(condition, limitMs)),
+    advanceUntil: (...args) => inTurn(() => advanceUntilNow(...args)),
     settle: () => inTurn(settleNow),
     jump(ms) {
       wallAtZero += ms

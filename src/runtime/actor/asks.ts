@@ -46,6 +46,10 @@ export class Asks {
     return this.#pending.size
   }
 
+  get unanswered(): number {
+    return this.#unanswered.size
+  }
+
   /** Waits for the outcome of a request that is about to be sent. */
   expect(
     ask: number,

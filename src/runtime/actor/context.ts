@@ -6,7 +6,7 @@
 import type { ActorLogic } from 'xstate'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { Pid } from '../pid.ts'
-import type { Delivery, Host, LogLevel, Ports, Random } from '../ports.ts'
+import type { Delivery, Host, LogLevel, Ports, Random, TimerOptions } from '../ports.ts'
 import type { AskError, Outcome } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 
@@ -93,7 +93,7 @@ export interface Context {
   ): void
 
   /** Runs `run` as a turn of this actor after `delayMs`. Replaces a timer with the same id. */
-  after(id: string, delayMs: number, run: () => void): void
+  after(id: string, delayMs: number, run: () => void, options?: TimerOptions): void
   /** After it returns the timer does not fire, even if it was already due. */
   cancel(id: string): void
 

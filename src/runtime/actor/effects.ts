@@ -6,7 +6,15 @@
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { NodeParts } from '../parts.ts'
 import { describeInvalidId, exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
-import type { Delivery, Host, LogLevel, Ports, Random, Subscription } from '../ports.ts'
+import type {
+  Delivery,
+  Host,
+  LogLevel,
+  Ports,
+  Random,
+  Subscription,
+  TimerOptions,
+} from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
 import { writeValues } from '../remote/value-writer.ts'
 import { Asks } from './asks.ts'
@@ -22,6 +30,7 @@ import type {
 import { payloadOf, sizeOf } from './copy.ts'
 import {
   type AskError,
+  CALL,
   call,
   DEMONITOR,
   Envelope,
@@ -220,7 +229,8 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   #request(): ReplyTo | undefined {
-    if (this.current === undefined)
+    // A callback has a turn of its own, which does not know the request that led to it.
+    if (this.current === undefined || (this.current.type === CALL && this.asks.unanswered > 0))
       this.log('warn', 'an answer outside a handler is dropped. Use cx.hold and cx.answer')
     return this.hold()
   }
@@ -273,11 +283,11 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     })
   }
 
-  after(id: string, delayMs: number, run: () => void): void {
+  after(id: string, delayMs: number, run: () => void, options?: TimerOptions): void {
     if (run === undefined && (typeof delayMs === 'function' || typeof id === 'function'))
       throw new TypeError('a timer needs an id: cx.after(id, delayMs, run)')
     if (Number.isNaN(delayMs)) throw new RangeError(`the delay of timer '${id}' is not a number`)
-    this.#record(() => this.ownTimers.set(id, delayMs, run))
+    this.#record(() => this.ownTimers.set(id, delayMs, run, options))
   }
 
   cancel(id: string): void {

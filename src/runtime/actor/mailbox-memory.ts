@@ -7,8 +7,10 @@ import type { Ports } from '../ports.ts'
 /** Measuring takes system calls, so one measurement admits this many bytes, or refuses for this long. */
 const CREDIT_BYTES = 2 ** 20
 const REFUSAL_MS = 10
+/** The log warns when the mailboxes have borrowed this much, and again whenever that doubles. */
+const WARNING_BYTES = 32 * 2 ** 20
 
-type Lender = Pick<Ports, 'host' | 'clock'>
+type Lender = Pick<Ports, 'host' | 'clock' | 'log'>
 
 export class MailboxMemory {
   /** What is left of the budget, bytes. */
@@ -17,6 +19,7 @@ export class MailboxMemory {
   borrowed = 0
   readonly #lender: Lender | undefined
   #credit = 0
+  #warningBytes = WARNING_BYTES
   #refusesUntilMs = Number.NEGATIVE_INFINITY
 
   /** Without a `lender`, the budget is a hard limit. */
@@ -30,7 +33,18 @@ export class MailboxMemory {
     if (this.#credit < bytes) this.#credit = this.#measureCredit(bytes)
     if (this.#credit < bytes) return false
     this.#credit -= bytes
+    this.#warnOfGrowth()
     return true
+  }
+
+  #warnOfGrowth(): void {
+    if (this.borrowed === 0) this.#warningBytes = WARNING_BYTES
+    if (this.borrowed < this.#warningBytes) return
+    this.#warningBytes = 2 * this.borrowed
+    this.#lender?.log.write(
+      'warn',
+      `messages arrive faster than actors take them: the mailboxes are ${Math.round(this.borrowed / 2 ** 20)} MiB over their budget. Slow the senders down, or set mailboxMemory or the task's limits.mem`,
+    )
   }
 
   #measureCredit(bytes: number): number {

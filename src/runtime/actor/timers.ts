@@ -2,7 +2,7 @@
  * The timers of one actor: its own, by id, and its statechart's timers. A timer that is due waits in the mailbox
  * and may still be cancelled there, so it checks that it is still set when it is served.
  */
-import type { Clock, TimerHandle } from '../ports.ts'
+import type { Clock, TimerHandle, TimerOptions } from '../ports.ts'
 
 /** A statechart's ids are objects, so that they never replace one of the actor's own. */
 type TimerId = string | object
@@ -23,15 +23,16 @@ export class Timers {
   }
 
   /** Replaces a timer of the same id. */
-  set(id: TimerId, delayMs: number, run: () => void): void {
+  set(id: TimerId, delayMs: number, run: () => void, options?: TimerOptions): void {
     this.cancel(id)
-    const handle = this.#clock.setTimeout(() => {
+    const fire = () => {
       this.#turn(() => {
         if (this.#handles.get(id) !== handle) return
         this.#handles.delete(id)
         return run()
       })
-    }, delayMs)
+    }
+    const handle: TimerHandle = this.#clock.setTimeout(fire, delayMs, options)
     this.#handles.set(id, handle)
   }
 

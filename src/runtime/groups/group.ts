@@ -117,7 +117,8 @@ const behaviour = table<State, typeof messages, Args>({
 function announce(state: State, is_new: boolean, cx: Context): void {
   const announcement = { speaker: cx.self, is_member: state.isMember, is_new }
   cx.publish(groupSubject(cx.cluster, state.group), encode(announcement))
-  if (state.isMember) cx.after('announce', ANNOUNCE_MS, () => announce(state, false, cx))
+  if (state.isMember)
+    cx.after('announce', ANNOUNCE_MS, () => announce(state, false, cx), { upkeep: true })
 }
 
 function hear(state: State, data: Uint8Array, cx: Context): void {

@@ -141,7 +141,7 @@ export class Peers {
       sent: 0,
       seen: 0,
       received: 0,
-      heardMs: nowMs,
+      heardMs: this.#listenedMs(),
       spokeMs: nowMs,
       isCrowded: false,
       hadBeat: false,
@@ -184,7 +184,7 @@ export class Peers {
   watched(address: Pid): Peer {
     const peer = this.addressed(parsePid(address))
     // Nothing was expected from it so far, so its silence starts to count now.
-    if (!isWatched(peer)) peer.heardMs = this.#node.ports.clock.monotonic()
+    if (!isWatched(peer)) peer.heardMs = this.#listenedMs()
     return peer
   }
 
@@ -263,8 +263,8 @@ export class Peers {
     const peer = this.peer(header.node)
     if (peer.former.includes(header.incarnation)) return void this.#hearFormer(peer, header)
     if (header.incarnation !== peer.incarnation) this.#renew(peer, header.incarnation)
-    peer.heardMs = node.ports.clock.monotonic()
-    peer.spokeMs = peer.heardMs
+    peer.spokeMs = node.ports.clock.monotonic()
+    peer.heardMs = this.#listenedMs(peer.spokeMs)
     if (header.toIncarnation !== '' && header.toIncarnation !== node.incarnation) {
       // Any reply tells it that this node has a new incarnation.
       this.#heartbeat(peer)
@@ -374,8 +374,13 @@ export class Peers {
     return this.#round === undefined
   }
 
+  /** The time by which silence is measured. Nobody sends heartbeats in the time that a test skips. */
+  #listenedMs(nowMs = this.#node.ports.clock.monotonic()): number {
+    return nowMs - (this.#node.ports.clock.skipping?.totalMs ?? 0)
+  }
+
   #beatOne(peer: Peer): void {
-    const silentMs = this.#node.ports.clock.monotonic() - peer.heardMs
+    const silentMs = this.#listenedMs() - peer.heardMs
     // Its messages may be among the waiting frames.
     const silent = !this.#node.receiver.isBehind && silentMs > this.#options.silenceMs
     if (silent) this.#reassembler.drop(peer.name)
@@ -423,7 +428,7 @@ export class Peers {
     const message = `messages to or from node ${peer.name} may have been lost (${detail})`
     for (const ask of peer.asks) ask.fail(error ?? { code: 'DISCONNECTED', message })
     peer.asks.clear()
-    peer.heardMs = node.ports.clock.monotonic()
+    peer.heardMs = this.#listenedMs()
   }
 }
 
