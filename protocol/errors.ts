@@ -68,7 +68,8 @@ export const errors = {
   },
   CONNECTION_FAILED: {
     message: 'Could not connect to the NATS server at {server}.',
-    advice: 'Check that the server is running and the address is right; "meseta up" starts one.',
+    advice:
+      'Check that the server is running and the address is right; "meseta up" starts one, with --install-broker if this machine has no nats-server.',
   },
   NOT_FOUND: {
     message: 'There is no {kind} {id}.',

@@ -15,6 +15,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { downloadBroker } from './adapters/nats/broker-cache.mjs'
+import { findBroker } from './packages/broker.mjs'
 import {
   find,
   fromConda,
@@ -35,7 +37,7 @@ const isForTests =
 checkNode()
 installDependencies()
 if (!process.argv.includes('--no-build')) build()
-installBroker()
+await installBroker()
 installForContainers()
 if (isForTests) installForTests()
 
@@ -73,14 +75,16 @@ function build() {
   run(process.execPath, [join(root, 'src', 'build.mjs')], 'the build failed')
 }
 
-function installBroker() {
-  if (findBroker()) return
-  installPackage('nats-server')
-  if (findBroker()) return
-  say(
-    'there is no nats-server here: install it (Debian, Ubuntu: sudo apt-get install nats-server) or set ' +
-      'NATS_SERVER_BIN to its path. Going on with the in-memory network.',
-  )
+async function installBroker() {
+  try {
+    if (!findBroker() && process.getuid?.() === 0 && find('apt-get')) installPackage('nats-server')
+    if (!findBroker()) await downloadBroker(say)
+  } catch ({ message }) {
+    say(message)
+    say(
+      'install nats-server yourself, or set NATS_SERVER_BIN to its path. Going on with the in-memory network.',
+    )
+  }
 }
 
 /**
@@ -168,11 +172,6 @@ function report(what, problem) {
   const text = `could not install ${what}: ${problem}`
   if (isCi && isForTests) fail(text)
   say(text)
-}
-
-function findBroker() {
-  const { NATS_SERVER_BIN } = process.env
-  return NATS_SERVER_BIN ? isProgram(NATS_SERVER_BIN) && NATS_SERVER_BIN : find('nats-server')
 }
 
 function run(command, args, failure) {

@@ -8,13 +8,18 @@
  */
 import { spawnSync } from 'node:child_process'
 import { availableParallelism } from 'node:os'
-import { join, resolve } from 'node:path'
+import { delimiter, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { cachedBroker } from '../src/adapters/nats/broker-cache.mjs'
 import { describeFile, describeRun, type FileResult } from './runner/results.ts'
 import { type Job, planJobs, runJobs } from './runner/schedule.ts'
 import { findTests, project, releaseTests, selectTests } from './runner/selection.ts'
 import { runInProcess } from './runner/test-process.ts'
 import { type Cost, readTimes, recordTimes } from './runner/times.ts'
+
+// Tests that change HOME, or start the broker by its name, would miss the one in the user's cache.
+const broker = cachedBroker()
+if (broker !== undefined) process.env.PATH += delimiter + dirname(broker)
 
 const usage = `Usage: npm test -- [options] [patterns...]
 

@@ -5,10 +5,12 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { accessSync, constants, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { basename, delimiter, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { succeeds } from '../../base/attempt.ts'
 import { withTimeout } from '../../base/time.ts'
+import { installedData } from '../../installed.ts'
+import { cachedBroker } from './broker-cache.mjs'
 
 export interface NatsServerOptions {
   /** Address to listen on. Default: 127.0.0.1. */
@@ -63,7 +65,7 @@ export class NatsServerError extends Error {
 }
 
 export const noNatsServer =
-  'there is no nats-server: install it (Debian: apt-get install nats-server), or set NATS_SERVER_BIN to its path'
+  'there is no nats-server: install it (Debian: apt-get install nats-server; without root: meseta up --install-broker), or set NATS_SERVER_BIN to its path'
 
 const startTimeoutMs = 10_000
 const stopTimeoutMs = 5_000
@@ -76,14 +78,20 @@ const clusterName = 'meseta'
 const logKept = 16_384
 
 /**
- * Path of the nats-server program: `NATS_SERVER_BIN`, else on `PATH`, else `/usr/sbin/nats-server`.
- * Undefined if there is none.
+ * Path of the nats-server program: `NATS_SERVER_BIN`, else on `PATH`, else in `/usr/sbin`, in Meseta's archive,
+ * or in the user's cache. Undefined if there is none.
  */
 export function findNatsServer(): string | undefined {
   const { NATS_SERVER_BIN, PATH = '' } = process.env
   if (NATS_SERVER_BIN) return isExecutable(NATS_SERVER_BIN) ? NATS_SERVER_BIN : undefined
   const directories = [...PATH.split(delimiter), '/usr/sbin'].filter(Boolean)
-  return directories.map((directory) => join(directory, 'nats-server')).find(isExecutable)
+  // Only the archive has Meseta in a folder `lib`. Around a user's bundle, that path could be anybody's.
+  const own = installedData('..')
+  if (basename(own) === 'lib') directories.push(own)
+  return (
+    directories.map((directory) => join(directory, 'nats-server')).find(isExecutable) ??
+    cachedBroker()
+  )
 }
 
 /**

@@ -49,6 +49,12 @@ function requireNoMounts(path: string): void {
 }
 
 export function mountPoints(): string[] {
+  if (!existsSync('/proc/self/mountinfo')) {
+    // macOS prints "DEVICE on PATH (OPTIONS)".
+    const listed =
+      spawnSync('mount', { encoding: 'utf8', env: { PATH: '/sbin:/bin' } }).stdout ?? ''
+    return [...listed.matchAll(/ on (.*?)(?: type \S+)? \([^(\n]*$/gm)].map(([, path = '']) => path)
+  }
   const lines = readFileSync('/proc/self/mountinfo', 'utf8').trim().split('\n')
   return lines.map((line) => unescapeOctal(line.split(' ')[4] ?? ''))
 }

@@ -15,6 +15,11 @@ export function usableMemory(): number {
   return limit > 0 ? Math.min(limit, totalmem()) : totalmem()
 }
 
+/** On Linux without /proc, only the peak is known. */
+export function residentBytes(): number {
+  return attempt(() => process.memoryUsage.rss()) ?? process.resourceUsage().maxRSS * 1024
+}
+
 /** The share of a limit that the process may fill. Garbage needs the rest until it is collected. */
 const SAFE_SHARE = 0.75
 /** What the machine's other processes keep, bytes. */
@@ -24,7 +29,7 @@ const MACHINE_RESERVE = 256 * 2 ** 20
 export function spareMemory(): number {
   const heap = getHeapStatistics()
   return Math.min(
-    SAFE_SHARE * usableMemory() - process.memoryUsage.rss(),
+    SAFE_SHARE * usableMemory() - residentBytes(),
     SAFE_SHARE * heap.heap_size_limit - heap.used_heap_size,
     // Only Linux counts caches as free.
     process.platform === 'linux' ? freemem() - MACHINE_RESERVE : Number.POSITIVE_INFINITY,

@@ -1,11 +1,11 @@
 /** Facts of this machine. */
 import { execFile } from 'node:child_process'
-import { readFile } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import { hostname, networkInterfaces } from 'node:os'
 import { promisify } from 'node:util'
 import type { Host } from '../../runtime/ports.ts'
 import { hostOf, splitAddresses } from '../nats/address.ts'
-import { spareMemory, usableCpus, usableMemory } from './host-limits.ts'
+import { residentBytes, spareMemory, usableCpus, usableMemory } from './host-limits.ts'
 import { addressAmong } from './own-addresses.ts'
 import { findGroupName, findUser, ownUser } from './users.ts'
 
@@ -13,6 +13,8 @@ async function bootId(): Promise<string> {
   try {
     return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
   } catch {
+    // Linux creates its devices anew at each boot.
+    if (process.platform === 'linux') return `devices-${(await stat('/dev/null')).ctimeMs}`
     // macOS.
     const { stdout } = await promisify(execFile)('sysctl', ['-n', 'kern.bootsessionuuid'])
     return stdout.trim()
@@ -33,7 +35,7 @@ export const systemHost: Host = {
   cpus: () => usableCpus(),
   memory: usableMemory,
   spareMemory,
-  ownProcess: () => ({ pid: process.pid, residentBytes: process.memoryUsage.rss() }),
+  ownProcess: () => ({ pid: process.pid, residentBytes: residentBytes() }),
   bootId,
   user(name) {
     const isOwn = name === undefined || name === String(process.getuid?.())

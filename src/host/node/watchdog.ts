@@ -8,6 +8,14 @@ import { HUNG_SUFFIX, watchCrashNote } from '../../adapters/system/crash-note.ts
 
 const STEP_MS_MAX = 3000
 
+/** macOS has no `timeout`. This one always takes the whole time, and ends like that of BusyBox. */
+const ownTimeout = `command -v timeout >/dev/null || timeout() {
+  seconds=$1; shift
+  "$@" <&3 &
+  sleep "$seconds"; kill $!; wait $!
+} 3<&0 2>/dev/null
+`
+
 /**
  * Counts silent steps instead of reading a clock, so a host that was suspended loses at most one. `timeout` exits
  * with 124, or 143 in BusyBox. Any other status means that the node has ended, or that a program is missing.
@@ -54,7 +62,14 @@ export function warnWhenHung(timeoutMs: number, fail: Fail): () => void {
 function watch(script: string, why: string, timeoutMs: number, fail: Fail): () => void {
   const steps = Math.max(4, Math.ceil(timeoutMs / STEP_MS_MAX))
   const stepMs = Math.ceil(timeoutMs / steps)
-  const args = ['-c', script, 'meseta-watchdog', String(stepMs / 1000), String(steps), why]
+  const args = [
+    '-c',
+    ownTimeout + script,
+    'meseta-watchdog',
+    String(stepMs / 1000),
+    String(steps),
+    why,
+  ]
   const shell = spawn('/bin/sh', args, {
     env: { PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}` },
     stdio: ['pipe', 'ignore', 'inherit'],

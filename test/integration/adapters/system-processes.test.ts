@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { groupFolders } from '../../../src/adapters/processes/cgroups.ts'
+import { groupFolders, usableFolder } from '../../../src/adapters/processes/cgroups.ts'
 import { isRunning, readProcess } from '../../../src/adapters/processes/process-table.ts'
 import { systemProcesses } from '../../../src/adapters/processes/system-processes.ts'
 import { systemDisk } from '../../../src/adapters/storage/disk.ts'
@@ -315,8 +315,8 @@ function workingIn(directory: string): number[] {
 }
 
 const [folder] = groupFolders()
-/** Some machines let nobody make groups. */
-const inGroups = folder === undefined ? test.skip : test
+/** Most users may not make groups, and some machines let nobody. */
+const inGroups = folder === undefined || usableFolder([folder]) === undefined ? test.skip : test
 
 for (const perl of [undefined, '']) {
   const how = perl === '' ? 'without Perl' : 'as this machine has it'

@@ -6,10 +6,11 @@ import Type from 'typebox'
 import { preemptionFlags, preemptionOverrides } from '../../../../protocol/preemption.ts'
 import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { systemPorts } from '../../../adapters/index.ts'
+import { downloadBroker } from '../../../adapters/nats/broker-cache.mjs'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
 import { removeTreeSync } from '../../../adapters/storage/remove-tree.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
-import { exitCodes, usage } from '../../../base/command-error.ts'
+import { CommandError, exitCodes, usage } from '../../../base/command-error.ts'
 import { onSignals } from '../../../base/signals.ts'
 import { bundle } from '../../../bundled.ts'
 import { checkCluster, transportOf } from '../../../cluster/connection.ts'
@@ -19,12 +20,13 @@ import { type ClusterOptions, LocalCluster } from '../../../host/up/cluster.ts'
 import { hostsLine } from '../../../host/up/host-names.ts'
 import { InProcessCluster } from '../../../host/up/in-process.ts'
 import { portTaken, refuseOccupied } from '../../../host/up/occupied.ts'
+import { pathWithOwnNode } from '../../../host/up/own-node.ts'
 import { type SecuredBrokers, startSecured } from '../../../host/up/secure.ts'
 import { agentNames, masterNames, resourcesOf } from '../../../host/up/shares.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
 import { withOpenssl } from '../../../security/broker/openssl.ts'
 import * as option from '../../../settings/option.ts'
-import type { Values } from '../../../settings/settings.ts'
+import { resolveSettings, type Sources, section, type Values } from '../../../settings/settings.ts'
 import {
   connectionSettings,
   defaultNatsUrl,
@@ -75,6 +77,9 @@ const own = {
       'whether master, scheduler and gateway share a process, which saves memory; auto: they do with one master and no --work-dir',
     default: 'auto',
   }),
+  install_broker: option.flag(
+    'if there is no nats-server, download and verify one, into ~/.cache/meseta',
+  ),
   demo: option.flag('run a dozen commands as tasks and show their progress'),
   once: option.flag('stop when the cluster is up or the demo has ended'),
   verbose: option.flag('show the logs of all nodes'),
@@ -113,14 +118,22 @@ export const upCommand = command({
     const isGiven =
       sources.flags.has('--nats-credentials') || sources.env.MESETA_NATS_CREDENTIALS !== undefined
     if (isGiven || options.nats_url !== '' || options.nats_credentials === '')
-      return up(options, terminal)
+      return up(options, terminal, sources)
     // The login in the configuration file is for another broker. The nodes would read it too.
     process.env.MESETA_NATS_CREDENTIALS = ''
-    return up({ ...options, nats_credentials: '' }, terminal)
+    return up({ ...options, nats_credentials: '' }, terminal, sources)
   },
 })
 
-async function up(options: UpOptions, terminal: Terminal): Promise<number> {
+async function up(options: UpOptions, terminal: Terminal, sources: Sources): Promise<number> {
+  if (options.install_broker && !hasBroker(options))
+    await downloadBroker((line) => terminal.note(line)).catch(({ message }: Error) => {
+      throw new CommandError(
+        'START_FAILED',
+        message,
+        'Install it yourself, or set NATS_SERVER_BIN to its path.',
+      )
+    })
   // The bundle has no components, and they need the same instance of the runtime as this command.
   if (bundle !== undefined && !hasBroker(options)) return bundle.runUnbundled()
   checkCluster(options.cluster)
@@ -128,6 +141,7 @@ async function up(options: UpOptions, terminal: Terminal): Promise<number> {
     terminal.note(`warning: --resources: ${warning}`)
   const directory = workDirectory(options.work_dir)
   refuseOccupied(directory.path)
+  giveTasksOwnNode(directory.path, sources)
   await notePort(options, terminal)
   await noteHttpPort(options, terminal)
   const secured = options.secure ? await secure(options, directory.path, terminal) : undefined
@@ -231,6 +245,16 @@ function sharesProcess({ processes, masters, work_dir }: UpOptions): boolean {
   return processes === 'auto' ? masters === 1 && work_dir === '' : processes === 'shared'
 }
 
+/** The agents inherit the setting, unless the user has chosen the variables of tasks. */
+function giveTasksOwnNode(directory: string, sources: Sources): void {
+  const setting = Type.Object({ executor_environment_variables: option.text('', 'JSON') })
+  if (resolveSettings(section('agent', setting), sources).executor_environment_variables !== '')
+    return
+  const PATH = pathWithOwnNode(sources.env.PATH ?? '', directory)
+  if (PATH !== undefined)
+    process.env.MESETA_AGENT_EXECUTOR_ENVIRONMENT_VARIABLES = JSON.stringify({ PATH })
+}
+
 function hasBroker({ nats_url }: UpOptions): boolean {
   return nats_url !== '' || findNatsServer() !== undefined
 }
@@ -263,8 +287,8 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
   if (hasBroker(options)) return new LocalCluster(settings)
   terminal.note(
     'There is no nats-server on this machine, so all nodes run in this process on an in-memory\n' +
-      'network: other commands and frameworks cannot reach them. For a real cluster install nats-server\n' +
-      '(Debian: apt-get install nats-server), set NATS_SERVER_BIN, or name a broker with --nats.',
+      'network: other commands and frameworks cannot reach them. For a real cluster add --install-broker,\n' +
+      'which needs no root. Or install nats-server, set NATS_SERVER_BIN, or name a broker with --nats.',
   )
   return new InProcessCluster(settings)
 }
