@@ -6,7 +6,14 @@
 import { readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, relative, resolve } from 'node:path'
-import type { Message, OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from 'esbuild'
+import type {
+  BuildOptions,
+  Message,
+  OnLoadResult,
+  OnResolveArgs,
+  OnResolveResult,
+  PluginBuild,
+} from 'esbuild'
 import type { Destination } from './module-survey.ts'
 import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
 import { replacement } from './shared-packages.ts'
@@ -45,36 +52,10 @@ export async function bundleModule(
   outfile = `${entry}.mjs`,
 ): Promise<ModuleBundle> {
   const folder = dirname(entry)
-  const setup = (build: PluginBuild) => {
-    build.onResolve({ filter: /^/, namespace: 'file' }, externalImports(build, destination))
-    build.onLoad({ filter: CODE, namespace: 'file' }, ({ path }) => load(path, entry))
-  }
   const build = async (minifyWhitespace: boolean): Promise<ModuleBundle> => {
     const { outputFiles, metafile } = await esbuild().build({
-      absWorkingDir: folder,
-      entryPoints: [entry],
-      outfile,
-      write: false,
-      allowOverwrite: true,
-      bundle: true,
-      format: 'esm',
-      platform: 'node',
-      target: 'node20.19',
-      // The default adds `module`, which Node does not know.
-      conditions: [],
-      keepNames: true,
+      ...buildOptions(entry, destination, outfile),
       minifyWhitespace,
-      banner: { js: banner },
-      define: {
-        'import.meta': '__importMeta',
-        __dirname: '__importMeta.dirname',
-        __filename: '__importMeta.filename',
-      },
-      sourcemap: destination === 'agent' ? 'linked' : 'inline',
-      sourcesContent: false,
-      metafile: true,
-      logLevel: 'silent',
-      plugins: [{ name: 'meseta', setup }],
     })
     const textOf = (path: string) => outputFiles.find((file) => file.path === path)?.text
     const inputs = Object.keys(metafile.inputs).map((path) =>
@@ -87,10 +68,66 @@ export async function bundleModule(
     const isLarge = destination === 'agent' && readable.code.length > READABLE_LENGTH_MAX
     return isLarge ? await build(true) : readable
   } catch (error) {
-    const messages = messagesOf(error).slice(0, ERRORS_SHOWN_MAX)
-    const thrown = messages.find(({ detail }) => detail instanceof Error)?.detail
-    throw thrown ?? new Error(messages.map((message) => describe(message, folder)).join('\n'))
+    throw errorOf(messagesOf(error), folder)
   }
+}
+
+/**
+ * Calls `changed` once at the start, and then whenever the module's code is different, or does not compile.
+ * @returns the function that ends this
+ */
+export async function watchModule(
+  entry: string,
+  changed: (problem?: string) => void,
+): Promise<() => void> {
+  let last: string | undefined
+  let isOver = false
+  const setup = (build: PluginBuild) =>
+    build.onEnd(({ errors, outputFiles }) => {
+      const problem = errors.length > 0 ? errorOf(errors, dirname(entry)).message : undefined
+      const outcome = problem ?? outputFiles?.[0]?.hash
+      if (outcome !== last && !isOver) changed(problem)
+      last = outcome
+    })
+  const options = buildOptions(entry, 'project', `${entry}.mjs`)
+  const plugins = [...options.plugins, { name: 'watch', setup }]
+  await (await esbuild().context({ ...options, plugins })).watch()
+  return () => {
+    isOver = true
+    void esbuild().stop()
+  }
+}
+
+function buildOptions(entry: string, destination: Destination, outfile: string) {
+  const setup = (build: PluginBuild) => {
+    build.onResolve({ filter: /^/, namespace: 'file' }, externalImports(build, destination))
+    build.onLoad({ filter: CODE, namespace: 'file' }, ({ path }) => load(path, entry))
+  }
+  return {
+    absWorkingDir: dirname(entry),
+    entryPoints: [entry],
+    outfile,
+    write: false,
+    allowOverwrite: true,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20.19',
+    // The default adds `module`, which Node does not know.
+    conditions: [],
+    keepNames: true,
+    banner: { js: banner },
+    define: {
+      'import.meta': '__importMeta',
+      __dirname: '__importMeta.dirname',
+      __filename: '__importMeta.filename',
+    },
+    sourcemap: destination === 'agent' ? 'linked' : 'inline',
+    sourcesContent: false,
+    metafile: true,
+    logLevel: 'silent',
+    plugins: [{ name: 'meseta', setup }],
+  } satisfies BuildOptions
 }
 
 /** Finds the imports that stay out of the bundle. For all others, esbuild must resolve the path, or it ignores tsconfig.json. */
@@ -138,6 +175,12 @@ function load(path: string, entry: string): OnLoadResult {
   // On the first line, so that all lines keep their numbers.
   const meta = `var __importMeta = /* @__PURE__ */ __importMetaOf(${JSON.stringify(relative(dirname(entry), path))});`
   return { contents: meta + text.replace(/^#!/, '//'), loader: loaderOf(path) }
+}
+
+function errorOf(messages: readonly Message[], folder: string): Error {
+  const thrown = messages.find(({ detail }) => detail instanceof Error)?.detail
+  const lines = messages.slice(0, ERRORS_SHOWN_MAX).map((message) => describe(message, folder))
+  return thrown ?? new Error(lines.join('\n'))
 }
 
 function describe({ location, text }: Message, folder: string): string {

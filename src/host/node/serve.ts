@@ -52,6 +52,7 @@ export interface NodeSettings extends ConnectionOptions {
   readonly name: string
   readonly ready_file?: string
   readonly hang_timeout_ms?: number
+  readonly watch?: boolean
 }
 
 export interface NodeToServe {

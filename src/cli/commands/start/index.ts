@@ -5,6 +5,7 @@ import { exitCodes, usage } from '../../../base/command-error.ts'
 import { bundle } from '../../../bundled.ts'
 import { builtInModules, findModule, loadModule } from '../../../host/node/modules.ts'
 import { type NodeSettings, type NodeToServe, serve } from '../../../host/node/serve.ts'
+import { isWatched, serveAndWatch } from '../../../host/node/watch.ts'
 import type { NodeModule } from '../../../runtime/index.ts'
 import { checkKeys } from '../../../settings/config-file.ts'
 import * as option from '../../../settings/option.ts'
@@ -53,6 +54,7 @@ export const startCommand: CliCommand = command({
     ],
     ['meseta start master --and scheduler --and gateway', 'three nodes in one process'],
     ['meseta start ./counter.js', 'a custom module'],
+    ['meseta start --watch ./src/shop.ts', 'a TypeScript project, reloaded at each change'],
     ['meseta start agent --help', 'the options of a module'],
   ],
   shared: { ...connectionSettings, ...logSettings },
@@ -67,12 +69,16 @@ export const startCommand: CliCommand = command({
       0,
       { minimum: 0, placeholder: 'MS' },
     ),
+    watch: option.flag('restart a custom module when its code changes; stored state is kept'),
     nats_discovery: option.flag('also use the brokers that those in --nats announce', {
       default: true,
     }),
   },
   async run(invocation) {
     const lines = linesOf(invocation.operands)
+    const mayWatch =
+      !isWatched() && !invocation.operands.some((word) => /^(?:-h|--help)$/.test(word))
+    if (mayWatch && invocation.options.watch) return watch(invocation)
     // A user's module and the node that hosts it need one instance of the library.
     if (bundle && !lines.every(([name]) => bundle?.components.has(findModule(name!))))
       return bundle.runUnbundled()
@@ -80,12 +86,24 @@ export const startCommand: CliCommand = command({
     for (const line of lines) {
       const node = await nodeOf(line, invocation, lines.length > 1)
       if (node === undefined) return exitCodes.ok
+      // After the module's name, only the module can tell that the option is not its own.
+      if (mayWatch && node.settings.watch) return watch(invocation)
       nodes.push(node)
     }
     await serve(nodes)
     return exitCodes.ok
   },
 })
+
+async function watch({
+  operands: [module = ''],
+  terminal,
+}: Invocation<NodeSettings>): Promise<number> {
+  if (builtInModules.some((name) => name === module))
+    throw usage(`--watch: needs a custom module, and ${module} is built in`)
+  await serveAndWatch(findModule(module), (line) => terminal.note(line))
+  return exitCodes.ok
+}
 
 /** The module and the options of each node. */
 function linesOf(operands: readonly string[]): ReadonlyArray<readonly string[]> {
