@@ -1,9 +1,11 @@
 /** Entities: actors by id, whose state survives any crash. Guide: docs/develop/entities.md. */
 import { resolve } from 'node:path'
 import { mebibyte } from '../../src/base/bytes.ts'
+import type { ActorsClient } from '../../src/framework/asking.ts'
 import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
 import { type ReplicatedStateOptions, replicatedState } from '../state/index.ts'
 import type { EntityType } from './definition.ts'
+import { type FolderOptions, openFolder } from './embedded.ts'
 import { GIVEN_UP_MAX } from './given-up.ts'
 import { hostBehaviour } from './host.ts'
 import type { Hosted } from './turn.ts'
@@ -58,4 +60,23 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   // The state ends by itself only if its disk is damaged beyond repair. Its node must end too.
   const ending = { restart: 'transient', significant: true } as const
   return { ...supervisor('entities-supervisor', [replicatedState(state), host]), ...ending }
+}
+
+export interface OpenEntitiesOptions
+  extends FolderOptions,
+    Omit<EntitiesOptions, 'path' | 'replicas'> {}
+
+/**
+ * Runs entities in this process, on a folder. The result takes the place of a connection from `connectActors`.
+ *
+ * @example
+ * const local = await openEntities([Order], { folder: 'data' })
+ * const orders = entitiesOf(local, Order)
+ * await local.close()
+ */
+export function openEntities(
+  types: readonly EntityType[],
+  options: OpenEntitiesOptions,
+): Promise<ActorsClient> {
+  return openFolder(options, (path) => entities(types, { ...options, path }))
 }

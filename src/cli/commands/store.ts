@@ -5,6 +5,7 @@ import { ExpungeVariable, FetchVariable, StoreVariable } from '../../../protocol
 import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
+import { withFolderState } from '../../cluster/folder-state.ts'
 import { type ServiceOptions, serviceSetting, withActors } from '../../cluster/service-actors.ts'
 import { findState, type RemoteState } from '../../cluster/states.ts'
 import * as option from '../../settings/option.ts'
@@ -21,6 +22,7 @@ const stateSettings = {
     'node of the state to use (default: any, if all are replicas of one state)',
     'NAME',
   ),
+  folder: option.text('use this folder of openEntities in place of a cluster', 'DIR'),
 }
 
 const versionSetting = {
@@ -36,10 +38,18 @@ const versionSetting = {
 const attemptsMax = 10
 
 function withState<T>(
-  options: ServiceOptions & { readonly state: string; readonly node: string },
+  options: ServiceOptions & {
+    readonly state: string
+    readonly node: string
+    readonly folder: string
+  },
   { env }: Terminal,
   use: (state: RemoteState) => Promise<T>,
+  mayCreate = false,
 ): Promise<T> {
+  if (options.folder !== '' && options.service !== '')
+    throw usage('--folder and --service name two states: give one of them')
+  if (options.folder !== '') return withFolderState(options.folder, mayCreate, use)
   return withActors(options, async (reach) =>
     use(await findState(reach, options, env.MESETA_SERVICE)),
   )
@@ -176,6 +186,7 @@ const save = command({
     'Standard output gets it through a temporary file.',
   examples: [
     ['meseta store save shop.state --service shop', 'the state of a service'],
+    ['meseta store save shop.state --folder data', 'the entities of a program that has stopped'],
     ['meseta store save - --service shop | gzip >shop.gz', 'compressed'],
   ],
   shared: { ...connectionSettings, ...outputSettings },
@@ -209,7 +220,7 @@ const restore = command({
   },
   run: ({ options, operands: [file = ''], terminal }) =>
     withSavedFile(file, async (saved) => {
-      await withState(options, terminal, (state) => restoreState(state, saved, options.force))
+      await withState(options, terminal, (state) => restoreState(state, saved, options.force), true)
       const variables = saved.names.size
       if (options.output === 'json') terminal.out(renderJson({ file, variables }))
       else terminal.out(`restored ${counted(variables, 'variable')}\n`)
