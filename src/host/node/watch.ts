@@ -26,7 +26,8 @@ export async function serveAndWatch(file: string, say: (line: string) => void): 
   let stop: (() => Promise<void>) | undefined
   let isRestartDue = false
   const restart = async () => {
-    await stop?.()
+    if (isRestartDue) await stop?.()
+    // A signal may have come meanwhile.
     if (!isRestartDue) return
     isRestartDue = false
     stop = startNode(say)
@@ -38,7 +39,7 @@ export async function serveAndWatch(file: string, say: (line: string) => void): 
       say('the code has changed: reloading')
     }
     isRestartDue = true
-    void inTurn(async () => isRestartDue && restart())
+    void inTurn(restart)
   })
   await ending
   unwatch()
