@@ -10,7 +10,7 @@ import { timestampWithZone } from '../terminal/times.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
-import { withArchiveWarnings, withNewImages } from './images.ts'
+import { withImageWarnings, withNewImages } from './images.ts'
 import { type PackedWork, packFiles, sendFiles } from './local-files.ts'
 import {
   explainChanges,
@@ -73,7 +73,7 @@ export async function dryRun(
 ): Promise<AnsweredChange[]> {
   const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
   const changes = await send(client, documents, { plan: true, unsent })
-  return withNewImages(client, documents, await withArchiveWarnings(client, documents, changes))
+  return withNewImages(client, documents, await withImageWarnings(client, documents, changes))
 }
 
 async function send(

@@ -96,10 +96,10 @@ export async function withNewImages(
 }
 
 /**
- * Warns if an update would start its instances from an image whose archive has been replaced. Call it before the
- * update. It asks no registry, because registries limit requests.
+ * Warns if an update would start its instances from an image whose archive has been replaced, or whose tag may have
+ * moved. Call it before the update. It asks no registry, because registries limit requests.
  */
-export async function withArchiveWarnings(
+export async function withImageWarnings(
   client: ClusterClient,
   { service = {} }: Partial<WorkloadDocuments>,
   changes: readonly AnsweredChange[],
@@ -113,17 +113,20 @@ export async function withArchiveWarnings(
     const archives = imagesOf(document).filter((image) =>
       isInSandbox(image) ? !hasNewSource : isArchive(image),
     )
-    if (archives.length === 0) return change
-    const found = await newestImages(client, exactName(client, change.name), archives).catch(
-      ignoreRefusal,
-    )
-    const kept = (found ?? []).filter(
+    const found =
+      archives.length === 0
+        ? []
+        : await newestImages(client, exactName(client, change.name), archives).catch(ignoreRefusal)
+    const kept: Array<{ name: string; newest?: string }> = (found ?? []).filter(
       ({ digest, newest }) => digest !== undefined && digest !== newest,
     )
+    const { image } = document
+    if (image !== undefined && isTag(image) && !change.fields.includes('image'))
+      kept.push({ name: image })
     const warnings = kept.map(({ name, newest }) => {
       const why =
         newest === undefined ? `even if ${name} has changed` : `although ${name} has changed`
-      const command = `meseta service ${newest === undefined ? 'restart' : 'pull'} ${advisedName(client, change.name)}`
+      const command = `meseta service ${newest === undefined && !isTag(name) ? 'restart' : 'pull'} ${advisedName(client, change.name)}`
       return `keeps its former image, ${why}. To run the new one: ${command}. To do so in every update, set pull_policy = "always"`
     })
     return kept.length === 0
@@ -138,6 +141,11 @@ export async function withArchiveWarnings(
 function isArchive(image: string): boolean {
   const source = imageSource(image)
   return source.ok && !source.value.isRemote
+}
+
+function isTag(image: string): boolean {
+  const source = imageSource(image)
+  return source.ok && source.value.isRemote && !image.includes('@')
 }
 
 function documentOf(services: WorkloadDocuments['service'], { name }: AnsweredChange) {

@@ -136,7 +136,11 @@ test('one file adapts the NATS client, and one measures it as it is', () => {
 
 test('files are named in kebab-case, and not after catch-alls', () => {
   for (const { path } of sources) {
-    assert.match(basename(path), /^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.test|\.d)?\.(?:tsx?|mts|mjs)$/, path)
+    assert.match(
+      basename(path),
+      /^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.test|\.d)?\.(?:tsx?|mts|mjs)$/,
+      path,
+    )
     assert.not.match(path, /\b(?:utils?|common|misc|helpers?)\b/, path)
   }
 })

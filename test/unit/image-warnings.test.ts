@@ -2,7 +2,7 @@ import { dryRun } from '../../src/submit/applying.ts'
 import { work } from '../../src/workloads/spec.ts'
 import { assert, suite } from '../support/suite.ts'
 
-const test = suite('updates of a service whose image is an archive')
+const test = suite('updates of a service whose image may have changed')
 
 /** The service runs the digest `old`, and its image now has the digest `newest`. */
 async function warningsOf(web: object, newest: string | undefined, planned: object = {}) {
@@ -38,9 +38,18 @@ test('it warns of a downloaded archive, unless that comes from a new place', asy
   assert.is(await warningsOf(web, undefined, { fields: ['fetch'] }), '')
 })
 
-test('a chosen policy, a registry, and instances that stay get no warning', async () => {
+test('it warns of a tag that stays the same, without asking its registry', async () => {
+  const web = { image: 'docker://app:dev' }
+  assert.match(
+    await warningsOf(web, 'old'),
+    /even if docker:..app:dev has changed.*service pull web/,
+  )
+  assert.is(await warningsOf(web, 'old', { fields: ['image'] }), '')
+})
+
+test('a chosen policy, a digest, and instances that stay get no warning', async () => {
   assert.is(await warningsOf({ image, pull_policy: 'missing' }, 'new'), '')
-  assert.is(await warningsOf({ image: 'docker://app' }, 'new'), '')
+  assert.is(await warningsOf({ image: `docker://app@sha256:${'0'.repeat(64)}` }, 'new'), '')
   assert.is(await warningsOf({ image }, 'new', { change: 'change' }), '')
 })
 
