@@ -1,4 +1,4 @@
-/** What a user of Spark gets from `meseta up`. CI runs this file; spark-hosts.test.ts has the costly cases. */
+/** What a user of Spark gets from `meseta up`. CI runs its first test; spark-hosts.test.ts has the costly cases. */
 import { hostsProblem } from '../support/hosts/index.ts'
 import { upOnHost } from '../support/hosts/up.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -49,6 +49,8 @@ withHosts(
     await soon('the processes to end', async () => (await sparkProcesses(host())) === '')
   },
 )
+
+test.leaveRestToRelease()
 
 withHosts(
   'a jar runs on a fixed executor, and its exit code is that of the command',
