@@ -6,7 +6,7 @@
 
 const MiB = 1024 * 1024
 
-/** In bytes. docs/develop/scheduler-api.md lists them. */
+/** In bytes. docs/reference/scheduler-api.md lists them. */
 export const sizeLimits = Object.freeze({
   /** The documents in one message between a master and an agent, whose frames have 64 MiB. */
   message: 48 * MiB,
