@@ -30,6 +30,7 @@ function confirm(state: StateActor, cx: Context): void {
     const confirmed = state.confirming ?? []
     state.confirming = undefined
     for (const { run } of confirmed) run()
-    if (state.nextToConfirm.length > 0) confirm(state, cx)
+    // One of those requests may have begun the next round already.
+    if (state.confirming === undefined && state.nextToConfirm.length > 0) confirm(state, cx)
   })
 }
