@@ -60,7 +60,7 @@ function load(state: StateActor, last: number, cx: Context): void {
 /** Keeps the catalog near the end of the log while other nodes write, so that this one can take over at once. */
 export function follow(state: StateActor, cx: Context): void {
   const current = inTerm(state)
-  const again = () => cx.after('follow', FOLLOW_MS, () => follow(state, cx))
+  const again = () => cx.after('follow', FOLLOW_MS, () => follow(state, cx), { upkeep: true })
   cx.ask(state.replica, Positions, {}, {}, (outcome) => {
     if (!outcome.ok || outcome.value.status !== 'VOTING' || !current()) return again()
     const { begin, learned, promised } = outcome.value

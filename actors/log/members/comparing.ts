@@ -89,7 +89,7 @@ export function adopt(state: ReplicaState, ensemble: Ensemble, cx: Context): voi
 export function compareMembers(state: ReplicaState, cx: Context): void {
   const { replica, args } = state
   if (replica.ensemble === undefined && replica.ballot === undefined) return
-  cx.after('compare members', timing.compareMs, () => compareMembers(state, cx))
+  cx.after('compare members', timing.compareMs, () => compareMembers(state, cx), { upkeep: true })
   const { status } = replica
   const ensemble = membersOf(state)
   cx.send(pid(`${args.id}-writer`, args.node), Members, { ensemble, status })

@@ -177,7 +177,7 @@ function conclude(
   cx.raise({ type: isReady ? step.type : 'WAIT' })
   if (!keeper.isBusy && (ensemble !== undefined || wasComplete)) take(keeper, step, cx)
   const pauseMs = isReady && keeper.server !== undefined ? SURVEY_MS : HURRIED_MS
-  cx.after('survey', pauseMs, () => survey(keeper, cx))
+  cx.after('survey', pauseMs, () => survey(keeper, cx), { upkeep: true })
 }
 
 function take(keeper: Keeper, step: Step, cx: Context): void {
