@@ -84,6 +84,8 @@ async function follow(
   const { path: found } = await build.resolve(path, { kind, resolveDir: dirname(importer) })
   // A bundle would not help, and the code may never get there.
   if (found === '' && kind !== 'import-statement') return external
+  // The document's `files` may put it beside the module.
+  if (found === '' && destination === 'agent' && path.startsWith('../')) return external
   if (isRelative || destination === 'agent') return undefined
   if (!findPackage(path, importer) && !requiredFile(path, importer)) return undefined
   // A package of the same workspace is the user's own code.

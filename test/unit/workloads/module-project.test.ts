@@ -58,6 +58,33 @@ test('a module that needs no bundle keeps the version that release 0.5.0 gave it
   assert.is(sha256, 'a9bbf1be347da3e9d7171b13dabd8075950028c73c79ec048e65af3ddcdffcc5')
 })
 
+test('what Node itself can load is sent as it is', async () => {
+  for (const code of [
+    `export { default } from 'DOT/settings.json' with { type: 'json' }`,
+    `export { default } from 'DOT/settings.json' assert { type: 'json' }`,
+    `export { key } from '.DOT/from-the-document.mjs'`,
+    `export const require = Object, __dirname = require('pad')`,
+    `export * from 'DOT/parts/price.js'`,
+  ]) {
+    const { paths } = await pack('src/main.ts', { ...ordinaryProject, 'src/main.ts': code })
+    assert.is(paths[0], 'main.ts', code)
+  }
+})
+
+test('a bundle keeps a require and a __dirname that its code declares', async () => {
+  const { run } = await pack('main.ts', {
+    ...padFromPnpm,
+    'main.ts': `#!/usr/bin/env node
+      import { createRequire } from 'node:module'
+      import { pad } from 'pad'
+      const require = createRequire(import.meta.url), __dirname = 'own'
+      console.log(pad(__dirname), require('./a.json'), (await import(\`DOT/parts/\${__dirname}.ts\`)).b)`,
+    'a.json': '1',
+    'parts/own.ts': 'export const b: number = 2',
+  })
+  assert.is(run(), '__own 1 2')
+})
+
 test('each feature that Node lacks is enough for a bundle', async () => {
   for (const code of [
     `export { Priced } from 'DOT/parts/price.ts'`,
