@@ -12,9 +12,18 @@ export const REMOVE = '@remove'
 /** For operators: tries what has failed again at once. Discards the reminder or deferred message with an id. */
 export const RETRY = '@retry'
 export const DISCARD = '@discard'
+/** Starts a plain machine. The body is its input. */
+export const CREATE = '@create'
+/** The body is a cursor or null. The `WatchAnswer` waits for news, for about `WATCH_HOLD_MS`. */
+export const WATCH = '@watch'
+export const WATCH_HOLD_MS = 5_000
+/** This and `ListEntities` ask about a whole type. The id only picks a node. */
+export const COUNT = '@count'
 
 /** A request may be sent again for this long. */
 export const TIMEOUT_MS_MAX = 300_000
+/** Maximum number of entities on a page. */
+export const LIST_LENGTH_MAX = 1_000
 
 export const EntityAddress = Type.Object({
   /** The label of its type. */
@@ -52,6 +61,46 @@ export const AskEntity = message(
   }),
   Bytes,
 )
+
+export const ListEntities = message(
+  '@list',
+  'A page of the entities of a type. It travels in ASK_ENTITY.',
+  Type.Object({
+    state: Type.Optional(Type.String()),
+    prefix: Type.Optional(Type.String({ maxLength: 128 })),
+    after: Type.Optional(Type.String({ maxLength: 150 })),
+    limit: Type.Optional(Type.Integer({ minimum: 1, maximum: LIST_LENGTH_MAX })),
+  }),
+)
+
+export interface EntityPage {
+  /** In a list by state, `sinceMs` tells when each has entered that state. */
+  readonly entities: ReadonlyArray<{ readonly id: string; readonly sinceMs?: number }>
+  /** The `after` of the next page. Absent on the last one. */
+  readonly next?: string
+}
+
+export interface WatchAnswer {
+  readonly updates: readonly WireUpdate[]
+  /** For the next poll. */
+  readonly cursor: string
+  readonly is_done: boolean
+}
+
+export interface WireUpdate {
+  readonly cursor: string
+  /** An encoded `Observation`. */
+  readonly view: Uint8Array
+  readonly emitted: readonly Uint8Array[]
+  readonly has_missed: boolean
+}
+
+/** What watchers see of one commit. */
+export interface Observation {
+  readonly state: unknown
+  readonly active: readonly string[]
+  readonly isDone: boolean
+}
 
 export const PingCaller = message(
   'PING_ENTITY_CALLER',

@@ -237,6 +237,15 @@ export const errors = {
     advice:
       'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (`keysMs`, by default 24 hours).',
   },
+  ENTITY_EXISTS: {
+    message: '{entity} already exists',
+    advice: 'Nothing was changed. To repeat a creation safely, give it a key.',
+  },
+  ENTITY_ENDED: {
+    message: '{entity} {how} without meeting the condition',
+    advice:
+      'A watcher may skip states, so wait for a condition that lasts, or for an emitted event.',
+  },
   ENTITY_FAILED: {
     message: '{entity} threw in {turn}: {reason}',
     advice: 'Nothing was changed. The log of the service has the stack.',

@@ -2,8 +2,18 @@
  * Each message is declared once. The declaration provides its TypeScript type (`Payload`), its
  * compiled check, and its entry in the AsyncAPI document.
  */
-import type { Static, TSchema } from 'typebox'
+import type { Static, TSchema, TUnsafe } from 'typebox'
 import { compile, type Predicate } from './compile.ts'
+import type { Result } from './result.ts'
+import {
+  asTypeBox,
+  type InputOf,
+  ignoredPartOf,
+  isStandard,
+  type OutputOf,
+  type StandardSchema,
+  validate,
+} from './standard-schema.ts'
 import { firstProblem, type Problem } from './unions.ts'
 
 /**
@@ -30,13 +40,53 @@ export interface Message<
   readonly check: Check
 }
 
+/** A message whose body has a Standard Schema. Senders pass the schema's input, and the receiver gets its output. */
+export interface ParsingMessage<
+  Name extends string = string,
+  Input = unknown,
+  Output = unknown,
+  Answer extends TSchema | undefined = TSchema | undefined,
+> extends Message<Name, TUnsafe<Input>, Answer> {
+  readonly parse: (body: unknown) => Result<Output, string>
+}
+
+/** The type of a message's body as its handler gets it. */
+export type Received<M extends Message> = M extends {
+  readonly parse: (body: unknown) => Result<infer Output, string>
+}
+  ? Output
+  : Payload<M>
+
 /** The type of a message's body. */
 export type Payload<M extends Message> = Static<M['body']>
 
 /** The type of the answer to a message; undefined if there is none. */
 export type Reply<M extends Message> = M['reply'] extends TSchema ? Static<M['reply']> : undefined
 
-/** Declares a message. Its check is compiled on first use. */
+/**
+ * Declares a message, with schemas of TypeBox or any Standard Schema. Its check is compiled on first use.
+ * @throws TypeError if a part of a schema would check nothing
+ */
+export function message<const Name extends string, Body extends StandardSchema>(
+  name: Name,
+  doc: string,
+  body: Body,
+): ParsingMessage<Name, InputOf<Body>, OutputOf<Body>, undefined>
+export function message<
+  const Name extends string,
+  Body extends StandardSchema,
+  Answer extends TSchema,
+>(
+  name: Name,
+  doc: string,
+  body: Body,
+  reply: Answer,
+): ParsingMessage<Name, InputOf<Body>, OutputOf<Body>, TUnsafe<InputOf<Answer>>>
+export function message<
+  const Name extends string,
+  Body extends TSchema,
+  Answer extends StandardSchema,
+>(name: Name, doc: string, body: Body, reply: Answer): Message<Name, Body, TUnsafe<InputOf<Answer>>>
 export function message<const Name extends string, Body extends TSchema>(
   name: Name,
   doc: string,
@@ -49,7 +99,22 @@ export function message<const Name extends string, Body extends TSchema, Answer 
   reply: Answer,
 ): Message<Name, Body, Answer>
 export function message(name: string, doc: string, body: TSchema, reply?: TSchema): Message {
-  return Object.freeze({ name, doc, body, reply, check: checker(name, body) })
+  if (isStandard(doc)) throw new TypeError(`${name}: a description must come before the schema`)
+  return Object.freeze({
+    name,
+    doc,
+    body: usable(name, body),
+    reply: reply && usable(`${name}.reply`, reply),
+    check: checker(name, body),
+    ...(isStandard(body) && { parse: (value: unknown) => validate(name, body, value) }),
+  })
+}
+
+function usable(name: string, schema: TSchema): TSchema {
+  if (isStandard(schema)) return asTypeBox(schema)
+  const problem = ignoredPartOf(schema)
+  if (problem === undefined) return schema
+  throw new TypeError(`a part of the schema of ${name} would check nothing: ${problem}`)
 }
 
 /** A declared document that is not a message itself: a file, a record of the registry, a reply. */
@@ -66,9 +131,14 @@ export function document<Body extends TSchema>(name: string, body: Body): Docume
 
 /** The check of a schema, compiled on first use. Its sentences begin with `name`. */
 export function checker(name: string, schema: TSchema): Check {
+  if (isStandard(schema))
+    return (value) => {
+      const result = validate(name, schema, value)
+      return result.ok ? undefined : result.error
+    }
   let isValid: Predicate | undefined
   return (value) => {
-    isValid ??= compile(schema)
+    isValid ??= compile(usable(name, schema))
     if (isValid(value)) return undefined
     const problem = firstProblem(schema, value)
     return problem ? sentence(name, problem) : `${name}: is not valid`

@@ -72,8 +72,14 @@ export const ListVariables = message(
     after: Bound,
     before: Bound,
     limit: Type.Optional(Type.Integer({ minimum: 1 })),
+    /** Asks for the number of names with the prefix, in place of the names. Releases up to 0.5 ignore it. */
+    counts: Type.Optional(Type.Boolean()),
   }),
-  Type.Object({ names: Type.Array(Name), more: Type.Optional(Type.Boolean()) }),
+  Type.Object({
+    names: Type.Array(Name),
+    more: Type.Optional(Type.Boolean()),
+    count: Type.Optional(Type.Integer()),
+  }),
 )
 
 export const FetchVariables = message(

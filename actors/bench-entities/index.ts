@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
 import { message } from '../../protocol/message.ts'
+import { defaultCluster } from '../../protocol/subjects.ts'
 import { nodeModule, type Ports } from '../../src/runtime/index.ts'
 import { connectEntities, entities, entity } from '../entities/index.ts'
 
@@ -32,7 +33,7 @@ export const Note = entity({
 })
 
 export async function connect(ports: Ports) {
-  const { get, close } = await connectEntities(Note, { ports })
+  const { get, close } = await connectEntities(Note, { ports, cluster: defaultCluster })
   return {
     put: (id: string, text: string) => get(id).ask(Put, { text }, { timeoutMs: 120_000 }),
     close,

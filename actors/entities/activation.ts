@@ -11,6 +11,7 @@ import {
   INSPECT,
   REMOVE,
   RETRY,
+  WATCH,
 } from '../../protocol/entities.ts'
 import type { AskError } from '../../src/runtime/index.ts'
 import { keepFailing, type Slots } from './attempts.ts'
@@ -27,8 +28,10 @@ import type { Placement } from './placement.ts'
 import { type Attempt, sum } from './receipts.ts'
 import { dueName, ENTITY_PREFIX, messageIdOf, nameOf } from './record.ts'
 import { type Request, Requests } from './requests.ts'
+import { isExpired } from './state-index.ts'
 import type { Commit, Loaded, Storage } from './storage.ts'
 import type { InvocationEvent, Turn } from './turn.ts'
+import { Watchers, type WatchersHome } from './watchers.ts'
 import { writeRecord } from './writing.ts'
 import type { Command } from './xstate/exchange.ts'
 
@@ -39,7 +42,7 @@ const QUEUE_MAX = 10_000
 const OWN_BYTES = 2_000
 
 /** What the host does for its activations. */
-export interface Home extends Opener {
+export interface Home extends Opener, WatchersHome {
   /** By the name of their entity. */
   readonly mailboxes: Map<string, Mailbox>
   readonly storage: Storage
@@ -48,6 +51,8 @@ export interface Home extends Opener {
   readonly placement: Placement
   /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
   readonly bytes: { active: number; requests: number; mail: number }
+  /** Makes the host read the records of its entities again. */
+  hasNewShare: boolean
   owns(address: EntityAddress): boolean
   mailStored(to: EntityAddress): void
   mailTaken(): void
@@ -75,6 +80,10 @@ export class Activation {
   #invocations: Invocations | undefined
   /** What the turns of the last commit have done to invocations. */
   #commands: Command[] = []
+  #watchers: Watchers | undefined
+  /** The stamp of the record that it has last read or written. */
+  #revision = 0
+  #needsIndex = false
   #isArmed = false
   #isDropped = false
 
@@ -102,6 +111,7 @@ export class Activation {
       !this.isBusy &&
       this.#requests.parked.length === 0 &&
       !this.#invocations?.size &&
+      !this.#watchers?.size &&
       !this.#isArmed
     )
   }
@@ -135,7 +145,15 @@ export class Activation {
     this.#pump()
   }
 
+  /** Writes the record, and with it the index of its states. */
+  reindex(): void {
+    this.#needsIndex = true
+    if (this.#instance !== undefined) this.#open()
+  }
+
   expire(nowMs: number): void {
+    if (this.#watchers?.isDeserted) this.#watchers = undefined
+    this.#watchers?.flush()
     this.#requests.expire(nowMs)
   }
 
@@ -144,6 +162,8 @@ export class Activation {
     if (this.#isDropped) return
     this.#isDropped = true
     this.#requests.refuseAll(why)
+    this.#watchers?.refuseAll(typeof why === 'string' ? why : why.message)
+    if (this.#needsIndex && typeof why === 'string') this.#home.hasNewShare = true
     this.abortInvocations()
     if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
     this.#home.bytes.active -= this.#bytes
@@ -159,6 +179,7 @@ export class Activation {
     if (this.#isDropped) return
     if (typeof loaded === 'string') return void this.drop(loaded)
     this.#version = loaded.version
+    this.#revision = loaded.record.stamp
     const { instance, deliveries } = openEntity(this.address, loaded, this.#home, (turn, change) =>
       this.#taken(turn, change),
     )
@@ -192,6 +213,7 @@ export class Activation {
     if (instance === undefined || this.#isDropped) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
+    if (isExpired(instance, nowMs)) instance.expire(this.#open())
     const overdue = this.#deliveries.timersUntil(nowMs)
     while (this.#change?.hasRoom !== false) {
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
@@ -229,7 +251,7 @@ export class Activation {
       if (!still.has(each.type) && this.#run(messageIdOf(each), each.type, offer)) return true
       still.add(each.type)
     }
-    this.expire(this.#home.cx.monotonic())
+    this.#requests.expire(this.#home.cx.monotonic())
     for (const request of this.#requests.parked) {
       if (!request.isDeferred || still.has(request.attempt.message)) continue
       this.#serve(instance, request)
@@ -241,7 +263,14 @@ export class Activation {
   }
 
   #serve(instance: Instance, request: Request): void {
+    if (request.attempt.message === WATCH) return void this.#watch(instance, request)
     this.#requests.serve(request, this.#open(), () => this.#execute(instance, request.attempt))
+  }
+
+  #watch(instance: Instance, request: Request): void {
+    this.#requests.release(request)
+    this.#watchers ??= new Watchers(instance, this.#home)
+    this.#watchers.add(request, this.#revision, (effect) => this.#open().effects.push(effect))
   }
 
   #execute(instance: Instance, attempt: Attempt): Served {
@@ -341,6 +370,8 @@ export class Activation {
     this.#change = undefined
     this.#isCommitting = true
     change.expected.push({ name: variable, version: this.#version })
+    if (instance.problem !== undefined) this.#needsIndex = false
+    change.isWrite ||= this.#needsIndex
     if (instance.problem === undefined) writeRecord(instance, variable, change)
     const record = { ...instance.record }
     const isNew = this.#version === ''
@@ -355,10 +386,13 @@ export class Activation {
       },
       done: (version) => {
         if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
+        if (change.isWrite) this.#needsIndex = false
+        this.#revision = record.stamp
         this.#isCommitting = false
         if (this.#isDropped) return
         if (this.#change !== undefined) this.#offer()
         for (const effect of change.effects) effect()
+        this.#watchers?.committed(record)
         this.#invoke(instance, record)
         this.#pump()
         this.#settle(instance, change)
@@ -394,7 +428,8 @@ export class Activation {
     const { record, receipts } = instance
     const { cx, bytes, placement, mailboxes, troubles } = this.#home
     const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
-    const size = OWN_BYTES + (record.snapshot?.length ?? 0) + items + 3 * receipts.pagedBytes
+    const beside = 3 * receipts.pagedBytes + (this.#watchers?.bytes ?? 0)
+    const size = OWN_BYTES + (record.snapshot?.length ?? 0) + items + beside
     if (size < this.#bytes) mailboxes.get(this.name)?.retrySoon()
     bytes.active += size - this.#bytes
     this.#bytes = size

@@ -1,12 +1,19 @@
 /** Sends requests to entities, and repeats each until its entity has answered, wherever that runs by then. */
-import { AskEntity, type EntityAddress, INSPECT, TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
+import {
+  AskEntity,
+  type EntityAddress,
+  INSPECT,
+  TIMEOUT_MS_MAX,
+  WATCH,
+  WATCH_HOLD_MS,
+} from '../../protocol/entities.ts'
 import { advice, type Details } from '../../protocol/errors.ts'
 import type { Message } from '../../protocol/message.ts'
 import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
-import { decodeData, encodeBody } from './data.ts'
+import { decodeData } from './data.ts'
 import type { EntityRequestOptions } from './definition.ts'
 import type { Inspection } from './inspection.ts'
-import { type Declarations, type Stamp, stampOf } from './messages.ts'
+import { type Declarations, encodeFor, type Stamp, stampOf } from './messages.ts'
 import type { Host, Placement } from './placement.ts'
 import { idProblem, nameOf } from './record.ts'
 import { SendWindow } from './send-window.ts'
@@ -75,6 +82,10 @@ export class Caller {
     cx.job((ended) => new Promise(() => ended.addEventListener('abort', () => this.close())))
   }
 
+  get clock(): Context['ports']['clock'] {
+    return this.#cx.ports.clock
+  }
+
   /** May be called outside the actor's turns. A message without a declaration is checked only by the entity. */
   ask(
     to: EntityAddress,
@@ -85,7 +96,7 @@ export class Caller {
   ): Promise<never> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
-      const encoded = encodeBody(body)
+      const encoded = encodeFor(receiver, body)
       const refusal = this.#closed ?? problemOf(to, message, body, encoded, key, timeoutMs)
       if (refusal !== undefined) throw errorOf(refusal)
       if (this.#pending >= PENDING_MAX)
@@ -254,7 +265,8 @@ export class Caller {
       const lateMs = this.#cx.monotonic() - PATIENCE_MS
       for (const call of this.#calls()) {
         if (call.attempt === undefined || call.attempt.sinceMs > lateMs) continue
-        this.#placement.check(call.attempt.host.pid)
+        const holdMs = call.message === WATCH ? WATCH_HOLD_MS : 0
+        if (call.attempt.sinceMs + holdMs <= lateMs) this.#placement.check(call.attempt.host.pid)
         // Its entity may hold it, and wait for one of the requests behind it.
         if (this.#window.has(call)) this.#window.leave(call)
       }
@@ -322,7 +334,7 @@ function timeoutOf({ to, message, sentMs, why, lane, versionMin }: Call): AskErr
   return { code: 'TIMEOUT', message: text }
 }
 
-function errorOf({ code, message, details }: AskError): CallError {
+export function errorOf({ code, message, details }: AskError): CallError {
   const isOwn = code.startsWith('ENTITY_') || code === 'STATE_FULL'
   return new CallError(code, message, isOwn ? advice(code, details as Details) : '', details)
 }

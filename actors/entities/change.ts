@@ -4,6 +4,8 @@ import { mebibyte } from '../../src/base/bytes.ts'
 /** One more turn and the record must still fit into a commit. */
 const NAMES_MAX = 1_000
 const BYTES_MAX = mebibyte
+/** The record holds the events of its last commit. */
+const EMITTED_BYTES_MAX = 64 * 1024
 
 /**
  * The shares by which a commit may exceed `variablesMax`. Timers, mail and requests that shrink an entity must go on
@@ -18,6 +20,9 @@ export class Change {
   readonly expunged = new Set<string>()
   /** Answers and messages. */
   readonly effects: Array<() => void> = []
+  /** The events for watchers. */
+  readonly emitted: Uint8Array[] = []
+  #emittedBytes = 0
   /** Whether the record must be written. Otherwise the commit only proves that it is current. */
   isWrite = false
   bytes = 0
@@ -31,11 +36,17 @@ export class Change {
   }
 
   get hasRoom(): boolean {
+    if (this.#emittedBytes >= EMITTED_BYTES_MAX) return false
     return this.stored.size + this.expunged.size < NAMES_MAX && this.bytes < BYTES_MAX
   }
 
   allow(excess: number): void {
     this.excess = Math.max(this.excess, excess)
+  }
+
+  emit(events: readonly Uint8Array[], bytes: number): void {
+    this.emitted.push(...events)
+    this.#emittedBytes += bytes
   }
 
   store(name: string, value: Uint8Array): void {

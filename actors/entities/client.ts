@@ -1,6 +1,14 @@
 /** Entities for ordinary code: handles whose requests are promises. */
-import { DescribeHost, HOSTS_GROUP, INSPECT, PingCaller, REMOVE } from '../../protocol/entities.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import {
+  COUNT,
+  DescribeHost,
+  HOSTS_GROUP,
+  INSPECT,
+  ListEntities,
+  PingCaller,
+  REMOVE,
+} from '../../protocol/entities.ts'
+import type { Message } from '../../protocol/message.ts'
 import {
   type Actors,
   CallError,
@@ -14,33 +22,22 @@ import {
 } from '../../src/runtime/index.ts'
 import { Caller } from './caller.ts'
 import type { EntityRequestOptions, EntityType } from './definition.ts'
+import type { EntityHandle, EntitySet, MachineHandle, MachineSet, MessageSet } from './handles.ts'
 import type { Inspection } from './inspection.ts'
-import type { Declarations } from './messages.ts'
 import { Placement } from './placement.ts'
+import { creationOf, requestOf } from './plain.ts'
+import type { MachineType, Signature } from './plain-types.ts'
+import type { Hosted } from './turn.ts'
+import { Watching, type WithCaller } from './watching.ts'
+import { pathProblem } from './xstate/outline.ts'
 
 /** The first host to answer need not be the only one, nor of the only service. */
 const LISTEN_MS = 100
+/** A question about a whole type goes to the node of this id. */
+const ANY_ID = '*'
 
-/** The entity with one id. Requests reject with a CallError. */
-export interface EntityHandle<Ms extends readonly Message[], State> {
-  /** Resolves with the answer, once the turn is stored. */
-  ask<M extends Ms[number]>(
-    message: M,
-    body: Payload<M>,
-    options?: EntityRequestOptions,
-  ): Promise<Reply<M>>
-  /** Its current state. Undefined if it does not exist. */
-  state(options?: EntityRequestOptions): Promise<State | undefined>
-  /** That state, with its timers and its node. */
-  inspect(options?: EntityRequestOptions): Promise<Inspection>
-  /** Deletes it. Resolves with whether it existed. */
-  remove(options?: EntityRequestOptions): Promise<boolean>
-}
-
-/** The entities of one type. */
-export interface Entities<Ms extends readonly Message[] = readonly Message[], State = unknown> {
-  get(id: string): EntityHandle<Ms, State>
-}
+type Via = Pick<Context, 'spawn' | 'newId'> | Actors
+type Handle = EntityHandle<readonly Message[], unknown> & MachineHandle<Signature>
 
 export interface EntitiesOfOptions {
   /** Needed only if several services have an entity with this label. With its role, as in `eng/shop`. Default: this node's service, if it hosts the type. */
@@ -51,13 +48,23 @@ export interface EntitiesOfOptions {
  * The entities of one type. Their requests go through an actor of its own, so call this once, not for each request.
  * @param via the `cx` of an actor, for code that runs beside it, or a connection from `connectActors`
  */
-export function entitiesOf<Ms extends readonly Message[], State>(
-  via: Pick<Context, 'spawn' | 'newId'> | Actors,
-  type: EntityType<Ms, State>,
+export function entitiesOf<S extends Signature>(
+  via: Via,
+  type: MachineType<S>,
+  options?: EntitiesOfOptions,
+): MachineSet<S>
+export function entitiesOf<Ms extends readonly Message[], State, View = State>(
+  via: Via,
+  type: EntityType<Ms, State, View>,
+  options?: EntitiesOfOptions,
+): MessageSet<Ms, State, View>
+export function entitiesOf(
+  via: Via,
+  type: EntityType,
   options: EntitiesOfOptions = {},
-): Entities<Ms, State> {
+): EntitySet<Handle> {
   const { label } = type
-  const known = type as Partial<Declarations>
+  const known = type as Partial<Hosted>
   const { service = 'service' in via ? via.service : undefined } = options
   if (typeof label !== 'string') throw new TypeError('a type of entity comes from entity()')
   let caller: Caller | undefined
@@ -69,21 +76,32 @@ export function entitiesOf<Ms extends readonly Message[], State>(
     }
     args = { label, service, attach }
   })
-  const get = (id: string): EntityHandle<Ms, State> => {
-    const ask = (message: Message | string, body: unknown, options?: EntityRequestOptions) =>
-      caller?.ask({ entity: label, id }, message, body, options, known) ??
-      started.then((own) => own.ask({ entity: label, id }, message, body, options, known))
+  const withCaller: WithCaller = (run) => (caller ? run(caller) : started.then(run))
+  const watching = new Watching(withCaller)
+  const askerOf =
+    (id: string) => (message: Message | string, body: unknown, options?: EntityRequestOptions) =>
+      withCaller((own) => own.ask({ entity: label, id }, message, body, options, known))
+  const get = (id: string): Handle => {
+    const ask = askerOf(id)
     const inspect = (options?: EntityRequestOptions): Promise<Inspection> =>
       ask(INSPECT, null, options)
     return {
       ask,
       inspect,
+      create: (input, options) => ask(creationOf(type), input, options),
+      send: async (event, options) => ask(...requestOf(type, event), options),
       remove: (options) => ask(REMOVE, null, options),
+      watch: (options) => watching.watch({ entity: label, id }, options),
+      async waitFor(condition, options) {
+        const problem = conditionProblem(known, condition)
+        if (problem !== undefined) throw new TypeError(`waitFor of ${label}: ${problem}`)
+        return watching.waitFor({ entity: label, id }, condition, options)
+      },
       async state(options) {
         const { state, problem, is_set_aside } = await inspect(options)
         const code = is_set_aside ? 'ENTITY_SET_ASIDE' : 'ENTITY_UNREADABLE'
         if (problem !== undefined) throw new CallError(code, problem, '')
-        return state as State | undefined
+        return state
       },
     }
   }
@@ -91,7 +109,24 @@ export function entitiesOf<Ms extends readonly Message[], State>(
     child({ id: `entity-caller-${unique.slice(0, 13)}`, behaviour, args })
   if ('adopt' in via) via.adopt((cx) => spec(cx.newId()))
   else via.spawn(spec(via.newId()))
-  return { get }
+  const query = askerOf(ANY_ID)
+  return {
+    type,
+    get,
+    list: ({ timeoutMs, signal, ...page } = {}) => query(ListEntities, page, { timeoutMs, signal }),
+    counts: (options) => query(COUNT, null, options),
+  }
+}
+
+/** A misspelt state would wait for ever. */
+function conditionProblem(
+  { machine, logic }: Partial<Hosted>,
+  condition: unknown,
+): string | undefined {
+  if (typeof condition === 'function') return undefined
+  if (typeof condition !== 'string') return 'it takes the path of a state, or a function'
+  if (machine !== undefined) return pathProblem(machine, condition)
+  return logic && 'a table of handlers has no states, so pass a function'
 }
 
 interface Args {

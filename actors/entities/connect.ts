@@ -2,10 +2,16 @@
 
 import type { Message } from '../../protocol/message.ts'
 import { type ActorsConnectOptions, connectActors } from '../../src/framework/asking.ts'
-import { type Entities, entitiesOf } from './client.ts'
+import { entitiesOf } from './client.ts'
 import type { EntityType } from './definition.ts'
+import type { Entities, MachineSet, MessageSet } from './handles.ts'
+import type { MachineType, Signature } from './plain-types.ts'
 
-export interface EntitiesClient<Ms extends readonly Message[], State> extends Entities<Ms, State> {
+export interface EntitiesClient<Ms extends readonly Message[], State>
+  extends Entities<Ms, State>,
+    Closable {}
+
+export interface Closable {
   /** Leaves the cluster. Pending requests reject with CONNECTION_CLOSED. */
   close(): Promise<void>
 }
@@ -15,13 +21,21 @@ export interface EntitiesClient<Ms extends readonly Message[], State> extends En
  *
  * @example
  * const orders = await connectEntities(Order)
- * await orders.get('o-17').ask(Pay, { cents: 900 }, { key: requestId })
+ * await orders.get('o-17').send({ type: 'PAY', cents: 900 }, { key: requestId })
  * await orders.close()
  */
-export async function connectEntities<Ms extends readonly Message[], State>(
-  type: EntityType<Ms, State>,
+export function connectEntities<S extends Signature>(
+  type: MachineType<S>,
+  options?: ActorsConnectOptions,
+): Promise<MachineSet<S> & Closable>
+export function connectEntities<Ms extends readonly Message[], State, View = State>(
+  type: EntityType<Ms, State, View>,
+  options?: ActorsConnectOptions,
+): Promise<MessageSet<Ms, State, View> & Closable>
+export async function connectEntities(
+  type: EntityType,
   options: ActorsConnectOptions = {},
-): Promise<EntitiesClient<Ms, State>> {
+): Promise<Closable> {
   const actors = await connectActors(options)
   return { ...entitiesOf(actors, type), close: actors.close }
 }

@@ -1,7 +1,7 @@
 /** Types of entities, as their authors write them. Guide: docs/develop/entities.md. */
 import type { AnyStateMachine, SnapshotFrom } from 'xstate'
 import type { EntityAddress } from '../../protocol/entities.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import type { Message, Payload, Received, Reply } from '../../protocol/message.ts'
 import type { NoPromise } from '../../src/runtime/actor/behaviour.ts'
 import type { AskError, LogLevel, Pid, Random } from '../../src/runtime/index.ts'
 
@@ -73,7 +73,7 @@ export type EntityHandlers<State, Ms extends readonly Message[]> = {
 
 type EntityHandler<State, M extends Message> = (
   state: State,
-  body: Payload<M>,
+  body: Received<M>,
   cx: EntityContext<M['reply'] extends undefined ? unknown : Reply<M>>,
 ) => NoPromise
 
@@ -83,10 +83,10 @@ export type MessageMigrations = Readonly<
   Record<number, Readonly<Record<string, (body: any) => unknown>>>
 >
 
-interface CommonOptions<Ms extends readonly Message[]> {
+/** The options of every type. */
+export interface TypeOptions {
   /** Names the type in the state, so it must never change. Up to 48 letters, digits, `-` and `_`. */
   readonly label: string
-  readonly messages: Ms
   /** Default 1. A node refuses to load a state of a higher version. */
   readonly version?: number
   /** Returns a stored state of a lower version in the form of this one. Without it, the state is used as it is. */
@@ -100,11 +100,14 @@ interface CommonOptions<Ms extends readonly Message[]> {
   readonly keysMs?: number
 }
 
-export interface TableEntityOptions<State, Ms extends readonly Message[]>
-  extends CommonOptions<Ms> {
+export interface TableEntityOptions<State, Ms extends readonly Message[], View = State>
+  extends TypeOptions {
+  readonly messages: Ms
   readonly init: (id: string, cx: EntityContext) => State
   /** They change the state in place. */
   readonly handlers: EntityHandlers<State, Ms>
+  /** What watchers see. Default: the state. */
+  readonly view?: (state: State) => View
 }
 
 /** XState's types are classes, so a machine from a project's own copy is not an `AnyStateMachine`. */
@@ -113,7 +116,7 @@ export interface MachineLike {
   readonly getInitialSnapshot: (...args: never[]) => unknown
 }
 
-type SnapshotOf<Machine extends MachineLike> = Machine extends AnyStateMachine
+export type SnapshotOf<Machine extends MachineLike> = Machine extends AnyStateMachine
   ? SnapshotFrom<Machine>
   : ReturnType<Machine['getInitialSnapshot']>
 
@@ -128,14 +131,29 @@ export interface InvokeLimits {
   readonly runningMax?: number
 }
 
-export interface MachineEntityOptions<Machine extends MachineLike, Ms extends readonly Message[]>
-  extends CommonOptions<Ms> {
+/** The options of every machine. */
+export interface MachineOptions {
+  /** By a name from `setup({ actors })`, or by the `id` of an `invoke`. */
+  readonly invokes?: Readonly<Record<string, InvokeLimits>>
+  /** Whether entities can be listed and counted by state. Default: true, but false for a type with `messages`. */
+  readonly index?: boolean
+  /** An entity is removed this long after its machine has finished. Default: never. */
+  readonly keepFinishedMs?: number
+}
+
+export interface MachineEntityOptions<
+  Machine extends MachineLike,
+  Ms extends readonly Message[],
+  View = MachineState<Machine>,
+> extends TypeOptions,
+    MachineOptions {
+  readonly messages: Ms
   /** Its input is an `EntityInput`. A message is the event `{ type, body, from }`. */
   readonly machine: Machine
   /** The answer to a request that the turn has neither answered nor held. */
   readonly answer?: (snapshot: SnapshotOf<Machine>, message: Ms[number]['name']) => unknown
-  /** By a name from `setup({ actors })`, or by the `id` of an `invoke`. */
-  readonly invokes?: Readonly<Record<string, InvokeLimits>>
+  /** What watchers see. Default: `{ status, value, context, output }`. */
+  readonly view?: (snapshot: SnapshotOf<Machine>) => View
   /** For messages that the machine does not see. They get the `state` of its context, or else all of that. */
   readonly handlers?: Partial<
     EntityHandlers<
@@ -154,9 +172,14 @@ export interface MachineState<Machine extends MachineLike> {
 }
 
 /** The result of `entity`. */
-export interface EntityType<Ms extends readonly Message[] = readonly Message[], State = unknown> {
+export interface EntityType<
+  Ms extends readonly Message[] = readonly Message[],
+  State = unknown,
+  View = State,
+> {
   readonly label: string
   readonly messages: Ms
   /** Only for the compiler. */
   readonly '~state'?: State
+  readonly '~view'?: View
 }

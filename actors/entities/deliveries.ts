@@ -13,7 +13,13 @@ import { decodeData } from './data.ts'
 import { encodeGivenUp, givenUpName } from './given-up.ts'
 import type { Instance } from './instance.ts'
 import type { Hold, Mailbox } from './mailbox.ts'
-import { fitMessage, type MessageEvent, reasonOf, type StampedMessage } from './messages.ts'
+import {
+  fitMessage,
+  isRefusedByState,
+  type MessageEvent,
+  reasonOf,
+  type StampedMessage,
+} from './messages.ts'
 import { type Deferred, nameOf, type Timer } from './record.ts'
 import { fullnessOf, type Turn } from './turn.ts'
 
@@ -158,7 +164,7 @@ export class Deliveries {
 
   #isFinal({ code, isDeferred }: Failure, failures: number): boolean {
     const hasNoAttempts = failures >= this.#instance.type.messageAttemptsMax
-    return code === 'NOT_ACCEPTED' || (hasNoAttempts && !isDeferred)
+    return isRefusedByState(code) || (hasNoAttempts && !isDeferred)
   }
 
   #fail({ type, event }: Letter, failure: Failure, change: Change, last?: Timer): void {

@@ -1,7 +1,10 @@
 /** Declares a type of entity. */
+
+import type { TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
 import { EntityAddress } from '../../protocol/entities.ts'
 import { checker, type Message } from '../../protocol/message.ts'
+import { isStandard } from '../../protocol/standard-schema.ts'
 import { decodeData, encodeData } from './data.ts'
 import type {
   EntityType,
@@ -11,44 +14,81 @@ import type {
   TableEntityOptions,
 } from './definition.ts'
 import { Losses } from './losses.ts'
-import { type Handler, MachineLogic, machineProblem } from './machine.ts'
+import { type Dialect, type Handler, MachineLogic, machineProblem } from './machine.ts'
 import { migrationsProblem } from './messages.ts'
+import { EventMessages, type PlainOptions, plainDialect, plainProblem } from './plain.ts'
+import type {
+  EventSchemas,
+  MachineType,
+  PlainEntityOptions,
+  PlainState,
+  SignatureOf,
+} from './plain-types.ts'
 import { type Hosted, type Logic, requireNoPromise, type Turn } from './turn.ts'
+import { machineOf } from './xstate/outline.ts'
 
 const DAY_MS = 86_400_000
 const checkAddress = checker('address', EntityAddress)
 
-type Options = Partial<MachineEntityOptions<MachineLike, readonly Message[]>> &
-  Partial<TableEntityOptions<unknown, readonly Message[]>>
+type Options = Partial<MachineEntityOptions<MachineLike, readonly Message[], unknown>> &
+  Partial<TableEntityOptions<unknown, readonly Message[]>> &
+  PlainOptions
 
-const OPTIONS: ReadonlySet<string> = new Set<keyof Options>([
+/** The parts of a type that depend on how it is written. */
+type Kind = Pick<Hosted, 'declared' | 'logic' | 'machine' | 'isPlain' | 'unchecked'>
+type Names = ReadonlyArray<keyof Options>
+
+const COMMON_OPTIONS: Names = [
   'label',
-  'messages',
   'version',
   'migrate',
   'migrateMessages',
   'messageAttemptsMax',
   'keysMs',
+  'invokes',
+  'view',
+  'index',
+  'keepFinishedMs',
+]
+const PLAIN_OPTIONS: Names = [...COMMON_OPTIONS, 'input', 'events', 'answers', 'autoCreate']
+const MESSAGE_OPTIONS: Names = [
+  ...COMMON_OPTIONS,
+  'messages',
   'init',
   'handlers',
   'machine',
   'answer',
-  'invokes',
-])
+]
 
 /**
- * A type of entity: an XState machine or a handler table, of which there is one actor for each id.
+ * A type of entity: an XState machine, of which there is one actor for each id.
+ * @example const Order = entity(orderMachine, { label: 'order' })
  * @throws TypeError if the options are wrong
  */
-export function entity<Machine extends MachineLike, const Ms extends readonly Message[]>(
-  options: MachineEntityOptions<Machine, Ms>,
-): EntityType<Ms, MachineState<Machine>>
-export function entity<State, const Ms extends readonly Message[]>(
-  options: TableEntityOptions<State, Ms>,
-): EntityType<Ms, State>
-export function entity(given: object): EntityType {
-  const options = given as Options
-  const { label = '', messages = [], version = 1, keysMs = DAY_MS, migrate } = options
+export function entity<
+  Machine extends MachineLike,
+  Input extends TSchema | undefined = undefined,
+  Events extends EventSchemas | undefined = undefined,
+  View = PlainState<Machine>,
+  Answers = object,
+>(
+  machine: Machine,
+  options: PlainEntityOptions<Machine, Input, Events, View, Answers>,
+): MachineType<NoInfer<SignatureOf<Machine, Input, Events, View, Answers>>>
+/** A machine that takes declared messages. */
+export function entity<
+  Machine extends MachineLike,
+  const Ms extends readonly Message[],
+  View = MachineState<Machine>,
+>(options: MachineEntityOptions<Machine, Ms, View>): EntityType<Ms, MachineState<Machine>, View>
+/** A table of handlers. */
+export function entity<State, const Ms extends readonly Message[], View = State>(
+  options: TableEntityOptions<State, Ms, View>,
+): EntityType<Ms, State, View>
+export function entity(first: object, second: object = {}): EntityType {
+  const isPlain = 'getInitialSnapshot' in first
+  const options = (isPlain ? second : first) as Options
+  const { label = '', version = 1, keysMs = DAY_MS, migrate, view, keepFinishedMs } = options
   const { migrateMessages = {}, messageAttemptsMax = Number.POSITIVE_INFINITY } = options
   if (checkAddress({ entity: label, id: '-' }) !== undefined)
     throw new TypeError('the label of an entity must have 1 to 48 letters, digits, "-" or "_"')
@@ -56,43 +96,88 @@ export function entity(given: object): EntityType {
   if (!Number.isSafeInteger(version) || version < 1) throw refuse('version must be 1, 2, 3, ...')
   if (!(keysMs > 0 && keysMs < 1e15)) throw refuse('keysMs must be a positive number')
   if (!(messageAttemptsMax >= 1)) throw refuse('messageAttemptsMax must be at least 1')
-  if (messages.length === 0 || messages.some((each) => typeof each?.check !== 'function'))
-    throw refuse('messages must be a list of declarations from message()')
-  const declared = new Map(messages.map((message) => [message.name, message]))
-  const problem = migrationsProblem({ version, declared, migrateMessages })
+  if (keepFinishedMs !== undefined && !isDuration(keepFinishedMs))
+    throw refuse('keepFinishedMs must be a finite number of milliseconds, 0 or more')
+  if (view !== undefined && (typeof view !== 'function' || isStandard(view)))
+    throw refuse('view must be a function of the state')
+  const known: readonly string[] = isPlain ? PLAIN_OPTIONS : MESSAGE_OPTIONS
+  const unknownOptions = Object.keys(options).filter((name) => !known.includes(name))
+  if (isPlain && unknownOptions.length > 0)
+    throw refuse(`there is no option ${unknownOptions[0]}, only: ${known.join(', ')}`)
+  const kind = isPlain ? plainKind(first as AnyStateMachine, options) : messageKind(options)
+  if (typeof kind === 'string') throw refuse(kind)
+  if (kind.machine === undefined && (options.index || keepFinishedMs !== undefined))
+    throw refuse('index and keepFinishedMs need a machine')
+  const problem = migrationsProblem({ version, declared: kind.declared, migrateMessages })
   if (problem !== undefined) throw refuse(problem)
-  const handlers = new Map(Object.entries(options.handlers ?? {}) as Array<[string, Handler]>)
-  const stray = [...handlers.keys()].find((name) => !declared.has(name))
-  if (stray !== undefined) throw refuse(`the handler ${stray} is not in its messages`)
-  let logic: Logic
-  if (typeof options.machine?.getInitialSnapshot === 'function') {
-    const machine = options.machine as AnyStateMachine
-    const unfit = machineProblem(machine, options.invokes)
-    if (unfit !== undefined) throw refuse(unfit)
-    logic = new MachineLogic(machine, handlers, options.answer, options.invokes)
-  } else if (options.machine === undefined && typeof options.init === 'function') {
-    const unhandled = messages.find(({ name }) => !handlers.has(name))
-    if (unhandled !== undefined) throw refuse(`${unhandled.name} has no handler`)
-    logic = tableLogic(options.init, handlers)
-  } else throw refuse('it needs a machine of XState 5, or init and handlers')
   const type: EntityType & Hosted = {
+    ...kind,
     label,
-    messages,
+    messages: options.messages ?? [...kind.declared.values()],
     version,
     keysMs,
-    declared,
     migrate,
     migrateMessages,
     messageAttemptsMax,
-    logic,
-    unknownOptions: Object.keys(given).filter((name) => !OPTIONS.has(name)),
+    view,
+    isIndexed: options.index ?? isPlain,
+    keepFinishedMs,
+    unknownOptions,
   }
   return type
+}
+
+function isDuration(ms: unknown): boolean {
+  return typeof ms === 'number' && ms >= 0 && ms < 1e15
+}
+
+/** A text says what is wrong with the options. */
+function plainKind(given: AnyStateMachine, options: Options): Kind | string {
+  const machine = machineOf(given)!
+  const problem = machineProblem(given, options.invokes) ?? plainProblem(machine, options)
+  if (problem !== undefined) return problem
+  const declared = new EventMessages(machine, options)
+  const logic = new MachineLogic(given, new Map(), plainDialect(declared, options), options)
+  return { declared, logic, machine, isPlain: true, unchecked: declared.unchecked }
+}
+
+function messageKind(options: Options): Kind | string {
+  const { messages = [] } = options
+  if (options.messages === undefined && options.machine !== undefined)
+    return 'without messages, the machine comes first: entity(machine, { label })'
+  if (messages.length === 0 || messages.some((each) => typeof each?.check !== 'function'))
+    return 'messages must be a list of declarations from message()'
+  const declared = new Map(messages.map((message) => [message.name, message]))
+  const handlers = new Map(Object.entries(options.handlers ?? {}) as Array<[string, Handler]>)
+  const stray = [...handlers.keys()].find((name) => !declared.has(name))
+  if (stray !== undefined) return `the handler ${stray} is not in its messages`
+  const common = { declared, isPlain: false, unchecked: new Set<string>() }
+  if (typeof options.machine?.getInitialSnapshot === 'function') {
+    const given = options.machine as AnyStateMachine
+    const unfit = machineProblem(given, options.invokes)
+    if (unfit !== undefined) return unfit
+    const logic = new MachineLogic(given, handlers, messageDialect(options), options)
+    return { ...common, logic, machine: machineOf(given) }
+  }
+  if (options.machine !== undefined || typeof options.init !== 'function')
+    return 'it needs a machine of XState 5, or init and handlers'
+  const unhandled = messages.find(({ name }) => !handlers.has(name))
+  if (unhandled !== undefined) return `${unhandled.name} has no handler`
+  return { ...common, logic: tableLogic(options.init, handlers, options.view), machine: undefined }
+}
+
+function messageDialect({ answer }: Options): Dialect {
+  return {
+    input: ({ cx }) => ({ id: cx.id, cx }),
+    event: (message) => message,
+    answer: answer && ((snapshot, { type }) => answer(snapshot, type)),
+  }
 }
 
 function tableLogic(
   init: NonNullable<Options['init']>,
   handlers: ReadonlyMap<string, Handler>,
+  view = (state: unknown) => state,
 ): Logic {
   const losses = new Losses()
   const store = (turn: Turn, state: unknown) => {
@@ -113,6 +198,7 @@ function tableLogic(
       store(turn, state)
       return 'accepted'
     },
+    view: (turn) => requireNoPromise(view(decodeData(turn.snapshot!))),
     adopt(turn) {
       decodeData(turn.snapshot!)
     },

@@ -36,7 +36,7 @@ export function revealsCreation(
   const twin = new Turn(turn.self, emptyRecord(0), { ...around, cx: cx as Context })
   twin.request = turn.request
   try {
-    logic.create(twin)
+    logic.create(twin, message)
     // Two draws from a small range may be equal.
     if (hasDrawn) return true
     if (isSame(twin.snapshot, turn.snapshot)) return false

@@ -28,6 +28,7 @@ import { Crashes } from './crashes.ts'
 import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
 import { Placement } from './placement.ts'
+import { isQuery, Query } from './queries.ts'
 import { idProblem, nameOf } from './record.ts'
 import { RecordSweep } from './record-sweep.ts'
 import type { Request } from './requests.ts'
@@ -85,6 +86,8 @@ class EntityHost implements Swept {
   /** Monotonic. */
   listensUntilMs = Number.POSITIVE_INFINITY
   isStopping = false
+  /** The number of polls of watchers that wait at its entities. */
+  polls = 0
   /** The size of the activations after the last search for idle ones. */
   searchedBytes = 0
 
@@ -214,6 +217,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       const { to } = attempt
       const reason = idProblem(to.id) ?? objectionOf(host, to)
       if (reason !== undefined) return cx.refuse(turnedAway(nameOf(to), reason))
+      if (isQuery(attempt)) return new Query(host, host.types.get(to.entity)!).serve(attempt)
       const request: Request = {
         attempt,
         held: cx.hold(),

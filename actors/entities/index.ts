@@ -10,9 +10,9 @@ import { GIVEN_UP_MAX } from './given-up.ts'
 import { hostBehaviour } from './host.ts'
 import type { Hosted } from './turn.ts'
 
-export type { EntityAddress } from '../../protocol/entities.ts'
-export { type Entities, type EntitiesOfOptions, type EntityHandle, entitiesOf } from './client.ts'
-export { connectEntities, type EntitiesClient } from './connect.ts'
+export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
+export { type EntitiesOfOptions, entitiesOf } from './client.ts'
+export { type Closable, connectEntities, type EntitiesClient } from './connect.ts'
 export type {
   EntityContext,
   EntityHandlers,
@@ -26,7 +26,23 @@ export type {
   TableEntityOptions,
 } from './definition.ts'
 export { entity } from './entity.ts'
+export type {
+  ClientOf,
+  Entities,
+  EntityHandle,
+  EntitySet,
+  EntityUpdate,
+  ListOptions,
+  MachineHandle,
+  MachineSet,
+  MessageSet,
+  WaitOptions,
+  Watchable,
+  WatchOptions,
+} from './handles.ts'
 export type { Inspection } from './inspection.ts'
+export { cxOf, entityRef } from './plain.ts'
+export type { AnyEvent, EntityRef, MachineType, PlainState, SignatureOf } from './plain-types.ts'
 
 export interface EntitiesOptions extends ReplicatedStateOptions {
   /** An entity leaves memory after this long without a message. Default 120,000. */

@@ -4,6 +4,7 @@ import { decodeData } from './data.ts'
 import { type Deliveries, isMessage } from './deliveries.ts'
 import type { Instance } from './instance.ts'
 import { messageIdOf } from './record.ts'
+import { positionOf } from './state-index.ts'
 
 /** Fewer failures than these may well pass by themselves. */
 const FAILURES_MIN = 3
@@ -16,6 +17,8 @@ export interface Inspection {
   readonly version: number
   /** Absent if the entity does not exist. */
   readonly state?: unknown
+  /** The paths of the active states of its machine. */
+  readonly active?: readonly string[]
   /** Why it cannot be loaded, or is set aside. */
   readonly problem?: string
   readonly is_set_aside?: boolean
@@ -50,6 +53,9 @@ export function inspect(instance: Instance, { misfits }: Deliveries, node: strin
     node,
     version: record.version,
     ...(state !== undefined && { state }),
+    ...(type.machine &&
+      record.snapshot &&
+      !problem && { active: positionOf(instance, record).active }),
     ...(problem && { problem: problem.message }),
     ...(problem?.code === 'ENTITY_SET_ASIDE' && { is_set_aside: true }),
     timers: record.timers.flatMap(({ id, at_ms, event, failures, error: thrown }) => {

@@ -2,7 +2,7 @@
  * An entity in memory: its record, and the turns that change it. Nothing here waits or touches the world. Each
  * turn adds to a `Change`, whose effects happen once it is committed.
  */
-import { DISCARD, type EntityAddress, REMOVE, RETRY } from '../../protocol/entities.ts'
+import { CREATE, DISCARD, type EntityAddress, REMOVE, RETRY } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import { defined } from '../../src/base/defined.ts'
 import type { AskError } from '../../src/runtime/index.ts'
@@ -13,7 +13,7 @@ import type { HeldRequest } from './definition.ts'
 import { revealsCreation } from './first-turn.ts'
 import type { Invocations } from './invocations.ts'
 import type { MachineLogic } from './machine.ts'
-import { fitMessage, type MessageEvent, Refusal, reasonOf } from './messages.ts'
+import { fitMessage, isRefusedByState, type MessageEvent, Refusal, reasonOf } from './messages.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from './receipts.ts'
 import {
   type EntityRecord,
@@ -183,7 +183,7 @@ export class Instance {
       return { answer, hasEffect: hasEffect || isKept }
     } catch (error) {
       const refused = this.#failureOf(error, type)
-      const isMisfit = error instanceof Refusal && error.code !== 'NOT_ACCEPTED'
+      const isMisfit = error instanceof Refusal && !isRefusedByState(error.code)
       if (!isMisfit || (version ?? 0) <= this.type.version)
         return { answer: refusal(refused), hasEffect: false }
       const details = { needs_version: this.type.version + 1 }
@@ -232,9 +232,23 @@ export class Instance {
 
   /** Its machine, only for reading. @param record as it was committed */
   restore(record: EntityRecord): Tree {
+    return this.#machine.restore(this.#reading(record))
+  }
+
+  /** What watchers see of a committed record. Undefined only if the entity does not exist. */
+  view(record: EntityRecord): unknown {
+    return record.snapshot && (this.type.logic.view(this.#reading(record)) ?? null)
+  }
+
+  #reading(record: EntityRecord): Turn {
     const turn = new Turn(this.#address, record, this.#around)
     turn.isOver = true
-    return this.#machine.restore(turn)
+    return turn
+  }
+
+  /** Removes a finished entity whose time is up. */
+  expire(change: Change): void {
+    this.attempt('its removal', change, (turn) => operate(turn, REMOVE, null))
   }
 
   /** Only a machine has invocations, and timers with a source. */
@@ -249,14 +263,19 @@ export class Instance {
     const { type } = message
     turn.from = message.from
     const isNew = turn.snapshot === undefined
-    if (isNew) logic.create(turn)
+    if (isNew) logic.create(turn, message)
+    if (type === CREATE) {
+      if (isNew) return 'accepted'
+      throw new Refusal('ENTITY_EXISTS', `${name} already exists`)
+    }
     const initial = turn.snapshot
     const admission = logic.take(turn, message)
     if (admission === 'refused')
       throw new Refusal('NOT_ACCEPTED', `${name} does not accept ${type} in its current state`)
     if (!isNew || admission === 'deferred') return admission
     const isIdle = turn.timers.length + turn.toInvocations.length + turn.mail.length === 0
-    const isQuestion = isIdle && isSame(initial, turn.snapshot)
+    const isQuestion =
+      isIdle && !(this.type.isPlain && turn.emitted.length > 0) && isSame(initial, turn.snapshot)
     if (isQuestion && !revealsCreation(turn, message, logic, this.#around))
       turn.snapshot = undefined
     return admission
@@ -283,8 +302,10 @@ export class Instance {
       throw new LimitError('the answers to its held requests are too large')
     const { snapshot, timers, running, deferred, answers, mail } = turn
     const isChanged = !isSame(snapshot, record.snapshot)
+    const emits = turn.emitted.length > 0 && (snapshot !== undefined || isChanged)
     const isWrite =
       isChanged ||
+      emits ||
       answers.length + mail.length > 0 ||
       !haveSameItems(timers, record.timers) ||
       !haveSameItems(deferred, record.deferred)
@@ -297,6 +318,8 @@ export class Instance {
     record.running = running as string[]
     if (record.failing) keepFailing(record)
     record.deferred = deferred
+    if (turn.isRemoved) delete record.finished_ms
+    if (emits) change.emit(turn.emitted, turn.emittedBytes)
     for (const [request, answer] of answers) this.receipts.settle(request, answer)
     for (const [to, event] of mail)
       change.store(mailName(to, this.nextStamp(), turn.cx.newId().slice(-12)), event)

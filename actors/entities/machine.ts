@@ -3,6 +3,7 @@
  * an entity that has just moved behaves like one that has not.
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate'
+import { CREATE } from '../../protocol/entities.ts'
 import { defined } from '../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../src/runtime/actor/accepted.ts'
 import { decodeData, encodeData } from './data.ts'
@@ -29,19 +30,30 @@ import type { StoredTree } from './xstate/stored.ts'
 import { type Definition, Tree } from './xstate/tree.ts'
 
 export type Handler = (state: unknown, body: unknown, cx: EntityContext) => unknown
-type Answer = (snapshot: never, message: string) => unknown
+type View = (snapshot: never) => unknown
 type Invokes = Readonly<Record<string, InvokeLimits>>
+
+/** How a machine sees its messages, and how it answers them. */
+export interface Dialect {
+  /** @param first the message that finds no entity. @throws Refusal if it must not create one */
+  input(turn: Turn, first: MessageEvent): unknown
+  event(message: MessageEvent): Event
+  readonly answer:
+    | ((snapshot: AnyMachineSnapshot, event: Event, view: () => unknown) => unknown)
+    | undefined
+}
 
 export class MachineLogic implements Logic {
   readonly #definition: Definition
   readonly #handlers: ReadonlyMap<string, Handler>
-  readonly #answer: Answer | undefined
+  readonly #dialect: Dialect
+  readonly #view: View | undefined
 
   constructor(
     machine: AnyStateMachine,
     handlers: ReadonlyMap<string, Handler>,
-    answer?: Answer,
-    invokes: Invokes = {},
+    dialect: Dialect,
+    { invokes = {}, view }: { readonly invokes?: Invokes; readonly view?: View },
   ) {
     this.#definition = {
       machine,
@@ -50,13 +62,15 @@ export class MachineLogic implements Logic {
       losses: new Losses(),
     }
     this.#handlers = handlers
-    this.#answer = answer
+    this.#dialect = dialect
+    this.#view = view
   }
 
-  create(turn: Turn): void {
+  create(turn: Turn, first: MessageEvent): void {
     const tree = new Tree(this.#definition, turn)
-    tree.start()
+    tree.start(this.#dialect.input(turn, first))
     saveTree(tree)
+    if (first.type === CREATE) this.#reply(tree, first)
   }
 
   restore(turn: Turn): Tree {
@@ -67,21 +81,35 @@ export class MachineLogic implements Logic {
     const tree = this.restore(turn)
     const { snapshot } = tree
     const handler = this.#handlers.get(message.type)
-    const admission = admit(snapshot, message, handler ? undefined : () => tree.offer(message))
+    const event = this.#dialect.event(message)
+    const admission = admit(snapshot, message, handler ? undefined : () => tree.offer(event))
     if (admission !== 'accepted') return admission
     if (handler !== undefined) {
       const state = 'state' in Object(snapshot.context) ? snapshot.context.state : snapshot.context
       tree.handle(() => requireNoPromise(handler(state, message.body, turn.cx)))
     }
     saveTree(tree)
-    if (turn.request !== undefined && turn.answer === undefined && this.#answer !== undefined)
-      turn.cx.reply(requireNoPromise(this.#answer(tree.snapshot as never, message.type)))
+    this.#reply(tree, event)
     return admission
+  }
+
+  #reply(tree: Tree, event: Event): void {
+    const { turn, snapshot } = tree
+    const { answer } = this.#dialect
+    if (turn.request === undefined || turn.answer !== undefined || answer === undefined) return
+    turn.cx.reply(requireNoPromise(answer(snapshot, event, () => this.view(turn, tree))))
+  }
+
+  view(turn: Turn, tree?: Tree): unknown {
+    if (this.#view === undefined) return this.shown(decodeData(turn.snapshot!))
+    const { snapshot } = tree ?? this.restore(turn)
+    return requireNoPromise(this.#view(snapshot as never))
   }
 
   defers(turn: Turn, message: MessageEvent): boolean {
     const { snapshot } = this.restore(turn)
-    const takes = this.#handlers.has(message.type) ? undefined : () => snapshot.can(message)
+    const event = this.#dialect.event(message)
+    const takes = this.#handlers.has(message.type) ? undefined : () => snapshot.can(event)
     return (
       admissionOf(snapshot, message.type) === 'deferred' &&
       admit(snapshot, message, takes) === 'deferred'

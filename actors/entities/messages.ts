@@ -1,6 +1,8 @@
 /** Fits a message to the version of its receiver. Any version of the type may have written it, earlier or later. */
 import { format } from 'node:util'
 import type { EntityAddress } from '../../protocol/entities.ts'
+import type { Message, ParsingMessage } from '../../protocol/message.ts'
+import { encodeBody, encodeData } from './data.ts'
 import type { MessageMigrations } from './definition.ts'
 
 export interface MessageEvent {
@@ -21,17 +23,46 @@ export type StampedMessage = MessageEvent & Stamp
 
 export interface Declarations {
   readonly version: number
-  readonly declared: ReadonlyMap<string, { check(body: unknown): string | undefined }>
+  readonly declared: ReadonlyMap<string, Message>
+  /** It comes from `entity(machine, options)`. */
+  readonly isPlain?: boolean
   readonly migrateMessages: MessageMigrations
 }
 
 /** Thrown for a message that no turn has seen. */
 export class Refusal extends Error {
-  readonly code: 'NOT_UNDERSTOOD' | 'INVALID_MESSAGE' | 'NOT_ACCEPTED'
+  readonly code:
+    | 'NOT_UNDERSTOOD'
+    | 'INVALID_MESSAGE'
+    | 'NOT_ACCEPTED'
+    | 'NOT_FOUND'
+    | 'ENTITY_EXISTS'
   constructor(code: Refusal['code'], message: string) {
     super(message)
     this.code = code
   }
+}
+
+/** Whether a refusal is due to the state of the entity, and not to the version of its code. */
+export function isRefusedByState(code: string): boolean {
+  return code === 'NOT_ACCEPTED' || code === 'NOT_FOUND' || code === 'ENTITY_EXISTS'
+}
+
+/** An event keeps its undefined fields, as in XState. The receivers of declared messages rely on losing them. */
+export function encodeFor(receiver: Partial<Declarations> | undefined, body: unknown): Uint8Array {
+  return receiver?.isPlain ? encodeData(body) : encodeBody(body)
+}
+
+/** Returns the body as its receiver gets it. @throws Refusal if it is not as declared */
+export function bodyFor(declaration: Message | ParsingMessage, body: unknown): unknown {
+  if ('parse' in declaration) {
+    const parsed = declaration.parse(body)
+    if (parsed.ok) return parsed.value
+    throw new Refusal('INVALID_MESSAGE', parsed.error)
+  }
+  const problem = declaration.check(body)
+  if (problem !== undefined) throw new Refusal('INVALID_MESSAGE', problem)
+  return body
 }
 
 export function stampOf(receiver: Partial<Declarations> | undefined, type: string): Stamp {
@@ -68,8 +99,7 @@ export function fitMessage(
       version === undefined ? declaration.check(body) !== undefined : version < step.version
     if (isOlder) body = migrated(body, type, step)
   }
-  const problem = declaration.check(body)
-  if (problem !== undefined) throw new Refusal('INVALID_MESSAGE', problem)
+  body = bodyFor(declaration, body)
   return from === undefined ? { type, body } : { type, body, from }
 }
 

@@ -1,7 +1,7 @@
 /** What `meseta entity` loads of this component. */
 import { FetchVariables, NAMES_MAX } from '../../protocol/state.ts'
 import type { RemoteState } from '../../src/cluster/states.ts'
-import { DUE_PREFIX, decodeRecord, ENTITY_PREFIX, nameOf, receiverOfDue } from './record.ts'
+import { DUE_PREFIX, ENTITY_PREFIX, isRemoved, nameOf, receiverOfDue } from './record.ts'
 
 export { entitiesOf } from './client.ts'
 export { repairsOf } from './repairs.ts'
@@ -11,12 +11,13 @@ export async function listEntities(
   state: RemoteState,
   prefix: string,
   limit: number,
+  afterName = '',
 ): Promise<string[]> {
   // The record of a removed entity stays until its receipts expire, so only those with a due time must be read.
   // In this order they lie close together in the log.
   const due = (await state.names(DUE_PREFIX)).map((name) => nameOf(receiverOfDue(name)))
   const found: string[] = []
-  for (let after = ''; ; ) {
+  for (let after = ENTITY_PREFIX + afterName; ; ) {
     const wanted = limit - found.length
     const variables = await state.names(ENTITY_PREFIX + prefix, { after, limit: wanted })
     const names = new Set(variables.map((name) => name.slice(ENTITY_PREFIX.length)))
@@ -30,14 +31,5 @@ export async function listEntities(
     for (const name of names) found.push(name)
     if (variables.length < wanted || found.length >= limit) return found
     after = variables.at(-1)!
-  }
-}
-
-function isRemoved(record: Uint8Array | undefined): boolean {
-  try {
-    return record === undefined || decodeRecord(record).snapshot === undefined
-  } catch {
-    // It exists, and `inspect` tells what is wrong with it.
-    return false
   }
 }

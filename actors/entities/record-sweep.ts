@@ -1,12 +1,13 @@
 /**
  * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
- * unreadable shows in `meseta status`, even if nobody asks them.
+ * unreadable shows in `meseta status`, even if nobody asks them. It also brings the index of states up to date.
  */
 import type { EntityAddress } from '../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../protocol/state.ts'
 import { troublesOf } from './inspection.ts'
 import { openEntity } from './opening.ts'
 import { addressOf, decodeRecord, ENTITY_PREFIX, emptyRecord } from './record.ts'
+import { isIndexOutdated } from './state-index.ts'
 import { type Loaded, stateOptions } from './storage.ts'
 import { Sweep, type Swept } from './sweeps.ts'
 
@@ -67,9 +68,11 @@ export class RecordSweep {
 function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
   if (!host.owns(address)) return
   const active = host.find(address)
-  // A busy copy reports by itself, after its commit.
-  if (active?.isBusy) return
   const { instance, deliveries } = openEntity(address, loaded, host, () => {})
+  const isBusy = active?.isBusy
+  if (isIndexOutdated(instance)) host.activate(address).reindex()
+  // A busy copy reports by itself, after its commit.
+  if (isBusy) return
   host.troubles.note(instance.name, troublesOf(instance, deliveries))
   if (active?.version !== loaded.version) active?.wake()
 }

@@ -6,6 +6,7 @@
  *     @keys/LABEL/LENGTH:ID/NUMBER  a page of the keys that no longer fit into the record
  *     @due/TIME/LABEL/ID            empty; a node must wake the entity at that time
  *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until this one has taken it
+ *     @state/LABEL/PATH/TIME/ID     empty; its machine has been in that state since that time
  */
 import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
@@ -86,8 +87,20 @@ const EntityRecord = Type.Object({
   deferred: Type.Array(Type.Object({ type: Type.String(), event: Bytes })),
   /** The time in the name of its `@due` variable. */
   due_ms: Type.Optional(Type.Number()),
-  /** Of the last message that it has sent. */
+  /** Of its last change, or of the last message that it has sent. */
   stamp: Type.Number(),
+  /** The paths and times in the names of its `@state` variables. */
+  entered: Type.Optional(Type.Array(Type.Tuple([Type.String(), Type.Number()]))),
+  /** When its machine finished, if its type has `keepFinishedMs`. */
+  finished_ms: Type.Optional(Type.Number()),
+  emitted: Type.Optional(
+    Type.Object({
+      /** The stamps of recent commits, each with the events that it has emitted. */
+      batches: Type.Array(Type.Tuple([Type.Number(), Type.Array(Bytes)])),
+      /** The stamp of the last batch that is gone. */
+      dropped: Type.Number(),
+    }),
+  ),
   callers: Type.Array(Caller),
   /** The latest `sent_ms` of the callers that it has forgotten, and of those among them that have repeated a request. */
   forgotten_ms: Type.Tuple([Type.Number(), Type.Number()]),
@@ -128,6 +141,16 @@ function decoderOf<Schema extends TSchema>(name: string, schema: Schema) {
     const problem = check(value)
     if (problem !== undefined) throw new Error(problem)
     return value as Static<Schema>
+  }
+}
+
+/** The record of a removed entity stays until its receipts expire. */
+export function isRemoved(record: Uint8Array | undefined): boolean {
+  try {
+    return record === undefined || decodeRecord(record).snapshot === undefined
+  } catch {
+    // It exists, and `inspect` tells what is wrong with it.
+    return false
   }
 }
 

@@ -118,17 +118,18 @@ export class Requests {
   }
 
   #answer(request: Request, answer: Uint8Array): void {
-    if (this.#end(request)) this.#home.cx.answer(request.held, answer)
+    if (this.release(request)) this.#home.cx.answer(request.held, answer)
   }
 
   refuse(request: Request, error: AskError): void {
     if (this.#parked.includes(request))
       this.#parked = this.#parked.filter((each) => each !== request)
     if (error.code !== 'ENTITY_UNAVAILABLE') this.#answer(request, encodeData({ ok: false, error }))
-    else if (this.#end(request)) this.#home.cx.deny(request.held, error)
+    else if (this.release(request)) this.#home.cx.deny(request.held, error)
   }
 
-  #end(request: Request): boolean {
+  /** Stops tracking a request. Returns false if it was answered already. */
+  release(request: Request): boolean {
     if (!this.#unanswered.delete(request)) return false
     this.#home.bytes.requests -= sizeOf(request)
     this.#home.answers.release(request.from, request.answerBytes ?? 0)

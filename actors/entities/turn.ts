@@ -2,6 +2,7 @@
  * One turn of an entity. It begins with the stored bytes and only collects what should happen, so a turn that
  * throws is simply dropped.
  */
+import type { AnyStateMachine } from 'xstate'
 import type { EntityAddress } from '../../protocol/entities.ts'
 import { type Check, checker, type Message } from '../../protocol/message.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
@@ -18,7 +19,13 @@ import {
 } from '../../src/runtime/index.ts'
 import { encodeBody, encodeData, STANDS_FOR } from './data.ts'
 import type { EntityContext, HeldRequest } from './definition.ts'
-import { type Declarations, type MessageEvent, type StampedMessage, stampOf } from './messages.ts'
+import {
+  type Declarations,
+  encodeFor,
+  type MessageEvent,
+  type StampedMessage,
+  stampOf,
+} from './messages.ts'
 import { type Identity, sum } from './receipts.ts'
 import { type EntityRecord, idProblem, nameOf, type Timer } from './record.ts'
 import type { Command, Sent } from './xstate/exchange.ts'
@@ -42,11 +49,14 @@ export interface InvocationEvent extends Sent {
 
 /** A machine or a handler table. Each function reads the state from the turn, and leaves the new one there. */
 export interface Logic {
-  create(turn: Turn): void
+  /** @param first the message that finds no entity */
+  create(turn: Turn, first: MessageEvent): void
   take(turn: Turn, message: MessageEvent): Admission
   defers?(turn: Turn, message: MessageEvent): boolean
   /** The part of a state that callers see. Default: all. */
   shown?(state: unknown): unknown
+  /** What watchers see. */
+  view(turn: Turn): unknown
   /** Checks that a stored state fits this version, and sets the timers that it now needs. */
   adopt(turn: Turn, isOlder: boolean): void
 }
@@ -59,6 +69,14 @@ export interface Hosted extends Declarations {
   readonly declared: ReadonlyMap<string, Message>
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
   readonly logic: Logic
+  /** Undefined for a table of handlers. */
+  readonly machine: AnyStateMachine | undefined
+  /** The names of the messages without a schema. */
+  readonly unchecked: ReadonlySet<string>
+  /** Without it, watchers see the whole state. */
+  readonly view: ((state: never) => unknown) | undefined
+  readonly isIndexed: boolean
+  readonly keepFinishedMs: number | undefined
   /** The host warns of them, because `entity` has no log. */
   readonly unknownOptions?: readonly string[]
 }
@@ -91,6 +109,8 @@ export class Turn {
   readonly sent: Array<readonly [to: Pid, message: Message, body: Uint8Array]> = []
   readonly toInvocations: Command[] = []
   readonly raised: Array<{ readonly type: string }> = []
+  readonly emitted: Uint8Array[] = []
+  emittedBytes = 0
   isRemoved = false
   isOver = false
 
@@ -102,6 +122,14 @@ export class Turn {
     this.timers = record.timers
     this.running = record.running
     this.deferred = record.deferred
+  }
+
+  /** @throws LimitError or UnstorableError */
+  emit(event: object): void {
+    const bytes = encodeData(event)
+    requireSize('what one turn emits', this.emittedBytes + bytes.length, BODY_BYTES_MAX)
+    this.emitted.push(bytes)
+    this.emittedBytes += bytes.length
   }
 
   /**
@@ -319,7 +347,12 @@ class TurnContext implements EntityContext {
       throw new TypeError(`${message?.name} is not in the messages of ${to.entity}`)
     requireValid(idProblem(to.id) ?? message.check(body))
     const stamp = stampOf(type, message.name)
-    const event = encodeBody({ type: message.name, body, from, ...stamp } satisfies StampedMessage)
+    const event = encodeFor(type, {
+      type: message.name,
+      body,
+      from,
+      ...stamp,
+    } satisfies StampedMessage)
     requireSize('a message', sizeOfEvent(event), BODY_BYTES_MAX)
     return event
   }

@@ -1,17 +1,22 @@
-/** Completes a commit with the record of its entity, and with the variable that says when to wake it. */
+/** Completes a commit with the record of its entity, and with the variables that list it and say when to wake it. */
 import { wantedRuns } from './attempts.ts'
 import type { Change } from './change.ts'
+import { storeEmitted } from './history.ts'
 import type { Instance } from './instance.ts'
 import { dueName, encodeStored } from './record.ts'
+import { expiryMsOf, updateIndex } from './state-index.ts'
 
-export function writeRecord(
-  { name, record, receipts, nowMs }: Instance,
-  variable: string,
-  change: Change,
-): void {
+export function writeRecord(instance: Instance, variable: string, change: Change): void {
+  const { name, record, receipts, nowMs } = instance
+  if (change.isWrite) {
+    instance.nextStamp()
+    storeEmitted(record, change.emitted)
+    updateIndex(instance, change)
+  }
   receipts.expire(nowMs, change)
   // An entity with invocations is always due, so that a node resumes them after any failure.
   const times = [
+    expiryMsOf(instance),
     ...wantedRuns(record).map(() => 0),
     ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
   ]

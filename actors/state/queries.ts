@@ -49,9 +49,10 @@ export const queries: Handlers<StateActor, Queries> = {
     })
   },
 
-  LIST_VARIABLES(state, { limit = Number.POSITIVE_INFINITY, ...range }, cx) {
+  LIST_VARIABLES(state, { limit = Number.POSITIVE_INFINITY, counts, ...range }, cx) {
     const request = new Request(state, cx)
     request.whenSettled([], () => {
+      if (counts) return request.answer({ names: [], count: countOf(state.catalog, range.prefix) })
       const names = pageOf(namesIn(state.catalog, range), () => 0, limit + 1)
       request.answer(
         names.length > limit ? { names: names.slice(0, limit), more: true } : { names },
@@ -86,6 +87,11 @@ export const queries: Handlers<StateActor, Queries> = {
       cx.after(`snapshot ${id}`, offset + page.length < all.length ? SNAPSHOT_MS : 0, end)
     })
   },
+}
+
+function countOf({ names }: Catalog, prefix = ''): number {
+  const hidesLeases = LEASE_PREFIX.startsWith(prefix) && prefix !== LEASE_PREFIX
+  return names.count(prefix) - (hidesLeases ? names.count(LEASE_PREFIX) : 0)
 }
 
 function* namesIn(

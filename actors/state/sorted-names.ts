@@ -33,6 +33,21 @@ export class SortedNames {
     }
   }
 
+  /** The number of names that begin with `prefix`. */
+  count(prefix: string): number {
+    const isBefore = (name: string) => name < prefix
+    return (
+      this.#countWhile((name) => isBefore(name) || name.startsWith(prefix)) -
+      this.#countWhile(isBefore)
+    )
+  }
+
+  #countWhile(test: (name: string) => boolean): number {
+    const whole = countWhile(this.#runs, (run) => test(run.at(-1)!))
+    const rest = countWhile(this.#runs[whole] ?? [], test)
+    return this.#runs.slice(0, whole).reduce((total, { length }) => total + length, rest)
+  }
+
   #runOf(name: string): number {
     return countWhile(this.#runs, (run) => run.at(-1)! < name)
   }

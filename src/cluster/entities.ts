@@ -1,6 +1,11 @@
 /** Finds the services that host entities, and sends requests to those without their declarations. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { DescribeHost, type EntityAddress, type Stuck } from '../../protocol/entities.ts'
+import {
+  DescribeHost,
+  type EntityAddress,
+  type EntityPage,
+  type Stuck,
+} from '../../protocol/entities.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { bundle, importFile } from '../bundled.ts'
@@ -40,6 +45,12 @@ export interface Handle {
   remove(options: RequestOptions): Promise<boolean>
 }
 
+export interface Client {
+  get(id: string): Handle
+  list(page: { state: string; limit: number; after: string | undefined }): Promise<EntityPage>
+  counts(): Promise<Record<string, number>>
+}
+
 export interface StuckItem extends Stuck {
   /** The name, body and sender of a message that is given up, or has set its entity aside. */
   readonly event?: object
@@ -64,12 +75,8 @@ export interface ServiceAccess {
 
 /** The exports of the component, which `src/` may not import. */
 interface Component {
-  entitiesOf(
-    via: Actors,
-    type: { label: string },
-    options: { service: string },
-  ): { get(id: string): Handle }
-  listEntities(state: RemoteState, prefix: string, limit: number): Promise<string[]>
+  entitiesOf(via: Actors, type: { label: string }, options: { service: string }): Client
+  listEntities(state: RemoteState, prefix: string, limit: number, after: string): Promise<string[]>
   repairsOf(service: ServiceAccess): Repairs
 }
 
@@ -143,9 +150,9 @@ export async function findType(reach: Reach, type: string, own: string | undefin
   throw new CommandError('NOT_FOUND', `no node hosts the type ${type}`, `The types are: ${known}.`)
 }
 
-export async function handleOf({ actors }: Reach, { service, type }: HostedType, id: string) {
+export async function clientOf({ actors }: Reach, { service, type }: HostedType): Promise<Client> {
   const { entitiesOf } = (await importFile(component)) as Component
-  return entitiesOf(actors, { label: type }, { service }).get(id)
+  return entitiesOf(actors, { label: type }, { service })
 }
 
 export async function idsOf(
@@ -153,9 +160,11 @@ export async function idsOf(
   { type, nodes }: HostedType,
   prefix = '',
   limit = Number.POSITIVE_INFINITY,
+  after = '',
 ): Promise<string[]> {
   const { listEntities } = (await importFile(component)) as Component
-  const names = await listEntities(new RemoteState(ask, 'state', nodes), `${type}/${prefix}`, limit)
+  const state = new RemoteState(ask, 'state', nodes)
+  const names = await listEntities(state, `${type}/${prefix}`, limit, `${type}/${after}`)
   return names.map((name) => name.slice(type.length + 1))
 }
 

@@ -10,7 +10,9 @@
  * children: ({ start }) => [counter(start)],
  * })
  */
+
 import type { Static, TObject } from 'typebox'
+import { ignoredPartOf, isStandard } from '../../protocol/standard-schema.ts'
 import type { ChildSpec } from './actor/context.ts'
 import type { SupervisorOptions } from './actor/supervisor.ts'
 import type { Vouched } from './node.ts'
@@ -85,5 +87,9 @@ export interface NodeModule<Options extends TObject = TObject> {
 export function nodeModule<Options extends TObject>(
   module: NodeModule<Options>,
 ): NodeModule<Options> {
+  if (isStandard(module.options) || ignoredPartOf(module.options) !== undefined)
+    throw new TypeError(
+      `the options of the module ${module.name} become flags, so write them with Type.Object`,
+    )
   return module
 }

@@ -164,7 +164,7 @@ test('a callback answers the sender of an event, and its cleanup cannot end the 
   await e.w.stop()
 })
 
-test('the log tells of a late event, a failed async action, a listener and an emitted event', async () => {
+test('the log tells of a late event, a failed async action, a listener and an emitted function', async () => {
   const late = async ({ self }) => {
     self.getSnapshot().children.child.subscribe(() => {})
     await undefined
@@ -173,7 +173,7 @@ test('the log tells of a late event, a failed async action, a listener and an em
   }
   const machine = createMachine({
     invoke: { id: 'child', src: createMachine({}) },
-    on: { CALL: { actions: [late, emit({ type: 'called' })] } },
+    on: { CALL: { actions: [late, emit({ type: 'called', late })] } },
   })
   const e = await entityWorld([entity({ label: 'caller', messages, machine })])
   assert.is(await e.ask('x', Call), undefined)

@@ -107,3 +107,16 @@ export type Naming = 'id' | 'place'
 export function namingOf(state: State, index: number): Naming {
   return state.invoke[index]!.id === `${index}.${state.id}` ? 'place' : 'id'
 }
+
+/** The paths of the states that can be active, such as `open.unpaid`, in the order of the definition. */
+export function statePaths(machine: AnyStateMachine): string[] {
+  return [...outlineOf(machine).states.values()]
+    .filter(({ parent, type }) => parent !== undefined && type !== 'history')
+    .map(({ path }) => path.join('.'))
+}
+
+/** Why this is not the path of a state, if it is not. */
+export function pathProblem(machine: AnyStateMachine, path: string): string | undefined {
+  const paths = statePaths(machine)
+  return paths.includes(path) ? undefined : `there is no state ${path}, only: ${paths.join(', ')}`
+}

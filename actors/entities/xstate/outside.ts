@@ -4,6 +4,7 @@
  */
 import { createActor } from 'xstate'
 import { defined } from '../../../src/base/defined.ts'
+import type { EntityContext } from '../definition.ts'
 import type { Sent, StandIn } from './exchange.ts'
 import {
   type Actor,
@@ -66,6 +67,11 @@ export class Outside extends System {
 
   stop(): void {
     stopChild(this.#actor)
+  }
+
+  /** For `cxOf`. */
+  get cx(): EntityContext {
+    return this.#committed().cx
   }
 
   get(systemId: string): Actor | undefined {

@@ -4,7 +4,7 @@
  */
 import { type AnyActorLogic, type AnyActorScope, type AnyStateMachine, createActor } from 'xstate'
 import { watchActions } from '../../../src/runtime/actor/statechart.ts'
-import type { InvokeLimits } from '../definition.ts'
+import type { EntityContext, InvokeLimits } from '../definition.ts'
 import type { Losses } from '../losses.ts'
 import { reasonOf } from '../messages.ts'
 import type { Turn } from '../turn.ts'
@@ -85,11 +85,10 @@ export class Tree extends System {
   }
 
   /** Enters the initial state. */
-  start(): void {
+  start(input: unknown): void {
     const { machine } = this.definition
-    const { cx } = this.turn
     this.#isBusy = true
-    this.snapshot = machine.getInitialSnapshot(this as never, { id: cx.id, cx })
+    this.snapshot = machine.getInitialSnapshot(this as never, input)
     if (this.snapshot.status === 'active') machine.start(this.snapshot)
     this.#advance(this.snapshot)
     this.#drain()
@@ -199,12 +198,22 @@ export class Tree extends System {
     stopChild(child)
   }
 
-  emit({ type }: Event): void {
-    const kind = 'nothing can listen to an entity, so use cx.send'
-    this.definition.losses.report(this.turn.cx, 'info', kind, `emit ${type}`)
+  /** A machine does not depend on its listeners, so an event that cannot reach them does not fail the turn. */
+  emit(event: Event): void {
+    try {
+      this.turn.emit(event)
+    } catch (error) {
+      const example = `emit ${event.type}: ${reasonOf(error)}`
+      this.definition.losses.report(this.cx, 'warn', 'watchers do not get this event', example)
+    }
   }
 
   // ---- its system
+
+  /** For `cxOf`. */
+  get cx(): EntityContext {
+    return this.turn.cx
+  }
 
   get(systemId: string): Actor | undefined {
     return this.#bySystemId?.get(systemId)

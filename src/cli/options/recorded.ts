@@ -17,6 +17,7 @@ const recordedCommands: Readonly<Record<string, readonly [call: string, operands
   'meseta store rm': ['REMOVE_VARIABLE', 1],
   'meseta store save': ['SAVE_VARIABLES', 1],
   'meseta store restore': ['REPLACE_VARIABLES', 1],
+  'meseta entity create': ['CREATE_ENTITY', 2],
   'meseta entity ask': ['ASK_ENTITY', 3],
   'meseta entity rm': ['REMOVE_ENTITY', 2],
   'meseta actor ask': ['ASK_ACTOR', 2],

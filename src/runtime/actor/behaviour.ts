@@ -5,7 +5,7 @@
  * actor logic underneath.
  */
 import type { ActorLogic, Snapshot } from 'xstate'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Message, ParsingMessage, Received, Reply } from '../../../protocol/message.ts'
 import type { Behaviour, ChildSpec, Context, RequestContext } from './context.ts'
 import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'
@@ -21,7 +21,7 @@ export type NoPromise =
 export type Handlers<S, Ms extends readonly Message[], Cx = Context> = {
   [K in Ms[number]['name']]: (
     state: S,
-    body: Payload<Extract<Ms[number], { name: K }>>,
+    body: Received<Extract<Ms[number], { name: K }>>,
     cx: Context extends Cx ? RequestContext<Answer<Extract<Ms[number], { name: K }>>> : Cx,
   ) => NoPromise
 }
@@ -166,12 +166,14 @@ export function dispatcher<S>(options: Common<S>) {
     options.handlers,
   )
   const declared = new Map(options.messages.map((message) => [message.name, message]))
+  const parses = options.messages.some((message) => 'parse' in message)
   return (state: S, envelope: Envelope, cx: RuntimeContext): boolean => {
     const { type: name } = envelope
     const handler = handlers[name]
     if (handler !== undefined) {
-      if (envelope.remote && !isValid(envelope, declared.get(name), cx)) return true
-      const { body } = envelope
+      const message = envelope.remote || parses ? declared.get(name) : undefined
+      const body = message === undefined ? envelope.body : bodyOf(envelope, message, cx)
+      if (body === REFUSED) return true
       const admitted = options.admits?.(state, { name, body }, cx)
       cx.watch(admitted)
       if (admitted !== false) cx.watch(handler(state, body, cx))
@@ -194,6 +196,22 @@ export function dispatcher<S>(options: Common<S>) {
         return false
     }
   }
+}
+
+export const REFUSED: unique symbol = Symbol('refused')
+
+/** The body as the actor gets it. A Standard Schema also runs on a body from this node, because it may transform it. */
+export function bodyOf(
+  envelope: Envelope,
+  message: Message | ParsingMessage,
+  cx: RuntimeContext,
+): unknown {
+  if (!('parse' in message)) return isValid(envelope, message, cx) ? envelope.body : REFUSED
+  let parsed = message.parse(envelope.body)
+  if (!parsed.ok && envelope.remote && envelope.body === null) parsed = message.parse(undefined)
+  if (parsed.ok) return parsed.value
+  cx.unhandled(envelope, 'INVALID_MESSAGE', parsed.error)
+  return REFUSED
 }
 
 /** Checks a body from another node, and refuses it if it is not as declared. */

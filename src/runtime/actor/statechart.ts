@@ -4,11 +4,13 @@ import type { Message } from '../../../protocol/message.ts'
 import { admissionOf } from './accepted.ts'
 import {
   behaviourOf,
+  bodyOf,
   dispatcher,
   type Handlers,
   type Hooks,
   isValid,
   type NoPromise,
+  REFUSED,
   type RuntimeContext,
 } from './behaviour.ts'
 import type { Behaviour, Context } from './context.ts'
@@ -87,9 +89,10 @@ export function statechart<S, const Ms extends readonly Message[], A = undefined
     }
     if (dispatch(state, event, cx)) return snapshot
     if (message === undefined) cx.unhandled(event, 'NOT_UNDERSTOOD')
-    else if (isValid(event, message, cx)) {
-      const { type, body, from } = event
-      return machine.transition(snapshot, { type, body, from }, scope)
+    else {
+      const { type, from } = event
+      const body = bodyOf(event, message, cx)
+      if (body !== REFUSED) return machine.transition(snapshot, { type, body, from }, scope)
     }
     return snapshot
   }

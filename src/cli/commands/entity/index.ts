@@ -1,22 +1,21 @@
 /** `meseta entity`: actors by id, whose state is stored. */
 import Type from 'typebox'
-import { TIMEOUT_MS_MAX } from '../../../../protocol/entities.ts'
+import { CREATE, TIMEOUT_MS_MAX } from '../../../../protocol/entities.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import {
+  clientOf,
   findType,
   type Handle,
   type HostedType,
-  handleOf,
-  hostedTypes,
   type Inspection,
-  idsOf,
 } from '../../../cluster/entities.ts'
 import { type ServiceOptions, serviceSetting } from '../../../cluster/service-actors.ts'
 import * as option from '../../../settings/option.ts'
-import { type Listing, printFacts, renderJson, renderListing } from '../../../terminal/listing.ts'
+import { printFacts, renderJson } from '../../../terminal/listing.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
 import { bodyOf } from '../../options/request-body.ts'
+import { count, ls } from './lists.ts'
 import { jsonOf, reaching, shared } from './reaching.ts'
 import { discard, resume, retry, stuck } from './stuck.ts'
 
@@ -29,36 +28,28 @@ const requestSettings = {
   ),
 }
 
-const ls = command({
-  name: 'ls',
-  operands: '[type]',
-  summary: 'List the types of entities with their counts, or the ids of one type.',
-  examples: [
-    ['meseta entity ls --service shop', 'its types'],
-    ['meseta entity ls order --prefix o-1 --limit 20', 'the first ids that begin like this'],
-  ],
-  shared,
-  own: {
-    ...serviceSetting,
-    prefix: option.text('only ids that begin with this', 'TEXT', { maxLength: 128 }),
-    limit: Type.Optional(
-      Type.Integer({ description: 'number of ids (default: all)', minimum: 1, placeholder: 'N' }),
-    ),
-  },
-  run: ({ options, operands: [type], terminal }) =>
-    reaching(options, async (reach) => {
-      const { prefix, limit = Number.POSITIVE_INFINITY, output } = options
-      if (type === undefined) {
-        const rows = []
-        for (const hosted of await hostedTypes(reach))
-          rows.push({ ...hosted, count: (await idsOf(reach, hosted, prefix)).length })
-        return terminal.out(renderListing(typeListing, rows, output, terminal))
-      }
-      const hosted = await findType(reach, type, terminal.env.MESETA_SERVICE)
-      const ids = await idsOf(reach, hosted, prefix, limit + 1)
-      terminal.out(renderListing(idListing, ids.slice(0, limit), output, terminal))
-      if (ids.length > limit) terminal.note(`There are more than these ${limit}.`)
+const keyedSettings = {
+  ...requestSettings,
+  key: Type.Optional(
+    Type.String({
+      description: 'requests with the same key take effect once, and get the same answer',
+      placeholder: 'TEXT',
     }),
+  ),
+}
+
+const create = command({
+  name: 'create',
+  operands: '<type> <id> [input]',
+  summary: 'Create an entity, and print its view as JSON.',
+  about: 'The input of its machine is JSON. Exits with 1 if the entity exists.',
+  examples: [[`meseta entity create order o-17 '{"cents": 900}'`, 'starts its machine']],
+  shared,
+  own: keyedSettings,
+  async run(given) {
+    const [, , text] = given.operands
+    return request(given, CREATE, text === undefined ? undefined : bodyOf(text, '{"cents": 900}'))
+  },
 })
 
 const get = command({
@@ -88,29 +79,17 @@ const ask = command({
   name: 'ask',
   operands: '<type> <id> <message> [body]',
   summary: 'Send a request to an entity, and print its answer as JSON.',
-  about: 'The body is JSON; the default is {}. Exits with 1 if the entity refuses the request.',
+  about:
+    'The message is the type of an event, and the body has its other fields as JSON; the default is {}. Exits with 1 if the entity refuses the request.',
   examples: [
-    [`meseta entity ask order o-17 PLACE '{"cents": 900}'`, 'creates the entity if it is new'],
-    ['meseta entity ask order o-17 PAY --key payment-1', 'takes effect once, even if repeated'],
+    [`meseta entity ask order o-17 PAY '{"card": "visa"}'`, 'sends an event'],
+    ['meseta entity ask order o-17 CANCEL --key cancel-1', 'takes effect once, even if repeated'],
   ],
   shared,
-  own: {
-    ...requestSettings,
-    key: Type.Optional(
-      Type.String({
-        description: 'requests with the same key take effect once, and get the same answer',
-        placeholder: 'TEXT',
-      }),
-    ),
-  },
+  own: keyedSettings,
   async run(given) {
-    const { options, operands, terminal } = given
-    const [, , message = '', text = '{}'] = operands
-    const body = bodyOf(text, '{"cents": 900}')
-    return withEntity(given, async (entity, _hosted, _id, timeoutMs) => {
-      const request = { key: options.key, timeoutMs }
-      terminal.out(renderJson(jsonOf(await entity.ask(message, body, request)) ?? null))
-    })
+    const [, , message = '', text = '{}'] = given.operands
+    return request(given, message, bodyOf(text, '{"cents": 900}'))
   },
 })
 
@@ -133,7 +112,9 @@ const rm = command({
 
 export const entityCommand = noun('entity', 'Inspect and ask the entities of a service.', [
   ls,
+  count,
   get,
+  create,
   ask,
   rm,
   stuck,
@@ -141,6 +122,17 @@ export const entityCommand = noun('entity', 'Inspect and ask the entities of a s
   discard,
   resume,
 ])
+
+function request(
+  given: Invocation<ServiceOptions & { readonly timeout_ms: number; readonly key?: string }>,
+  message: string,
+  body: unknown,
+): Outcome {
+  return withEntity(given, async (entity, _hosted, _id, timeoutMs) => {
+    const answer = await entity.ask(message, body, { key: given.options.key, timeoutMs })
+    given.terminal.out(renderJson(jsonOf(answer) ?? null))
+  })
+}
 
 function withEntity(
   {
@@ -158,7 +150,7 @@ function withEntity(
       Math.ceil(untilMs - performance.now()),
       Math.min(options.timeout_ms, 5_000),
     )
-    return use(await handleOf(reach, hosted, id), hosted, id, leftMs).catch((error) => {
+    return use((await clientOf(reach, hosted)).get(id), hosted, id, leftMs).catch((error) => {
       // The usual advice is about the releases of nodes.
       throw error.code === 'NOT_UNDERSTOOD' ? new CommandError(error.code, error.message) : error
     })
@@ -195,24 +187,4 @@ function factsOf(found: Inspection): Array<readonly [string, string]> {
     ['invocations', [found.invocations, ...failing].join('\n')],
     ['deferred', oneLine(found.deferred.join(', ')) || '-'],
   ]
-}
-
-const typeListing: Listing<HostedType & { readonly count: number }> = {
-  empty: 'There are no types of entities.',
-  name: ({ type }) => type,
-  document: ({ nodes, ...row }) => ({ ...row, nodes: nodes.toSorted() }),
-  columns: [
-    { title: 'SERVICE', value: ({ service }) => service },
-    { title: 'TYPE', value: ({ type }) => type },
-    { title: 'VERSION', value: ({ version }) => String(version), right: true },
-    { title: 'ENTITIES', value: ({ count }) => String(count), right: true },
-    { title: 'NODES', value: ({ nodes }) => nodes.toSorted().join(','), wide: true },
-  ],
-}
-
-const idListing: Listing<string> = {
-  empty: 'There are no such entities.',
-  name: (id) => id,
-  document: (id) => ({ id }),
-  columns: [{ title: 'ID', value: (id) => id }],
 }

@@ -1,0 +1,119 @@
+import Type from 'typebox'
+import { createMachine } from 'xstate'
+import { entity } from '../../actors/entities/index.ts'
+import { DescribeHost } from '../../protocol/entities.ts'
+import { message } from '../../protocol/message.ts'
+import { ListVariables } from '../../protocol/state.ts'
+import { pid } from '../../src/runtime/index.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('lists of entities, and retention')
+
+const long = 'in/the warehouse '.repeat(9)
+const machine = createMachine({
+  initial: 'open',
+  states: {
+    open: {
+      type: 'parallel',
+      states: {
+        bill: { initial: 'unpaid', states: { unpaid: { on: { PAY: 'paid' } }, paid: {} } },
+        [long]: {},
+      },
+      on: { CLOSE: 'closed' },
+    },
+    closed: { type: 'final' },
+  },
+})
+const label = 'order'
+
+async function pagesOf(e, query) {
+  const { entities, next } = await e.w.run(e.handles[0].list(query))
+  const rest = next === undefined ? [] : await pagesOf(e, { ...query, after: next })
+  return [entities.map(({ id }) => id), ...rest]
+}
+
+async function variablesOf(e, prefix) {
+  return (await e.probe.ask(pid('state', 'a'), ListVariables, { prefix })).value.names
+}
+
+test('entities are listed in pages and counted by each active state, and none is started', async () => {
+  const e = await entityWorld([entity(machine, { label })])
+  const longest = 'z'.repeat(128)
+  for (const id of [longest, 'e/1', 'd', 'c', 'b', 'a']) {
+    await e.w.run(e.get(id).create())
+    await e.w.advance(10)
+  }
+  await e.ask('d', 'PAY')
+  await e.ask('c', 'CLOSE')
+  await e.w.run(e.get('b').remove())
+  await e.restart()
+  await e.w.advance(5_000)
+  assert.equal(await pagesOf(e, { state: 'open.bill.unpaid', limit: 2 }), [[longest, 'e/1'], ['a']])
+  assert.equal(await pagesOf(e, { state: `open.${long}` }), [[longest, 'e/1', 'd', 'a']])
+  assert.equal(await pagesOf(e, { limit: 3 }), [
+    ['a', 'c', 'd'],
+    ['e/1', longest],
+  ])
+  assert.equal(await pagesOf(e, { prefix: 'e' }), [['e/1']])
+  assert.equal(await e.w.run(e.handles[0].counts()), {
+    open: 4,
+    'open.bill': 4,
+    'open.bill.unpaid': 3,
+    'open.bill.paid': 1,
+    [`open.${long}`]: 4,
+    closed: 1,
+  })
+  assert.is((await e.probe.ask(pid('entities', 'a'), DescribeHost, {})).value.active, 0)
+  for (const wrong of [{ state: 'unpaid' }, { limit: 0 }, { state: 'open', prefix: 'a' }])
+    assert.is(await e.outcome(e.handles[0].list(wrong)), 'INVALID_MESSAGE')
+  await e.w.stop()
+})
+
+test('a finished entity is removed after its time, also through a crash, and leaves no variable', async () => {
+  const e = await entityWorld([entity(machine, { label, keepFinishedMs: 60_000 })])
+  for (const id of ['finished', 'running']) await e.w.run(e.get(id).create())
+  await e.ask('finished', 'CLOSE')
+  await e.w.advance(50_000)
+  await e.restart()
+  assert.equal(await pagesOf(e, { state: 'closed' }), [['finished']])
+  await e.w.advance(15_000)
+  assert.equal(await pagesOf(e, {}), [['running']])
+  await e.w.advance(600_000)
+  assert.not.match((await variablesOf(e, '@')).join(), 'finished')
+  await e.w.stop()
+})
+
+test('with no time to keep it, a caller and a watcher still see the end', async () => {
+  const e = await entityWorld([entity(machine, { label, keepFinishedMs: 0 })])
+  await e.w.run(e.get('x').create())
+  const closed = e.get('x').waitFor('closed')
+  assert.is((await e.ask('x', 'CLOSE')).status, 'done')
+  assert.is((await e.w.run(closed)).status, 'done')
+  assert.is(await e.outcome(e.get('x').state()), undefined)
+  await e.w.stop()
+})
+
+test('stored entities follow a change of index and keepFinishedMs without a request', async () => {
+  const messages = ['PAY', 'CLOSE'].map((name) => message(name, 'For this test.', Type.Object({})))
+  const e = await entityWorld([entity({ label, messages, machine })])
+  const update = async (options) => {
+    await e.restart('a', [entity(machine, { label, ...options })])
+    await e.w.advance(15_000)
+  }
+  await e.ask('paid', 'PAY')
+  await e.ask('closed', 'CLOSE')
+  assert.equal(await variablesOf(e, '@state/'), [])
+  assert.is(await e.outcome(e.handles[0].counts()), 'INVALID_MESSAGE')
+  await update({ keepFinishedMs: 20_000 })
+  assert.equal(await pagesOf(e, { state: 'open.bill.paid' }), [['paid']])
+  await update({ keepFinishedMs: 86_400_000 })
+  assert.equal(await pagesOf(e, { state: 'closed' }), [['closed']])
+  await update({ keepFinishedMs: 1_000 })
+  assert.equal(await pagesOf(e, {}), [['paid']])
+  await update({ index: false })
+  assert.equal(await variablesOf(e, '@state/'), [])
+  await e.w.stop()
+})
+
+test.run()

@@ -1,0 +1,163 @@
+import { type } from 'arktype'
+import Type from 'typebox'
+import * as v from 'valibot'
+import { assign, createMachine, fromPromise } from 'xstate'
+import { z } from 'zod'
+import { cxOf, entity, entityRef } from '../../actors/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { child, pid, statechart, table } from '../../src/runtime/index.ts'
+import { world } from '../../src/testing/index.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('plain machines as entities, and schemas of other libraries')
+
+const add = assign({ cents: ({ context, event }) => context.cents + event.cents })
+const till = createMachine({
+  context: ({ input }) => ({ cents: input?.cents ?? 0 }),
+  initial: 'open',
+  states: { open: { on: { BOOK: { actions: add }, CLOSE: 'closed' } }, closed: { type: 'final' } },
+  output: ({ context }) => context.cents,
+})
+const view = ({ context }) => context.cents
+const book = (cents) => ({ type: 'BOOK', cents })
+
+test('a machine is created once with its input, takes flat events, and ends with its output', async () => {
+  const e = await entityWorld([entity(till, { label: 'till' })])
+  const main = e.get('main')
+  assert.is(await e.outcome(main.send(book(1))), 'NOT_FOUND')
+  const created = { status: 'active', value: 'open', context: { cents: 5 } }
+  assert.equal(await e.outcome(main.create({ cents: 5 }, { key: 'k' })), created)
+  await e.restart()
+  await e.w.run(main.send(book(2)))
+  assert.equal(await e.outcome(main.create({ cents: 5 }, { key: 'k' })), created)
+  assert.is(await e.outcome(main.create({ cents: 5 })), 'ENTITY_EXISTS')
+  assert.is(await e.outcome(main.send({ type: 'SHIP' })), 'NOT_UNDERSTOOD')
+  assert.is((await e.w.run(main.send({ type: 'CLOSE' }))).output, 7)
+  assert.is(await e.outcome(main.send(book(1))), 'NOT_ACCEPTED')
+  await e.w.run(main.remove())
+  assert.equal(await e.outcome(main.create({ cents: 5 })), created)
+  await e.w.stop()
+})
+
+test('a wildcard gets events exactly as they were sent, but never an internal one', async () => {
+  const echo = createMachine({ on: { '*': { actions: assign(({ event }) => ({ event })) } } })
+  const options = { label: 'echo', autoCreate: true, view: ({ context }) => context.event }
+  const e = await entityWorld([entity(echo, options)])
+  const event = { type: 'a.b', note: undefined, at: new Date(0) }
+  assert.equal(await e.outcome(e.get('x').send(event)), event)
+  assert.equal(await e.ask('x', 'A', { type: 'xstate.stop' }), { type: 'A' })
+  assert.is(await e.outcome(e.get('x').send({ type: 'xstate.stop' })), 'NOT_UNDERSTOOD')
+  assert.is(await e.outcome(e.get('x').send({ type: '@remove' })), 'THROWN')
+  await e.w.stop()
+})
+
+const doubled = (text) => 2 * Number(text)
+const schemas = {
+  Zod: z.object({ cents: z.string().transform(doubled) }),
+  Valibot: v.object({ cents: v.pipe(v.string(), v.transform(doubled)) }),
+  ArkType: type({ cents: type('string').pipe(doubled) }),
+}
+
+for (const [library, schema] of Object.entries(schemas)) {
+  test(`${library} checks the input and the events of an entity, and transforms them once`, async () => {
+    const answers = { BOOK: ({ context }, event) => [event.cents, context.cents] }
+    const options = { label: 'till', input: schema, events: { BOOK: schema }, view, answers }
+    const e = await entityWorld([entity(till, options)])
+    assert.is(await e.outcome(e.get('x').create()), 'INVALID_MESSAGE')
+    assert.is(await e.outcome(e.get('x').create({ cents: '50' })), 100)
+    assert.equal(await e.outcome(e.get('x').send(book('1'))), [2, 102])
+    const unchecked = e.get('x').ask('BOOK', { cents: 1 })
+    assert.match(await e.w.run(unchecked.catch(({ message }) => message)), /^BOOK\.cents: .*string/)
+    assert.is(await e.outcome(e.get('x').send({ type: 'CLOSE' })), 'NOT_UNDERSTOOD')
+    await e.w.stop()
+  })
+
+  test(`${library} does so for any actor, on the same node and on another`, async () => {
+    const Book = message('BOOK', 'For this test.', schema, z.number().max(10))
+    const common = { label: 'till', messages: [Book] }
+    const handlers = { BOOK: (_state, { cents }, cx) => cx.reply(cents) }
+    const machine = createMachine({
+      context: ({ input }) => ({ cx: input.cx }),
+      meta: { accepts: ['BOOK'] },
+      on: { BOOK: { actions: ({ context, event }) => context.cx.reply(event.body.cents) } },
+    })
+    const children = [
+      child({ id: 'table', behaviour: table({ ...common, init: () => ({}), handlers }) }),
+      child({ id: 'chart', behaviour: statechart({ ...common, machine, handlers: {} }) }),
+    ]
+    const w = world()
+    const near = await w.probe(await w.start('a', { children }))
+    const far = await w.probe(await w.start('b'))
+    for (const to of [pid('table', 'a'), pid('chart', 'a')]) {
+      for (const probe of [near, far]) {
+        assert.is((await probe.ask(to, Book, { cents: '2' })).value, 4)
+        assert.is((await probe.ask(to, Book, { cents: 2 })).error.code, 'INVALID_MESSAGE')
+      }
+      assert.match((await far.ask(to, Book, { cents: '6' })).error.message, 'BOOK.reply')
+    }
+    await w.stop()
+  })
+
+  test(`a schema of ${library} is refused where it would check nothing`, () => {
+    const misplaced = [
+      { schema },
+      { type: schema },
+      Type.Array(schema),
+      Type.Object({ a: Type.Optional(schema) }),
+    ]
+    for (const body of misplaced)
+      assert.throws(() => message('A', 'B.', body), /would check nothing/)
+    assert.throws(() => message('A', schema), /description/)
+    assert.throws(() => entity(till, { label: 'till', events: schema }), /a schema for each event/)
+    assert.throws(() => entity(till, { label: 'till', output: schema }), /no option output/)
+    assert.throws(() => entity(till, { label: 'till', events: { BOK: schema } }), /no event BOK/)
+  })
+}
+
+test('other validators and bare fields are refused, and an asynchronous schema accepts nothing', () => {
+  for (const body of [() => true, { validate() {} }, { cents: Type.Number() }])
+    assert.throws(() => message('A', 'B.', body), /would check nothing/)
+  assert.match(
+    message(
+      'A',
+      'B.',
+      z.string().refine(async () => true),
+    ).check(''),
+    'asynchronous',
+  )
+  assert.match(message('A', 'B.', { type: 'string' }).check(1), 'must be string')
+})
+
+test('entities create, tell and ask each other, and mail to a missing one is given up', async () => {
+  const Till = entity(till, { label: 'till', view })
+  const machine = createMachine({
+    context: ({ self }) => ({ id: cxOf(self).id }),
+    entry({ self, context }) {
+      entityRef(self, Till, context.id).create({ cents: 1 })
+      entityRef(self, Till, context.id).send(book(2))
+      entityRef(self, Till, 'missing').send(book(2))
+    },
+    initial: 'waiting',
+    states: {
+      waiting: { after: { 5000: 'asking' } },
+      asking: {
+        invoke: {
+          src: fromPromise(({ self }) => entityRef(self, Till, cxOf(self).id).ask(book(4))),
+          onDone: { target: 'done', actions: assign({ cents: ({ event }) => event.output }) },
+        },
+      },
+      done: {},
+    },
+  })
+  const e = await entityWorld([entity(machine, { label: 'order', view }), Till])
+  await e.w.run(e.get('x').create())
+  assert.is(await e.outcome(e.get('x').waitFor('done')), 7)
+  assert.equal(
+    (await e.stuck()).map(({ to, kind }) => `${to.id} ${kind}`),
+    ['missing given-up'],
+  )
+  await e.w.stop()
+})
+
+test.run()
