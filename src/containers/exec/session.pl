@@ -14,6 +14,8 @@ use Errno qw(EAGAIN EINTR ENOENT ESRCH);
 $0 = 'meseta-session';
 my ($directory, $owner, $size, $isRuntime, @command) = @ARGV;
 my ($input, $closing, $status, $ending, $master, $stdin, $inner, @streams) = ('');
+# Set if the client may lack some output, which must not look like a success.
+my $isCutOff;
 # As in streams.ts.
 my ($segmentBytes, $segmentsMax) = (1_000_000, 4);
 # A command whose client is silent for this long gets SIGTERM, and then SIGKILL.
@@ -161,8 +163,9 @@ sub pass {
     my $written = $stream->{written} // 0;
     my $part = substr $data, 0, $segmentBytes - $written % $segmentBytes, '';
     my $name = "$directory/$stream->{name}." . int $written / $segmentBytes;
-    sysopen my $file, $name, O_WRONLY | O_CREAT | O_APPEND, 0644 or return 0;
-    syswrite $file, $part;
+    my $file;
+    my $stored = sysopen($file, $name, O_WRONLY | O_CREAT | O_APPEND, 0644) && syswrite($file, $part);
+    if (($stored || 0) < length $part) { $isCutOff = 1; return 0 }
     $stream->{written} = $written + length $part;
   }
   return 1;
@@ -182,6 +185,7 @@ while (1) {
   $status //= $? if waitpid($child, POSIX::WNOHANG()) == $child;
   if ($owner ne '') {
     my $left = now() - $seen > $idleTimeoutSeconds || !kill(0, $owner) && $! == ESRCH;
+    $isCutOff = 1 if $left;
     last if defined $status && $left;
     end() if $left && !defined $ending;
   }
@@ -201,4 +205,6 @@ while (1) {
   my %over = map { $_ => 1 } grep { !pass($_) } @ready;
   @streams = grep { !$over{$_} } @streams;
 }
+# EX_IOERR in sysexits.h.
+exit 74 if $isCutOff && $status == 0;
 exit($status & 127 ? 128 + ($status & 127) : $status >> 8);
