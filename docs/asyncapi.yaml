@@ -6189,6 +6189,8 @@ components:
                             type: "number"
                           overdue:
                             type: "boolean"
+                          incomplete:
+                            type: "boolean"
                           failure:
                             type: "string"
                       without_unit:
@@ -6436,6 +6438,8 @@ components:
                             age_ms:
                               type: "number"
                             overdue:
+                              type: "boolean"
+                            incomplete:
                               type: "boolean"
                             failure:
                               type: "string"
@@ -8975,6 +8979,8 @@ components:
                   - "restore"
                   - "move"
                   - "adopt"
+                  - "save_running"
+                  - "chown"
               index:
                 type: "integer"
                 minimum: 0
@@ -8989,6 +8995,32 @@ components:
                   maximum: 9007199254740991
               volume:
                 type: "string"
+              chown:
+                type: "object"
+                required:
+                  - "user"
+                  - "services"
+                  - "storage"
+                  - "others"
+                properties:
+                  user:
+                    type: "string"
+                    minLength: 1
+                  services:
+                    type: "array"
+                    items:
+                      type: "string"
+                    maxItems: 1000
+                  storage:
+                    type: "array"
+                    items:
+                      type: "string"
+                    maxItems: 1000
+                  others:
+                    type: "array"
+                    items:
+                      type: "string"
+                    maxItems: 1000
           request_id:
             type: "string"
             minLength: 1

@@ -16,7 +16,8 @@ export const OpenVolumes = member(
   'Begins to read volumes, or to write new contents beside them.',
   {
     id,
-    mode: Type.Enum(['read', 'write']),
+    /** With `chown`, a final pass gives `user` all files but those of `users`. */
+    mode: Type.Enum(['read', 'write', 'chown']),
     volumes,
     /** Of the main task, unless its image decides that. */
     user: Type.Optional(Type.String()),
@@ -51,8 +52,8 @@ export const CopyVolumes = member(
     id,
     /** Counts the calls. */
     piece: Uint64,
-    /** A final pass waits until no task uses the volumes. */
-    pass: Type.Optional(Type.Enum(['live', 'final'])),
+    /** A final pass waits until no task uses the volumes. `only` is a whole copy that does not wait. */
+    pass: Type.Optional(Type.Enum(['live', 'final', 'only'])),
     data: Type.Optional(Bytes),
   },
   copiedPiece,

@@ -8,6 +8,8 @@ export const BackupsView = Type.Object({
   age_ms: Type.Optional(Type.Number()),
   /** Whether the next backup should have been saved by now. */
   overdue: Type.Boolean(),
+  /** The newest backup lacks data that could not be saved. `age_ms` is that of the last complete one. */
+  incomplete: Type.Optional(Type.Boolean()),
   /** Why the last attempt has failed. */
   failure: Type.Optional(Type.String()),
 })

@@ -38,6 +38,18 @@ const transfer = Type.Object({
 export interface WorkTransfer extends Static<typeof transfer> {}
 export const WorkTransfer = named<WorkTransfer>('Work.Transfer', transfer)
 
+const names = Type.Array(Type.String(), { maxItems: 1000 })
+
+/** The files get their new owner in the phase `finishing`. `switching` lasts until the caller sends a piece. */
+const Chown = Type.Object({
+  user: Type.String({ minLength: 1 }),
+  /** The full names of the services, and of the named storage, whose files she gets. */
+  services: names,
+  storage: names,
+  /** The users who keep their files. An empty name is the scheduler's default user. */
+  others: names,
+})
+
 export const StartTransfer = answered(
   'START_TRANSFER',
   'Begins to save, restore or move the storage of an instance, or gives it volumes that exist.',
@@ -46,7 +58,8 @@ export const StartTransfer = answered(
       name,
       /** `name` refers to named storage, and `index` is 0. */
       named_storage: Type.Optional(Type.Boolean()),
-      kind: Type.Enum(['save', 'restore', 'move', 'adopt']),
+      /** `save_running` stops no task, so its files are not from one moment. */
+      kind: Type.Enum(['save', 'restore', 'move', 'adopt', 'save_running', 'chown']),
       index: Type.Integer({ minimum: 0, maximum: 9999 }),
       /** The id of an agent. Default: the scheduler chooses. */
       to: Type.Optional(Type.String()),
@@ -54,6 +67,7 @@ export const StartTransfer = answered(
       volumes: Type.Optional(mapOf(Uint64)),
       /** To adopt: the id of one of the volumes. */
       volume: Type.Optional(Type.String()),
+      chown: Type.Optional(Chown),
     }),
     ...identified,
   },

@@ -1,5 +1,5 @@
 /**
- * The file of a backup. In this order, it contains:
+ * The index of a backup, which has all but the data of services (archive.ts). In this order, it contains:
  *
  * 1. a header: one line of JSON, never encrypted
  * 2. the parts: MessagePack, compressed with gzip. With a passphrase, they are encrypted with
@@ -19,7 +19,9 @@ import { defined } from '../base/defined.ts'
 const format = 'meseta backup 1'
 /** For a registry with teams or rules. Older readers would drop them, and so free their members. */
 const formatWithPolicy = 'meseta backup 2'
-const formats = [format, formatWithPolicy] as const
+/** Begins a file that has data of services before its index. */
+export const formatWithData = 'meseta backup 3'
+const formats = [format, formatWithPolicy, formatWithData] as const
 const beginning = Buffer.from('{"format":"meseta backup ')
 
 const checksumBytes = 32
@@ -34,6 +36,15 @@ const Encryption = Type.Object({
   nonce: Type.String(),
 })
 
+/** Data that a service asks for, and that the backup lacks. */
+const MissingPart = Type.Object({
+  name: Type.String(),
+  reason: Type.String(),
+  /** False if that is expected, as for a suspended service. */
+  failed: Type.Boolean(),
+})
+export type MissingPart = Static<typeof MissingPart>
+
 const Header = Type.Object({
   format: Type.Enum(formats),
   cluster: Type.String(),
@@ -43,6 +54,7 @@ const Header = Type.Object({
   release: Type.Optional(Type.String()),
   /** Names of the parts. */
   parts: Type.Array(Type.String()),
+  missing: Type.Optional(Type.Array(MissingPart)),
   encryption: Type.Optional(Encryption),
 })
 export type Header = Static<typeof Header>
@@ -59,7 +71,7 @@ export type Part = Static<typeof Part>
 const checkHeader = checker('header', Header)
 const checkParts = checker('parts', Type.Array(Part))
 
-export interface Contents extends Pick<Header, 'cluster' | 'saved' | 'release'> {
+export interface Contents extends Pick<Header, 'cluster' | 'saved' | 'release' | 'missing'> {
   readonly parts: readonly Part[]
 }
 
@@ -70,7 +82,7 @@ export interface Backup extends Contents {
 }
 
 export function encodeBackup(
-  { cluster, saved, release, parts }: Contents,
+  { cluster, saved, release, parts, missing = [] }: Contents,
   passphrase?: string,
 ): Buffer {
   const salt = randomBytes(16).toString('base64')
@@ -82,6 +94,7 @@ export function encodeBackup(
     saved,
     ...(release !== undefined && { release }),
     parts: parts.map(({ name }) => name),
+    ...(missing.length > 0 && { missing }),
     ...(passphrase !== undefined && { encryption }),
   }
   const head = Buffer.from(`${JSON.stringify(header)}\n`)
@@ -116,7 +129,7 @@ export function decodeHeader(bytes: Buffer): Result<Header> {
 export function decodeBackup(bytes: Buffer, passphrase?: string): Result<Backup> {
   const header = decodeHeader(bytes)
   if (!header.ok) return header
-  const { cluster, saved, release, encryption } = header.value
+  const { cluster, saved, release, missing, encryption } = header.value
   if (Number.isNaN(Date.parse(saved))) return err(`its date, "${saved}", is invalid`)
   const { head, body, checksum } = split(bytes)
   const plain = encryption === undefined ? ok(body) : decrypt(head, body, encryption, passphrase)
@@ -124,7 +137,7 @@ export function decodeBackup(bytes: Buffer, passphrase?: string): Result<Backup>
   const parts = attempt<Part[]>(() => unpack(gunzipSync(plain.value)), checkParts)
   if (!parts.ok) return parts
   const isEncrypted = encryption !== undefined
-  const contents = defined({ cluster, saved, release, parts: parts.value })
+  const contents = defined({ cluster, saved, release, missing, parts: parts.value })
   return ok({ ...contents, isEncrypted, checksum: checksum.toString('hex') })
 }
 

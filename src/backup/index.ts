@@ -1,4 +1,4 @@
-/** Saves and restores all that a cluster cannot learn again. Guide: docs/operate/backup.md. */
+/** Opens a backup, and restores the cluster's own parts. Guide: docs/operate/backup.md. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoreRecord } from '../../protocol/restore.ts'
@@ -8,14 +8,15 @@ import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
 import { notFound } from '../cluster/ids.ts'
 import { asNode, nodesOf } from '../cluster/nodes.ts'
 import { decodeText } from '../input/file-text.ts'
-import { version } from '../version.ts'
+import { withArchive } from './archive.ts'
+import { serviceData, standsFor } from './data/part.ts'
 import { type Backup, type Contents, decodeBackup, type Part } from './file.ts'
-import type { Cluster, PartKind, Step } from './parts.ts'
+import type { Cluster, PartFormat, PartKind, Step } from './parts.ts'
 import { registry } from './registry.ts'
 import { reportOf } from './report.ts'
 import { lastRestore, scheduler } from './scheduler.ts'
-import { secretKeys, whileKeysStay } from './secret-keys.ts'
-import { authority, type SavedState, stateReplicas, states, variablesOf } from './states.ts'
+import { secretKeys } from './secret-keys.ts'
+import { authority, type SavedState, states, variablesOf } from './states.ts'
 
 export type { Backup }
 
@@ -24,7 +25,7 @@ export type { Backup }
  * names. It is restored first, so that the agents return while the rest is written. The keys follow
  * the scheduler's records for the same reasons.
  */
-const kinds = [authority, states, scheduler, secretKeys, registry] as readonly PartKind[]
+export const kinds = [authority, states, scheduler, secretKeys, registry] as readonly PartKind[]
 
 /** How long new servers may take to elect their leaders. */
 const startMs = 60_000
@@ -48,10 +49,37 @@ export function kindOf({ kind }: Part): PartKind | undefined {
   return kinds.find((each) => each.kind === kind)
 }
 
-/** @throws CommandError USAGE that says what is wrong with the file */
-export function openBackup(file: string, passphraseFile = ''): Backup {
+export function formatOf(part: Part): PartFormat | undefined {
+  return isData(part) ? serviceData : kindOf(part)
+}
+
+export function isData({ kind }: Part): boolean {
+  return kind === serviceData.kind
+}
+
+/** Reads only the index of the file. @throws CommandError USAGE that says what is wrong with it */
+export function openBackup(file: string, passphraseFile: string): Promise<Backup> {
+  return withBackup(file, passphraseFile, async (backup) => backup)
+}
+
+/** @param use gets a descriptor for reading the data of services */
+export async function withBackup<T>(
+  path: string,
+  passphraseFile: string,
+  use: (backup: Backup, descriptor: number) => Promise<T>,
+): Promise<T> {
   const passphrase = passphraseFile === '' ? undefined : readPassphrase(passphraseFile)
-  const bytes = readInput(file)
+  try {
+    return await withArchive(path, ({ index, file }) =>
+      use(decodeIndex(path, index, passphrase), file?.fd ?? -1),
+    )
+  } catch (error) {
+    const { syscall, message } = error as NodeJS.ErrnoException
+    throw syscall === undefined ? error : usage(`could not read the file: ${message}`, '')
+  }
+}
+
+function decodeIndex(file: string, bytes: Buffer, passphrase: string | undefined): Backup {
   const decoded = decodeBackup(bytes, passphrase)
   if (!decoded.ok) {
     const isRegistry = bytes.subarray(0, 100).includes('"meseta registry ')
@@ -59,7 +87,7 @@ export function openBackup(file: string, passphraseFile = ''): Backup {
     throw usage(`${file}: ${decoded.error}`, next)
   }
   for (const part of decoded.value.parts) {
-    const problem = kindOf(part)?.check(part.content)
+    const problem = formatOf(part)?.check(part.content)
     if (problem !== undefined)
       throw usage(`${file}: its part ${part.name} is invalid: ${problem}`, '')
   }
@@ -99,62 +127,25 @@ export function withNodes<T>(
 }
 
 /** A node that is overlooked would be missing from the backup, so this waits longer than listings do. */
-async function discover(access: Omit<Cluster, 'nodes'>): Promise<Cluster> {
+export async function discover(access: Omit<Cluster, 'nodes'>): Promise<Cluster> {
   return { ...access, nodes: await nodesOf(access.client, { thorough: true }) }
 }
 
-function selector({ only = [], skip = [] }: Selection): (name: string) => boolean {
-  return (name) => (only.length === 0 || only.includes(name)) && !skip.includes(name)
+export function selector({ only = [], skip = [] }: Selection): (name: string) => boolean {
+  const has = (list: readonly string[], name: string) => list.some((each) => standsFor(each, name))
+  return (name) => (only.length === 0 || has(only, name)) && !has(skip, name)
 }
 
 /** @throws CommandError NOT_FOUND for a name that is not one of the parts */
-function checkNames({ only = [], skip = [] }: Selection, names: readonly string[]): void {
-  const unknown = [...only, ...skip].find((name) => !names.includes(name))
+export function checkNames({ only = [], skip = [] }: Selection, names: readonly string[]): void {
+  const unknown = [...only, ...skip].find((each) => !names.some((name) => standsFor(each, name)))
   const known = names.map((id) => ({ id }))
   if (unknown !== undefined) throw notFound('part', unknown, known)
 }
 
-export function saveBackup(
-  options: ConnectionOptions,
-  terminal: Cluster['terminal'],
-  choices: Selection & { readonly stale: boolean },
-): Promise<Contents> {
-  return withNodes(options, terminal, async (access) => {
-    const saved = new Date().toISOString()
-    const cluster = await discover(access)
-    const found: string[] = []
-    const isSelected = selector(choices)
-    const wants = (name: string) => found.push(name) > 0 && isSelected(name)
-    const parts: Part[] = []
-    await whileKeysStay(cluster, async () => {
-      for (const kind of kinds) parts.push(...(await kind.save(cluster, { ...choices, wants })))
-    })
-    checkNames({ only: choices.only ?? [] }, found)
-    // Not an error, because its nodes may be down.
-    for (const name of (choices.skip ?? []).filter((each) => !found.includes(each)))
-      terminal.note(`warning: --skip: the cluster has no part ${name}`)
-    await warnOfPlainLogs(cluster)
-    return { cluster: options.cluster, saved, release: version, parts }
-  })
-}
-
-/** Their readers rely on positions, which a new log would not have. */
-async function warnOfPlainLogs(cluster: Cluster): Promise<void> {
-  const ofStates = [...(await stateReplicas(cluster)).values()].flat()
-  const plain = new Set<string>()
-  for (const { node, actors } of cluster.nodes) {
-    const isMaster = actors.some(({ label }) => label === 'registrar')
-    for (const { id } of actors.filter(({ label }) => label === 'log replica')) {
-      const isOwn = id === 'scheduler-election' || (isMaster && id === 'log')
-      if (!isOwn && !ofStates.some((each) => each.node === node && each.log === id)) plain.add(id)
-    }
-  }
-  for (const id of plain)
-    cluster.terminal.note(`warning: the log ${id} is not in the backup, because it is not a state`)
-}
-
 /**
- * Restores all parts but the authority, and waits until the scheduler has adopted the running tasks.
+ * Restores all parts but the authority and the data of services, and waits until the scheduler has adopted
+ * the running tasks.
  * Nothing changes unless the cluster can take every part.
  * @throws CommandError
  */
@@ -178,6 +169,10 @@ export async function restoreBackup(
       'waiting about a minute for the agents to return with their tasks; others can come later',
     )
     terminal.out(reportOf(await adoption(access)))
+    if (backup.parts.some(isData))
+      terminal.note(
+        'Once the agents have joined, restore the data that services have lost: meseta backup restore-data FILE',
+      )
   })
 }
 
@@ -197,7 +192,11 @@ function partsToRestore({ cluster }: ConnectionOptions, backup: Backup, choices:
     )
   }
   const isSelected = selector(choices)
-  const parts = backup.parts.filter(({ name, kind }) => isSelected(name) && kind !== authority.kind)
+  const parts = backup.parts.filter(
+    (part) => isSelected(part.name) && part.kind !== authority.kind && !isData(part),
+  )
+  if (choices.only?.some((name) => standsFor(serviceData.kind, name)))
+    throw usage('this command restores no data of services', 'Use "meseta backup restore-data".')
   if (choices.only?.includes('authority'))
     throw usage('a running cluster cannot take other keys', 'Use "meseta init --from-backup".')
   for (const { name } of parts.filter((part) => kindOf(part) === undefined))
@@ -252,7 +251,10 @@ function omissionOf(part: Part, code: string, backup: Backup, choices: RestoreCh
 }
 
 /** The service whose instances held a state. It cannot start before the scheduler is restored. */
-function serviceOf({ content }: Part, { parts }: Backup): string | undefined {
+export function serviceOf(
+  { content }: Part,
+  { parts }: Pick<Contents, 'parts'>,
+): string | undefined {
   const [node = ''] = (content as SavedState).nodes
   return parts
     .filter(({ kind }) => kind === scheduler.kind)

@@ -36,16 +36,19 @@ export interface Step {
   write(): Promise<unknown>
 }
 
-export interface PartKind<Content = unknown> {
+export interface PartFormat<Content = unknown> {
   readonly kind: string
-  /** Reads all parts of this kind that the cluster has, each as of one point in time. */
-  save(cluster: Cluster, options: SaveOptions): Promise<Part[]>
   /** Why the content from a file is invalid; undefined if it is valid. */
   check(content: unknown): string | undefined
   /** A few words for people. */
   describe(content: Content): string
   /** Whether it holds keys or passwords. */
   readonly isSecret?: true
+}
+
+export interface PartKind<Content = unknown> extends PartFormat<Content> {
+  /** Reads all parts of this kind that the cluster has, each as of one point in time. */
+  save(cluster: Cluster, options: SaveOptions): Promise<Part[]>
   /**
    * Checks that the cluster can take the part, and changes nothing. Undefined: there is nothing to do.
    * @throws CommandError NOT_FOUND if its store does not run, CONFLICT if the store has other data

@@ -1,7 +1,28 @@
-/** Tells an operator what the scheduler has found after a restore. */
+/** Tells an operator what a backup lacks, and what the scheduler has found after a restore. */
 import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
 import { counted } from '../base/counted.ts'
 import { renderTable } from '../terminal/listing.ts'
+import { coverageAdvice, type Uncovered } from './data/coverage.ts'
+import type { Contents } from './file.ts'
+import type { SavedState } from './states.ts'
+
+/** Undefined if the backup does not tell. */
+export function uncoveredBy({ parts }: Contents): readonly Uncovered[] | undefined {
+  const part = parts.find(({ kind }) => kind === 'scheduler')
+  return part && (part.content as SavedState).uncovered
+}
+
+/** A line for each service whose data is not in the backup. */
+export function gapsOf(contents: Contents): string[] {
+  const { parts, missing = [] } = contents
+  const lines = missing.map(({ name, reason }) => `warning: the backup lacks ${name}: ${reason}`)
+  const uncovered = uncoveredBy(contents)
+  if (!uncovered && missing.length === 0 && parts.some(({ kind }) => kind === 'scheduler'))
+    return ['warning: backups of release 0.5.0 and earlier have no storage or dumps of services']
+  for (const { service, data } of uncovered ?? [])
+    lines.push(`warning: the backup does not cover the service ${service}: ${data}`)
+  return uncovered?.length ? [...lines, coverageAdvice] : lines
+}
 
 export function reportOf(record: RestoreRecord): string {
   const { phase, adopted = 0, absent = [], newer = [], newer_count = newer.length } = record

@@ -4,6 +4,7 @@ import { type FileHandle, open, rename, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import type { Reply } from '../../protocol/message.ts'
 import {
   BATCH_BYTES,
   CommitVariables,
@@ -46,7 +47,21 @@ export async function saveState(state: RemoteState, path: string): Promise<numbe
   }
 }
 
-async function writeSnapshot(state: RemoteState, file: FileHandle): Promise<number> {
+function writeSnapshot(state: RemoteState, file: FileHandle): Promise<number> {
+  return withSnapshot(state, async (pages) => {
+    await file.truncate()
+    for await (const bytes of encodeState(pages)) await file.appendFile(bytes)
+  })
+}
+
+/**
+ * Reads all variables as of one moment, and resolves with their number.
+ * @param write is called again if the snapshot is lost, and must then start afresh
+ */
+export async function withSnapshot(
+  state: RemoteState,
+  write: (pages: AsyncIterable<Reply<typeof SnapshotVariables>>) => Promise<void>,
+): Promise<number> {
   let offset = 0
   async function* pages() {
     for (let next = {}; ; ) {
@@ -63,12 +78,11 @@ async function writeSnapshot(state: RemoteState, file: FileHandle): Promise<numb
   }
   for (let attempt = 1; ; attempt++) {
     try {
-      for await (const bytes of encodeState(pages())) await file.appendFile(bytes)
+      await write(pages())
       return offset
     } catch (error) {
       if (codeOf(error) !== 'PAGE_EXPIRED' || attempt === attemptsMax) throw error
       offset = 0
-      await file.truncate()
     }
   }
 }

@@ -30,6 +30,10 @@ const SavedState = Type.Object({
   variables: Type.Array(
     Type.Object({ name: Type.String({ minLength: 1, maxLength: 256 }), value: Bytes }),
   ),
+  /** Only for the scheduler: the services whose data is not in the backup. Absent up to 0.5.0. */
+  uncovered: Type.Optional(
+    Type.Array(Type.Object({ service: Type.String(), data: Type.String() })),
+  ),
 })
 export type SavedState = Static<typeof SavedState>
 

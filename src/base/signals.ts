@@ -1,5 +1,6 @@
 /** The signals that end a program. */
 import { isatty } from 'node:tty'
+import { CommandError } from './command-error.ts'
 
 type Listener = (signal: NodeJS.Signals) => void
 
@@ -26,4 +27,14 @@ export function nextSignal(signals = stopSignals): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
     for (const signal of signals) process.once(signal, resolve)
   })
+}
+
+/** The first stop signal aborts the work, so that it can clean up. A second one ends the process. */
+export async function untilStopped<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const stopped = new AbortController()
+  const forget = onStopSignals((signal) => {
+    forget()
+    stopped.abort(new CommandError('INTERRUPTED', `the command got ${signal}`))
+  })
+  return work(stopped.signal).finally(forget)
 }

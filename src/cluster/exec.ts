@@ -174,7 +174,10 @@ export function inputOf(target: Pick<SessionOptions, 'client' | 'agentId' | 'con
   return (part: Input) => writeSession(call, target.containerId, part)
 }
 
-function callTo({ client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
+export function callTo({
+  client,
+  agentId,
+}: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
   const sender = new InputSender()
   return async (message, fields) => {
     if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))

@@ -11,6 +11,16 @@ export function* backupProblems(picture: Picture): Generator<Problem> {
     if (!backups?.overdue) continue
     const { name } = server
     const { dir, age_ms, failure = 'an attempt or a restore has not ended' } = backups
+    if (backups.incomplete) {
+      const last = age_ms === undefined ? '' : `. The last complete one is ${age(0, age_ms)} old`
+      yield problem(
+        'backup-overdue',
+        name,
+        `the newest backup of ${name} is incomplete: ${failure}${last}`,
+        `Check that the service runs, and the field backup of its document. The server tries again, and ${stepsOn(picture, server).log} there shows the errors of a dump command.`,
+      )
+      continue
+    }
     const state =
       age_ms === undefined
         ? `${name} finds no regular backup`

@@ -1,5 +1,6 @@
 /** The document of a service (spec.ts). */
 import type { Result } from '../../protocol/result.ts'
+import { backup, validateBackup } from './backup.ts'
 import { limit } from './budget.ts'
 import {
   duration,
@@ -65,6 +66,8 @@ const fields = table({
   /** How clients reach it through proxies. */
   route: optional(route),
   routes: optional(routes),
+  /** Its data in the backups of the cluster. */
+  backup: optional(backup),
   ...lifecycle,
   update: withDefault(update, updateDefaults),
 })
@@ -98,6 +101,7 @@ export const service = withRule(
     validateCanaries(document) ??
     validateMode(document) ??
     validateState(document) ??
+    validateBackup(document) ??
     validateRoutes(document) ??
     validateLifecycle(document) ??
     validateSize(document),

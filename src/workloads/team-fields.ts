@@ -168,6 +168,8 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   mode: free,
   aliases: free,
   state_replicas: free,
+  // The commands run in the instances of the same version, as their user.
+  backup: { data: free, stop: free, dump: free, restore: free },
   after: { service: free, on: free },
   restart: free,
   scale: {

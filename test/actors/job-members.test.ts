@@ -243,4 +243,21 @@ test('one-off jobs expire after their end, and all others stay', async () => {
   await w.stop()
 })
 
+test('a member cannot hand storage over, and hears whose files it has', async () => {
+  const { w, call } = await team({ member_users: true })
+  const web = { command: 'sleep 9', count: 0, storage: { data: { name: 'media', size: 10 } } }
+  await call('ann', 'APPLY_WORK', { work: { service: { web } } })
+  const { warnings } = await call('bob', 'APPLY_WORK', { work: { service: { other: web } } })
+  assert.match(JSON.stringify(warnings), 'meseta storage chown lab/media bob')
+  const chown = { user: 'bob', services: ['lab/web'], storage: ['lab/media'], others: [] }
+  const refusal = await call('bob', 'START_TRANSFER', {
+    name: 'other',
+    index: 0,
+    kind: 'chown',
+    chown,
+  })
+  assert.is(refusal.code, 'DENIED')
+  await w.stop()
+})
+
 test.run()

@@ -5,8 +5,7 @@
  *     h1  server, and the agent of db     h3  the agent of web
  *     h2  server                          h4  empty
  */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { block, follow, lineFor } from '../support/backup-page.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { isClean, tracesOn, tracingService } from '../support/traces.ts'
@@ -15,7 +14,6 @@ import { until } from '../support/wait.ts'
 const test = suite('backup on hosts')
 const onHosts = hostsProblem() === undefined ? test : test.skip
 const slow = { timeoutMs: 900_000 }
-const page = readFileSync(join(import.meta.dirname, '../../docs/operate/backup.md'), 'utf8')
 const config = '/etc/meseta/config.toml'
 /** The other tests share the processor, so an election must not take a slow leader for dead. */
 const settings = '[master]\nlease_ms = 6000\n[scheduler]\nlease_ms = 6000\n'
@@ -30,26 +28,9 @@ const soon = <T>(what: string, look: () => Promise<T>) =>
 const pidOfWeb = () => h3.run('pgrep -xf "sleep 12345"')
 const rowsOn = (host: Host) => host.run('cat /var/lib/meseta/agent/volumes/roles/*/*/table')
 const regular = async () =>
-  (await h1.run('ls /srv/shared/backups')).split('\n').filter((name) => /^meseta-/.test(name))
-const lineFor = (role: string, printed: string) =>
-  new RegExp(`meseta join \\S+\\.${role}\\..*`).exec(printed)?.[0] ?? printed
-
-/** The first code block in that language below a heading. */
-function block(heading: string, language = 'sh'): string {
-  return new RegExp(`# ${heading}\n.*?\`\`\`${language}\n(.*?)\`\`\``, 's').exec(page)?.[1] ?? ''
-}
-
-/** Runs each line once, on the hosts that its comment names. */
-async function follow(commands: string, places: Readonly<Record<string, Host[]>>): Promise<void> {
-  let printed = ''
-  for (const line of commands.trim().split('\n')) {
-    const [, place = ''] = /# on ([^,]*)/.exec(line) ?? []
-    const command = line.replace(/meseta join (\w+)-TOKEN \S+/, (_, role) =>
-      lineFor(role.toLowerCase(), printed),
-    )
-    for (const host of places[place]!) printed += await host.run(command)
-  }
-}
+  (await h1.run('ls /srv/shared/backups'))
+    .split('\n')
+    .filter((name) => /^meseta-[^.]*\.backup$/.test(name))
 
 async function replace(host: Host): Promise<void> {
   await host.powerOn()
@@ -80,13 +61,13 @@ onHosts('two servers and two agents run two services', slow, async () => {
     command = "[ -e data/table ] || cat /proc/sys/kernel/random/uuid >data/table; exec sleep 12346"
     cpus = 0.1
     storage = 16
+    backup = "storage"
     place = { on = { host = "h1" } }
     update = { healthy_after = 0 }`,
   )
   await h1.run('meseta apply -f work.toml')
   web = await soon('the web service', pidOfWeb)
   await soon('the data', () => rowsOn(h1))
-  await h1.run('meseta service save db --file /srv/shared/db.tar')
   assert.match((await h1.try('meseta backup save b')).stderr, /secret keys.*\n.*--passphrase-file/)
 })
 
@@ -135,8 +116,8 @@ onHosts('we lost everything', slow, async () => {
   const [rows, newest] = [await rowsOn(h1), (await regular()).at(-1)]
   await Promise.all([h1.wipe(), h2.wipe()])
   await Promise.all([h1, h2].map(replace))
-  await h4.run(`cd /srv/shared && cp passphrase db.tar ~ && cp backups/${newest} ~/cluster.backup`)
-  await follow(block('We lost everything').replace('host4', 'h1'), {
+  await h4.run(`cd /srv/shared && cp passphrase ~ && cp backups/${newest} ~/cluster.backup`)
+  await follow(block('We lost everything').replace('host1 host2', 'h1 h2'), {
     'the first server': [h4],
     'each new server': [h2],
     'each agent': [h1, h3],

@@ -12,9 +12,10 @@ const day = (number: number) => Date.UTC(2030, 0, number, 3, 4, 5)
 const nameOn = (number: number, owner = 'a-1') =>
   `meseta-2030-01-0${number}T030405Z-${owner}.backup`
 
-function backupWith(names: readonly string[]): Buffer {
+function backupWith(names: readonly string[], failed: readonly string[] = []): Buffer {
+  const missing = failed.map((name) => ({ name, reason: 'it is down', failed: true }))
   const parts = names.map((name) => ({ name, kind: name, content: {} }))
-  return encodeBackup({ cluster: 'meseta', saved: '2030-01-01T00:00:00.000Z', parts })
+  return encodeBackup({ cluster: 'meseta', saved: '2030-01-01T00:00:00.000Z', parts, missing })
 }
 
 function start() {
@@ -24,7 +25,7 @@ function start() {
     ...{ directory, files, names: () => readdirSync(directory).sort() },
     save(number: number, bytes = backupWith(usual)) {
       writeFileSync(files.draft, bytes)
-      return files.add(day(number), 2)
+      return files.add(day(number), 2, day(2) - day(1))
     },
   }
 }
@@ -69,6 +70,36 @@ test('a backup from the future neither counts as the newest, nor displaces one',
   for (const number of [9, 1, 2]) await save(number)
   assert.is(basename((await files.list(day(3)))[0]!.path), nameOn(2))
   assert.equal(names(), [nameOn(1), nameOn(2), nameOn(9)])
+})
+
+const withDump = backupWith([...usual, 'data:db:0'])
+const withoutDump = backupWith(usual, ['data:db:0'])
+const incompleteOn = (number: number) => nameOn(number, 'a-1.incomplete')
+
+test('a dump that fails displaces no good one', async () => {
+  const { save, names } = start()
+  for (const number of [1, 2]) await save(number, withDump)
+  for (const number of [3, 4, 5]) await save(number, withoutDump)
+  assert.equal(names(), [nameOn(1), nameOn(2), incompleteOn(4), incompleteOn(5)])
+  await save(6, withDump)
+  assert.equal(names(), [nameOn(2), incompleteOn(5), nameOn(6)])
+})
+
+test('repeated attempts replace each other, and not the backups of earlier days', async () => {
+  const { files, save, names } = start()
+  await save(1)
+  for (const minutesBefore of [5, 4, 0]) {
+    writeFileSync(files.draft, withoutDump)
+    await files.add(day(2) - minutesBefore * 60_000, 2, day(2) - day(1))
+  }
+  assert.equal(names(), [nameOn(1), incompleteOn(2)])
+})
+
+test('the data of a removed service expires with its backups', async () => {
+  const { save, names } = start()
+  await save(1, withDump)
+  for (const number of [2, 3]) await save(number)
+  assert.equal(names(), [nameOn(2), nameOn(3)])
 })
 
 test.run()

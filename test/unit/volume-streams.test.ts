@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { removeTreeSync } from '../../src/adapters/storage/remove-tree.ts'
 import { pack } from '../../src/backup/storage/packing.ts'
 import { ArchiveReader } from '../../src/backup/storage/reading.ts'
+import { chownVolumes } from '../../src/containers/volumes/chown.ts'
 import type { Entry, Item } from '../../src/containers/volumes/items.ts'
 import { type Owners, ownership } from '../../src/containers/volumes/owners.ts'
 import { VolumeReader } from '../../src/containers/volumes/reader.ts'
@@ -152,6 +153,40 @@ test('a move is refused if only one of its hosts knows the user', () => {
   assert.throws(move(undefined, 105), /only the new host has the user app/)
   assert.throws(move(105, undefined), /only the old host has the user app/)
   assert.not.throws(move(undefined, undefined))
+})
+
+test('one pass makes a whole copy while a task deletes and replaces files', () => {
+  const source = join(directory, 'running')
+  fs.mkdirSync(join(source, 'later'), { recursive: true })
+  for (const name of ['a', 'b']) fs.writeFileSync(join(source, name), name)
+  const writer = writerIn('running-copy', trusted)
+  for (const item of new VolumeReader({ data: source }, trusted).pass(true, true)) {
+    if (item) writer.take(item)
+    if (item?.type !== 'entry' || item.path !== 'a') continue
+    fs.rmSync(join(source, 'b'))
+    // The same inode, with another name and content.
+    fs.renameSync(join(source, 'a'), join(source, 'later/c'))
+    fs.writeFileSync(join(source, 'later/c'), 'c')
+  }
+  const copy = join(directory, 'running-copy/0')
+  assert.ok(writer.isComplete)
+  assert.equal(fs.readdirSync(copy), ['a', 'later'])
+  assert.is(fs.readFileSync(join(copy, 'later/c'), 'utf8'), 'c')
+})
+
+const asRoot = process.getuid?.() === 0 ? test : test.skip
+
+asRoot('a new owner gets no file outside the volume, and none of a user who stays', () => {
+  const script = `mkdir -p owned/data; cd owned; touch outside data/own data/other
+    ln outside data/hard; ln -s ../outside data/soft; ln data/own data/twin
+    chown -hR 1001 .; chown 1002 data/other; chmod 4755 data/own`
+  execFileSync('sh', ['-ec', script], { cwd: directory })
+  const data = join(directory, 'owned/data')
+  Array.from(chownVolumes({ data }, user, [{ uid: 1002, gid: 1002 }]))
+  const ownersOf = (...names: string[]) => names.map((name) => fs.lstatSync(join(data, name)).uid)
+  assert.equal(ownersOf('.', 'own', 'twin', 'soft'), [1000, 1000, 1000, 1000])
+  assert.equal(ownersOf('../outside', 'other'), [1001, 1002])
+  assert.is(fs.statSync(join(data, 'own')).mode & 0o7777, 0o755)
 })
 
 test.run()

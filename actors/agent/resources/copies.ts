@@ -161,11 +161,12 @@ async function carryOut(
       if (startHelper === undefined) throw new Error('this agent cannot copy volumes')
       const owners = await ownersOf(state, call, host)
       const folders = Object.keys(call.volumes)
-      if (call.mode === 'read') {
+      if (call.mode !== 'write') {
+        if (call.mode === 'chown') requireUsers(call, owners)
         await requireVolumes(disk, work_dir, copy.volumes)
         const volumes = Object.fromEntries(folders.map((folder, at) => [folder, paths[at] ?? '']))
         copy.helper = startHelper(volumesProgram)
-        return ask({ type: 'read', volumes, owners })
+        return ask({ type: call.mode, volumes, owners })
       }
       await disk.makeDirectory(`${work_dir}/volumes`)
       await disk.makeDirectory(posix.dirname(staging), closedMode)
@@ -241,6 +242,16 @@ async function exchange(disk: Disk, staging: string, paths: readonly string[]): 
     }
     throw error
   }
+}
+
+/** Without the id of a user who keeps her files, they would be given away too. */
+function requireUsers({ user, users }: Payload<typeof OpenVolumes>, owners: Owners): void {
+  if (owners.user === undefined)
+    throw new Error(`it has no user ${user}, or its agent does not run as root`)
+  if (owners.users.length < users.length)
+    throw new Error(
+      `it lacks one of the users ${users.map(({ name }) => name).join(', ')}: give it as a number in its document`,
+    )
 }
 
 async function ownersOf(

@@ -1,6 +1,5 @@
 /** The permissions that each call needs. access.ts checks them. */
-import type { Payload } from '../../../protocol/message.ts'
-import { type StartTransfer, type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
+import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import {
@@ -38,7 +37,7 @@ import { jobOf } from '../jobs/workload.ts'
 import { usersOfSecrets } from '../secrets/store.ts'
 import { documentOf, revertTarget } from '../services/updates/versions.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../services/workload.ts'
-import { holdersFor } from '../transfers/parts.ts'
+import { holdersOfRequest, type TransferRequest } from '../transfers/parts.ts'
 import type { Caller } from './handlers.ts'
 import { documentsOf } from './namespaces.ts'
 
@@ -132,6 +131,8 @@ export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): S
     case 'FORGET_STORAGE':
       return [...of(service, toStop), ...needs.toForget(name, service?.document.homes)]
     case 'START_TRANSFER':
+      // The handler refuses a member's chown, without a word about the names in it.
+      if (call.start_transfer.kind === 'chown' && isInTeam(caller)) return []
       return needs.toTransfer(call.start_transfer)
     case 'CREATE_STORAGE':
       return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
@@ -243,14 +244,10 @@ class Needs {
   }
 
   /** A transfer gives and takes what new tasks of the service could read and write. */
-  toTransfer({
-    name,
-    index,
-    kind,
-    named_storage,
-  }: Payload<typeof StartTransfer>['start_transfer']): SubjectNeeds[] {
+  toTransfer(request: TransferRequest): SubjectNeeds[] {
+    const { name } = request
     const data = this.#state
-    const all = holdersFor(data, kind, named_storage ? { storage: name } : { service: name, index })
+    const all = holdersOfRequest(data, request)
     const toUse = (present: ExistingWorkload) => [...this.toRead(present), ...this.toStart(present)]
     const ofData = all.map((each): SubjectNeeds => {
       if ('service' in each)

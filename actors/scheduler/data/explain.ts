@@ -58,7 +58,7 @@ function explainTask({ data, task: { task_id, host, agent_id, state } }: TaskCla
 }
 
 function explainTransfer({ holder, kind }: TransferClaim): Reason {
-  const stopped = `is stopped for a ${kind === 'adopt' ? 'change' : kind} of`
+  const stopped = `is stopped for a ${kind === 'adopt' || kind === 'chown' ? 'change' : kind} of`
   if ('storage' in holder)
     return because('DATA_IN_TRANSFER', `${stopped} ${holderText(holder)}`, {
       storage: holder.storage,

@@ -21,7 +21,7 @@ export type Part = Holder & Sides
 export interface TransferRecord extends Sides {
   readonly id: string
   readonly request_id?: string | undefined
-  readonly kind: 'save' | 'restore' | 'move' | 'adopt'
+  readonly kind: 'save' | 'restore' | 'move' | 'adopt' | 'chown'
   readonly service: string
   readonly index: number
   /** The login that started it. */

@@ -30,7 +30,7 @@ import { volumeIds } from '../data/volumes/on-agents.ts'
 import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
 import { folderIn, holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
-import { findUnrecorded } from './sources.ts'
+import { agentsNow, findSource, findUnrecorded } from './sources.ts'
 import {
   enter,
   notify,
@@ -43,12 +43,22 @@ import {
   TransferFailure,
   waitFor,
 } from './steps.ts'
-import { bindTargets, KEEP_OPEN_MS, PAUSE_MS, type Side, sideOf, switchInPlace } from './switch.ts'
+import {
+  bindTargets,
+  KEEP_OPEN_MS,
+  PAUSE_MS,
+  type Side,
+  sideOf,
+  sourcesByAgent,
+  switchInPlace,
+} from './switch.ts'
 
 /** An agent that is silent for this long ends the transfer. */
 const SILENCE_MS = 15_000
 /** The second one catches up with what was written during the first, which may take hours. */
 const LIVE_PASSES = 2
+
+type Pass = NonNullable<Payload<typeof CopyVolumes>['pass']>
 
 interface OpenSide extends Side {
   piece: number
@@ -85,6 +95,7 @@ export class Copy {
     const [state, transfer] = [this.#state, this.#transfer]
     const { record } = transfer
     if (record.kind === 'adopt') return yield* this.#adopt()
+    if (this.#order.chown !== undefined) return yield* this.#chown(this.#order.chown)
     // Otherwise it could start on empty volumes, and make them its own.
     const isNew = partsWithStorage(state, record).some((part) => !bindingOf(state, part)?.used)
     if (record.kind === 'restore' && isNew) setHeld(state, transfer, true)
@@ -92,7 +103,8 @@ export class Copy {
     const reader = record.kind === 'restore' ? undefined : yield* this.#open('read')
     const writer = yield* this.#open('write')
     enter(transfer, 'copying')
-    if (reader !== undefined) {
+    if (reader !== undefined && this.#order.keepsRunning) yield* this.#pass(reader, writer, 'only')
+    else if (reader !== undefined) {
       for (let pass = 0; pass < LIVE_PASSES && this.#isRunning(); pass++)
         yield* this.#pass(reader, writer, 'live')
       yield* this.#stop()
@@ -121,6 +133,29 @@ export class Copy {
         `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,
       )
     yield* waitFor((resume) => setBinding(state, subject, found, resume))
+  }
+
+  /** No task stops until every agent has found the new user. */
+  *#chown({ user, others }: NonNullable<Order['chown']>): Steps {
+    const state = this.#state
+    const transfer = this.#transfer
+    const { record } = transfer
+    const agents = yield* agentsNow(state)
+    for (const part of partsOf(record).filter((each) => bindingOf(state, each)?.used)) {
+      const source = yield* findSource(state, record, part, agents)
+      if (source !== undefined) part.source = source
+    }
+    yield* saveRecord(state, transfer)
+    const users = others.map((name) => ({ name: name || state.defaultUser, has_image: false }))
+    for (const side of sourcesByAgent(record))
+      yield* this.#openSide(side, { mode: 'chown', user, users, trusted: true })
+    yield* this.#stop()
+    enter(transfer, 'finishing')
+    for (const side of this.#sides)
+      while (!(yield* this.#step(side, { pass: 'final' })).last) yield* this.#keepOpen()
+    // The caller now gives the documents their new user.
+    enter(transfer, 'switching')
+    yield* this.#until(() => transfer.data !== undefined)
   }
 
   #isRunning(): boolean {
@@ -181,14 +216,20 @@ export class Copy {
       )
     // The data of a move passes through nobody's hands.
     const trusted = this.#order.isTrusted || record.kind === 'move'
-    const { id, volumes } = found
-    yield* this.#call(found, OpenVolumes, { id, mode, users, volumes, ...mainUsers, trusted })
+    return yield* this.#openSide(found, { mode, users, ...mainUsers, trusted })
+  }
+
+  *#openSide(
+    found: Side,
+    how: Omit<Payload<typeof OpenVolumes>, 'type' | 'id' | 'volumes'>,
+  ): Steps<OpenSide> {
+    yield* this.#call(found, OpenVolumes, { id: found.id, volumes: found.volumes, ...how })
     const side = { ...found, piece: 0, calledMs: this.#state.cx.monotonic() }
     this.#sides.push(side)
     return side
   }
 
-  *#step(side: OpenSide, step: { pass?: 'live' | 'final'; data?: Uint8Array }): Steps<CopiedPiece> {
+  *#step(side: OpenSide, step: { pass?: Pass; data?: Uint8Array }): Steps<CopiedPiece> {
     side.calledMs = Number.POSITIVE_INFINITY
     const call = { id: side.id, piece: side.piece++, ...step }
     const answer = yield* this.#call(side, CopyVolumes, call)
@@ -213,7 +254,7 @@ export class Copy {
   }
 
   /** Without a writer, the caller gets the pieces. */
-  *#pass(reader: OpenSide, writer: OpenSide | undefined, pass: 'live' | 'final'): Steps {
+  *#pass(reader: OpenSide, writer: OpenSide | undefined, pass: Pass): Steps {
     const transfer = this.#transfer
     for (let isOver = false; !isOver; ) {
       const { data, last, bytes = 0, total = 0 } = yield* this.#step(reader, { pass })

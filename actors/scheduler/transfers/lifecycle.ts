@@ -5,7 +5,7 @@
 import type { Failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { ContinueTransfer, StartTransfer } from '../../../protocol/work/index.ts'
+import type { ContinueTransfer } from '../../../protocol/work/index.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { conflict, invalid, notFound } from '../core/reasons.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
@@ -30,7 +30,7 @@ import { type Service, templateToLaunch } from '../services/service.ts'
 import { serviceOf } from '../services/workload.ts'
 import { cleanUp } from './cleanup.ts'
 import { Copy } from './copy.ts'
-import { holdersFor } from './parts.ts'
+import { holdersOfRequest, type TransferRequest } from './parts.ts'
 import type { Order } from './prepare.ts'
 import {
   enter,
@@ -53,26 +53,29 @@ const DEAD_MS = 3000
 /** How long a transfer waits for the one before it to free its reservation. */
 const TURN_MS = 10_000
 
-type Request = Payload<typeof StartTransfer>['start_transfer']
 type Asker = Pick<TransferRecord, 'request_id' | 'by'> & Pick<Order, 'isTrusted' | 'isMember'>
 
 /** A repeated request gets the transfer that it has started before. */
 export function startTransfer(
   state: DataState,
-  request: Request,
+  request: TransferRequest,
   { request_id, by, ...rights }: Asker,
 ): Result<Transfer, Failure> {
-  const { name, kind, index, to, volumes, volume, named_storage } = request
+  const { name, index, to, volumes, volume, named_storage, chown } = request
+  const keepsRunning = request.kind === 'save_running'
+  const kind = request.kind === 'save_running' ? 'save' : request.kind
+  if ((kind === 'chown') !== (chown !== undefined))
+    return err(invalid('chown: must be given with the kind chown, and with no other'))
   const { cx } = state
   const subject: Holder = named_storage ? { storage: name } : { service: name, index }
   const refusal = refusalOf(state, subject, kind)
   if (refusal !== undefined) return err(refusal)
-  const holders = holdersFor(state, kind, subject)
+  const holders = holdersOfRequest(state, request)
   const earlier = transfersWith(state.transfers, holders)
   const same = earlier.find(({ record }) => request_id && record.request_id === request_id)
   const other = same ? ok(same) : makeWay(state, earlier, subject, request)
   if (other !== undefined) return other
-  const isCopy = kind === 'save' || kind === 'move'
+  const isCopy = kind === 'save' || kind === 'move' || kind === 'chown'
   const claim = isCopy ? admit(claimsOn(state, holders), { to: 'copy' }) : undefined
   if (claim !== undefined) return err(conflict(explainClaim(claim).message))
   const others = named_storage ? holders : holders.slice(1)
@@ -92,7 +95,14 @@ export function startTransfer(
   }
   const transfer = addTransfer(state, record, cx.monotonic())
   const workload = named_storage ? undefined : serviceOf(state, name)
-  const order = { to, volume, volumes: kind === 'restore' ? (volumes ?? {}) : undefined, ...rights }
+  const order = {
+    to,
+    volume,
+    keepsRunning,
+    chown,
+    volumes: kind === 'restore' ? (volumes ?? {}) : undefined,
+    ...rights,
+  }
   function* work(): Steps {
     const endMs = cx.monotonic() + TURN_MS
     while (earlier.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
@@ -108,7 +118,7 @@ function makeWay(
   { cx }: DataState,
   earlier: readonly Transfer[],
   subject: Holder,
-  { kind, to }: Request,
+  { kind, to }: TransferRequest,
 ): Result<Transfer, Failure> | undefined {
   for (const other of earlier.filter(isUnderWay)) {
     const { record } = other
@@ -199,7 +209,8 @@ function exchange(
     }
     if (piece === transfer.piece && transfer.data) return { exchanged: true, data: transfer.data }
   }
-  if (kind !== 'restore' || piece === undefined || data === undefined) return { exchanged: false }
+  const takesPieces = kind === 'restore' || kind === 'chown'
+  if (!takesPieces || piece === undefined || data === undefined) return { exchanged: false }
   if (piece === transfer.piece && transfer.data === undefined && isUnderWay(transfer)) {
     transfer.piece++
     transfer.data = new Uint8Array(data)
@@ -210,7 +221,7 @@ function exchange(
 
 /** A move takes along the data that it finds, so it does not choose between volumes. */
 function* noteChoice({ doubts: choices }: DataState, record: TransferRecord): Steps {
-  if (choices === undefined || record.kind === 'save') return
+  if (choices === undefined || record.kind === 'save' || record.kind === 'chown') return
   for (const part of partsOf(record)) {
     if (part.target !== undefined) choices.settle([part.source, part.target])
     if (record.kind !== 'move') yield* waitFor((resume) => choices.choose(part, resume))
@@ -261,7 +272,7 @@ export function resumeTransfers(state: DataState, loaded: readonly StoredRecord[
 
 function* conclude(state: DataState, transfer: Transfer): Steps {
   const { record } = transfer
-  const isSwitching = record.phase === 'switching'
+  const isSwitching = record.phase === 'switching' && record.kind !== 'chown'
   if (isSwitching && (isInPlace(record) || record.is_binding)) {
     setHeld(state, transfer, true)
     yield* record.is_binding ? bindTargets(state, transfer) : switchInPlace(state, transfer)

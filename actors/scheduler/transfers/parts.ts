@@ -1,4 +1,7 @@
 /** The instances and the named storage whose data a transfer copies. */
+
+import type { Payload } from '../../../protocol/message.ts'
+import type { StartTransfer } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { servicePrefix } from '../core/workload.ts'
@@ -9,6 +12,23 @@ import { type Holder, isSameHolder } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'
 import { templateToLaunch } from '../services/service.ts'
 import { serviceOf } from '../services/workload.ts'
+
+export type TransferRequest = Payload<typeof StartTransfer>['start_transfer']
+
+/** The subject first. */
+export function holdersOfRequest(state: DataState, request: TransferRequest): Holder[] {
+  const { name, index, kind, named_storage, chown } = request
+  const subject: Holder = named_storage ? { storage: name } : { service: name, index }
+  if (kind !== 'chown') return holdersFor(state, kind === 'save_running' ? 'save' : kind, subject)
+  const instances = [...new Set(chown?.services)].flatMap((service) =>
+    Object.keys(serviceOf(state, service)?.document.homes ?? {}).map((each) => ({
+      service,
+      index: Number(each),
+    })),
+  )
+  const all = [...instances, ...Array.from(new Set(chown?.storage), (storage) => ({ storage }))]
+  return [subject, ...all.filter((each) => !isSameHolder(each, subject))]
+}
 
 /** The group that the subject of a transfer belongs to now. */
 export function colocationOf(state: DataState, subject: Holder): Colocation | undefined {

@@ -20,7 +20,7 @@ import {
   type TransferRecord,
 } from '../data/transfer.ts'
 import { agentOf, idOf } from '../data/volumes/on-agents.ts'
-import { colocationOf, folderIn } from './parts.ts'
+import { colocationOf, folderIn, type TransferRequest } from './parts.ts'
 import { type Destination, placesFor, type WantedVolumes } from './places.ts'
 import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
 import { request, type Steps, saveRecord, TransferFailure } from './steps.ts'
@@ -32,6 +32,9 @@ export interface Order {
   readonly to?: string | undefined
   readonly volume?: string | undefined
   readonly volumes?: Readonly<Record<string, number>> | undefined
+  /** A save that stops no task. */
+  readonly keepsRunning: boolean
+  readonly chown: TransferRequest['chown']
   /** The caller has the rights of root. */
   readonly isTrusted: boolean
   /** The quota of its team applies to the new volumes. */

@@ -1,5 +1,6 @@
 /** The last step of a transfer, which a new leader completes. */
 import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach } from '../core/state.ts'
 import { bindingOf, setBinding } from '../data/holders.ts'
@@ -25,8 +26,17 @@ export function sideId({ id }: TransferRecord, mode: 'read' | 'write'): string {
   return `${id}-${mode}`
 }
 
-export function sideOf(record: TransferRecord, mode: 'read' | 'write'): Side | undefined {
-  const all = partsOf(record).flatMap((part) => {
+export function sourcesByAgent(record: TransferRecord): Side[] {
+  const byAgent = groupBy(partsOf(record), ({ source }) => source?.agent_id)
+  return [...byAgent.values()].flatMap((parts) => sideOf(record, 'read', parts) ?? [])
+}
+
+export function sideOf(
+  record: TransferRecord,
+  mode: 'read' | 'write',
+  parts: readonly Part[] = partsOf(record),
+): Side | undefined {
+  const all = parts.flatMap((part) => {
     const binding = mode === 'read' ? part.source : part.target
     return binding === undefined ? [] : { part, binding }
   })

@@ -12,7 +12,7 @@ import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { defined } from '../../base/defined.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { itemsOf, nextPiece } from '../../containers/volumes/items.ts'
+import { type Item, itemsOf, nextPiece } from '../../containers/volumes/items.ts'
 import { callScheduler, roleOf } from '../../submit/client.ts'
 import { ArchiveReader, type Progress, type Source } from './reading.ts'
 import { ArchiveWriter } from './writing.ts'
@@ -37,6 +37,8 @@ export interface Instance {
   /** The id of the agent that is to get the data. */
   readonly to?: string | undefined
   readonly progress: Progress
+  /** How long to wait for another transfer of the same data. */
+  readonly conflictMs?: number
 }
 
 export function titleOf(instance: Pick<Instance, 'name' | 'index' | 'isNamed'>): string {
@@ -44,30 +46,47 @@ export function titleOf(instance: Pick<Instance, 'name' | 'index' | 'isNamed'>):
   return isNamed ? `the storage ${name.replace(/^\*\//, '')}` : `instance ${index} of ${name}`
 }
 
-type Start = Pick<Payload<typeof StartTransfer>['start_transfer'], 'kind' | 'volumes' | 'volume'>
+type Start = Pick<
+  Payload<typeof StartTransfer>['start_transfer'],
+  'kind' | 'volumes' | 'volume' | 'chown'
+>
 type Next = Omit<Payload<typeof ContinueTransfer>['continue_transfer'], 'name' | 'id'>
 type Answer = Reply<typeof ContinueTransfer>['continue_transfer']
 
 export async function save(instance: Instance, path: string) {
   const writer = new ArchiveWriter(path)
   try {
-    const transfer = await withTransfer(instance, { kind: 'save' }, async (next) => {
-      for (let piece = 0; !writer.isComplete; ) {
-        const { data, transfer } = await next({ piece })
-        if (data !== undefined) {
-          for (const item of itemsOf(data)) writer.take(item)
-          piece++
-        }
-        await instance.progress(doingOf(transfer), transfer.bytes, transfer.total)
-        // This confirms the last piece.
-        if (writer.isComplete) await next({ piece })
-      }
+    const transfer = await receivePieces(instance, 'save', (_, items) => {
+      for (const item of items) writer.take(item)
     })
     const { name: service, index, progress } = instance
     return { transfer, bytes: await writer.finish({ service, index }, progress) }
   } finally {
     writer.discard()
   }
+}
+
+/** Resolves when `take` has got the whole stream of the volumes. */
+export function receivePieces(
+  instance: Instance,
+  kind: 'save' | 'save_running',
+  take: (piece: Uint8Array, items: readonly Item[]) => void,
+): Promise<WorkTransfer> {
+  return withTransfer(instance, { kind }, async (next) => {
+    let piece = 0
+    for (let isComplete = false; !isComplete; ) {
+      const { data, transfer } = await next({ piece })
+      if (data !== undefined) {
+        const items = itemsOf(data)
+        take(data, items)
+        isComplete = items.some((item) => item.type === 'pass' && item.final)
+        piece++
+      }
+      await instance.progress(doingOf(transfer), transfer.bytes, transfer.total)
+    }
+    // This confirms the last piece.
+    await next({ piece })
+  })
 }
 
 /** @param folders the volume that gets each one of the file */
@@ -77,23 +96,58 @@ export async function restore(
   folders: ReadonlyMap<string, string>,
 ): Promise<WorkTransfer> {
   const reader = new ArchiveReader(source)
+  function* pieces(): Generator<Uint8Array> {
+    const items = reader.items(folders)
+    for (let isOver = false; !isOver; ) {
+      const { data, last } = nextPiece(items)
+      yield data
+      isOver = last
+    }
+  }
   try {
-    const start = { kind: 'restore', volumes: reader.sizesOf(folders) } as const
-    return await withTransfer(instance, start, async (next) => {
-      const items = reader.items(folders)
-      // The data is sent only once it can be taken.
-      while ((await next({})).transfer.phase === 'preparing')
-        await instance.progress('preparing', 0, 0)
-      for (let piece = 0, isOver = false; !isOver; piece++) {
-        const { data, last } = nextPiece(items)
-        do await instance.progress('copying', reader.position, reader.size)
-        while (!(await next({ piece, data })).exchanged)
-        isOver = last
-      }
-    })
+    return await sendPieces(instance, reader.sizesOf(folders), pieces(), reader)
   } finally {
     reader.close()
   }
+}
+
+/**
+ * Replaces the contents of the volumes with a stream.
+ * @param source tells the progress
+ */
+export function sendPieces(
+  instance: Instance,
+  volumes: Record<string, number>,
+  pieces: Iterable<Uint8Array>,
+  source: Pick<ArchiveReader, 'position' | 'size'> = { position: 0, size: 0 },
+): Promise<WorkTransfer> {
+  return withTransfer(instance, { kind: 'restore', volumes }, async (next) => {
+    // The data is sent only once it can be taken.
+    while ((await next({})).transfer.phase === 'preparing')
+      await instance.progress('preparing', 0, 0)
+    let piece = 0
+    for (const data of pieces) {
+      do await instance.progress('copying', source.position, source.size)
+      while (!(await next({ piece, data })).exchanged)
+      piece++
+    }
+  })
+}
+
+/** Calls `work` when the files have their new owner, and before any task starts on them. */
+export function whileChowned(
+  instance: Instance,
+  chown: NonNullable<Start['chown']>,
+  work: () => Promise<void>,
+): Promise<WorkTransfer> {
+  // A cancellation would leave the files with two owners, so Ctrl-C waits for the end.
+  const progress: Progress = (doing) => instance.progress(doing, 0, 0).catch(() => {})
+  return withTransfer({ ...instance, progress }, { kind: 'chown', chown }, async (next) => {
+    while ((await next({})).transfer.phase !== 'switching')
+      await progress('stopping the tasks, and changing the owner', 0, 0)
+    await work()
+    await next({ piece: 0, data: new Uint8Array(1) })
+  })
 }
 
 export function move(instance: Instance): Promise<WorkTransfer> {
@@ -120,7 +174,7 @@ async function withTransfer(
   const check = () => {
     if (transfer.failure === undefined) return
     const { code, message } = transfer.failure
-    const verb = start.kind === 'adopt' ? 'adopt the volume for' : start.kind
+    const verb = verbs[start.kind] ?? start.kind
     const problem = `could not ${verb} ${titleOf(instance)}: ${message}`
     const again = code === 'INTERRUPTED' ? ' Repeat the command.' : ''
     throw new CommandError(
@@ -145,19 +199,19 @@ async function withTransfer(
     // The next command should find the instance running, and the reservation free.
     while (transfer.phase !== 'ended') await ask({ cancel: true })
     // It may have been too late to cancel.
-    if (transfer.failure !== undefined || start.kind === 'save') throw error
+    if (transfer.failure !== undefined || start.kind.startsWith('save')) throw error
   }
   check()
   return transfer
 }
 
 async function begin(
-  { client, name, index, isNamed, to, progress }: Instance,
+  { client, name, index, isNamed, to, progress, conflictMs = CONFLICT_MS }: Instance,
   start: Start,
 ): Promise<WorkTransfer> {
   const named_storage = isNamed || undefined
   const start_transfer = { ...start, ...defined({ name, index, named_storage, to }) }
-  for (const endMs = performance.now() + CONFLICT_MS; ; await pause(500)) {
+  for (const endMs = performance.now() + conflictMs; ; await pause(500)) {
     try {
       return (await callScheduler(client, StartTransfer, { start_transfer })).start_transfer
         .transfer
@@ -199,6 +253,12 @@ async function continueTransfer(
     }
   }
   throw new CommandError('NO_SCHEDULER', 'no scheduler answers', `When one does, ${unknown}`)
+}
+
+const verbs: Partial<Record<Start['kind'], string>> = {
+  adopt: 'adopt the volume for',
+  save_running: 'save',
+  chown: 'hand over',
 }
 
 const doings: Partial<Record<WorkTransfer['phase'], string>> = {

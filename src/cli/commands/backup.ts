@@ -1,27 +1,28 @@
 /** `meseta backup`: one file with all that a cluster cannot learn again. */
-import { existsSync, readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import Type from 'typebox'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
+import { partName, type SavedData, serviceData } from '../../backup/data/part.ts'
+import { restoreData } from '../../backup/data/restore.ts'
+import type { Backup, Part } from '../../backup/file.ts'
 import {
-  type Contents,
-  decodeHeader,
-  encodeBackup,
-  isBackup,
-  type Part,
-} from '../../backup/file.ts'
-import {
-  kindOf,
+  checkNames,
+  formatOf,
+  isData,
   openBackup,
   readPassphrase,
   restoreBackup,
-  saveBackup,
+  selector,
+  withBackup,
   withNodes,
 } from '../../backup/index.ts'
-import { reportOf } from '../../backup/report.ts'
+import { gapsOf, reportOf, uncoveredBy } from '../../backup/report.ts'
+import { saveBackup } from '../../backup/save.ts'
 import { lastRestore } from '../../backup/scheduler.ts'
+import { checkSection } from '../../backup/sections.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
+import { untilStopped } from '../../base/signals.ts'
 import { namesIn } from '../../cluster/ids.ts'
-import { scheduleSection } from '../../host/daemon/backups.ts'
+import { dataTimeoutSetting, scheduleSection } from '../../host/daemon/backups.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { renderFacts, renderJson } from '../../terminal/listing.ts'
 import { timestamp } from '../../terminal/times.ts'
@@ -61,6 +62,7 @@ const save = command({
   about:
     'The cluster keeps working meanwhile. Only its owner can read the file; "-" means standard output. ' +
     'A backup with the keys of the cluster needs --passphrase-file or --unencrypted. ' +
+    'It has the data of the services whose documents ask for that, and names the others. If some of that data cannot be saved, it saves the rest and exits with 1. ' +
     'For regular backups, set dir and passphrase_file under [backup.schedule] in the settings of a server.',
   examples: [
     ['meseta backup save cluster.backup --passphrase-file passphrase', 'an encrypted backup'],
@@ -81,6 +83,7 @@ const save = command({
       default: false,
     }),
     ...selectionSettings,
+    ...dataTimeoutSetting,
     force: Type.Boolean({
       description: 'overwrite a file that is not a backup, or that has parts that this one lacks',
       default: false,
@@ -92,65 +95,69 @@ const save = command({
       throw usage('give only one of --passphrase-file and --unencrypted')
     if (file === '-' && terminal.live) throw usage('a backup is not text: redirect it to a file')
     const passphrase = passphrase_file === '' ? undefined : readPassphrase(passphrase_file)
-    const contents = await saveBackup(options, terminal, { ...selectionOf(options), stale })
-    const secret = contents.parts.find((part) => kindOf(part)?.isSecret)
-    if (secret !== undefined && passphrase === undefined && !unencrypted) {
-      throw usage(
-        `the backup has secret keys in its part ${secret.name}`,
-        'Encrypt it with --passphrase-file FILE, or add --unencrypted if you protect it yourself.',
+    const path = file === '-' ? file : resolve(outputFile(file))
+    const contents = await saveBackup(options, terminal, {
+      ...selectionOf(options),
+      path,
+      passphrase,
+      unencrypted,
+      stale,
+      force,
+      dataTimeoutMs: options.data_timeout_ms,
+    })
+    if (file !== '-')
+      terminal.out(`saved to ${file}\n${renderFacts(contents.parts.map(factOf), terminal)}`)
+    for (const line of gapsOf(contents)) terminal.note(line)
+    // Without a leading scheduler, nobody knows whether any service asks for a backup.
+    const failed = (contents.missing ?? []).filter(
+      (each) => each.failed && each.name !== serviceData.kind,
+    )
+    if (failed.length > 0)
+      throw new CommandError(
+        'INCOMPLETE',
+        `the backup lacks ${failed.map(({ name }) => name).join(', ')}`,
       )
-    }
-    const bytes = encodeBackup(contents, passphrase)
-    if (file === '-') return terminal.out(bytes)
-    write(file, bytes, force ? undefined : contents)
-    terminal.out(`saved to ${file}\n${renderFacts(contents.parts.map(factOf), terminal)}`)
   },
 })
 
-/** @param contents what must be at least as complete as the file that it replaces */
-function write(file: string, bytes: Buffer, contents: Contents | undefined): void {
-  try {
-    const path = outputFile(file)
-    const loss = existsSync(path) && contents && lossBy(readFileSync(file), contents)
-    const next = 'Choose another file, or overwrite it with --force.'
-    if (loss) throw new CommandError('CONFLICT', `${file} ${loss}`, next)
-    writeWhole(path, bytes, 0o600)
-  } catch (error) {
-    if (error instanceof CommandError) throw error
-    throw usage(`could not write the file: ${(error as Error).message}`, '')
-  }
-}
-
-/** A store whose nodes are all down cannot be found. Its last copy must not be lost because of that. */
-function lossBy(former: Buffer, { cluster, parts }: Contents): string | undefined {
-  if (former.length > 0 && !isBackup(former)) return 'exists, and is not a backup'
-  const header = decodeHeader(former)
-  if (!header.ok) return undefined
-  if (header.value.cluster !== cluster) return `is a backup of the cluster ${header.value.cluster}`
-  const lost = header.value.parts.filter((name) => !parts.some((part) => part.name === name))
-  return lost.length === 0 ? undefined : `has parts that this backup lacks: ${lost.join(', ')}`
+async function checkData(backup: Backup, descriptor: number): Promise<Backup> {
+  for (const { name, content } of backup.parts.filter(isData))
+    await checkSection(descriptor, (content as SavedData).section).catch(({ message }: Error) => {
+      throw usage(`${name}: ${message}`, '')
+    })
+  return backup
 }
 
 function factOf(part: Part): readonly [name: string, contents: string] {
-  return [part.name, kindOf(part)?.describe(part.content) ?? 'needs a later release']
+  return [part.name, formatOf(part)?.describe(part.content) ?? 'needs a later release']
 }
 
 const show = command({
   name: 'show',
   operands: '<file>',
-  summary: 'Check a backup, and list its parts.',
+  summary: 'Check a backup, list its parts, and name the services whose data it lacks.',
   examples: [
     ['meseta backup show cluster.backup --passphrase-file passphrase', 'a line for each part'],
   ],
   shared: outputSettings,
   own: passphraseSetting,
   async run({ options, operands: [file = ''], terminal }) {
-    const { cluster, saved, isEncrypted, parts } = openBackup(file, options.passphrase_file)
+    const backup = await withBackup(file, options.passphrase_file, checkData)
+    const { cluster, saved, isEncrypted, parts, missing } = backup
     const facts = parts.map(factOf)
     if (options.output === 'name') return terminal.out(facts.map(([name]) => `${name}\n`).join(''))
     if (options.output === 'json') {
       const listed = facts.map(([name, contents]) => ({ name, contents }))
-      return terminal.out(renderJson({ cluster, saved, encrypted: isEncrypted, parts: listed }))
+      return terminal.out(
+        renderJson({
+          cluster,
+          saved,
+          encrypted: isEncrypted,
+          parts: listed,
+          missing,
+          uncovered: uncoveredBy(backup),
+        }),
+      )
     }
     const about = [
       ['cluster', cluster],
@@ -158,6 +165,7 @@ const show = command({
       ['encrypted', isEncrypted ? 'yes' : 'no'],
     ] as const
     terminal.out(renderFacts([...about, ...facts], terminal))
+    for (const line of gapsOf(backup)) terminal.note(line)
   },
 })
 
@@ -182,10 +190,51 @@ const restore = command({
     }),
   },
   async run({ options, operands: [file = ''], terminal }) {
-    const backup = openBackup(file, options.passphrase_file)
+    const backup = await openBackup(file, options.passphrase_file)
     await restoreBackup(options, backup, terminal, {
       ...selectionOf(options),
       force: options.force,
+    })
+  },
+})
+
+const restoreDataCommand = command({
+  name: 'restore-data',
+  operands: '<file> [services...]',
+  summary: 'Give services the data that they have lost, from a backup.',
+  about:
+    'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
+    'A service with a state or a dump first starts empty, so keep its clients away until the command has ended. If it is interrupted, repeat it.',
+  examples: [
+    ['meseta backup restore-data cluster.backup --passphrase-file passphrase', 'all lost data'],
+    ['meseta backup restore-data cluster.backup shop/db --force', 'take one service back'],
+  ],
+  shared: connectionSettings,
+  own: {
+    ...passphraseSetting,
+    force: Type.Boolean({ description: 'replace the data of the named services', default: false }),
+  },
+  run({ options, operands: [file = '', ...services], terminal }) {
+    const { force, passphrase_file } = options
+    const only = namesIn(services).map((name) => partName(name.replace(/^data:(?!\d+$)/, '')))
+    if (force && only.length === 0) throw usage('--force: name the services whose data it replaces')
+    return withBackup(file, passphrase_file, async (backup, descriptor) => {
+      for (const line of gapsOf(backup)) terminal.note(line)
+      const all = backup.parts.filter(isData)
+      checkNames(
+        { only },
+        all.map(({ name }) => name),
+      )
+      if (all.length === 0) return terminal.out('The backup has no data of services.\n')
+      const parts = all.filter(({ name }) => selector({ only })(name))
+      const failed = await withNodes(options, terminal, (access) =>
+        untilStopped((signal) =>
+          restoreData(parts, { ...access, options, signal, descriptor, force }),
+        ),
+      )
+      if (failed.length === 0) return
+      const next = 'Remove the cause, and repeat the command.'
+      throw new CommandError('INCOMPLETE', `not restored: ${failed.join(', ')}`, next)
     })
   },
 })
@@ -211,6 +260,7 @@ const verbs = noun('backup', 'Back up and restore the whole cluster.', [
   save,
   show,
   restore,
+  restoreDataCommand,
   status,
 ])
 

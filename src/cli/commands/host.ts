@@ -4,6 +4,8 @@ import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import Type from 'typebox'
 import { CommandError, usage } from '../../base/command-error.ts'
+import { namesIn } from '../../cluster/ids.ts'
+import { dismissLostHosts } from '../../host/authority/lost-hosts.ts'
 import { Host, type HostFile, hostDirectorySetting, isRoot } from '../../host/daemon/host.ts'
 import { agentDirectory, standingOf } from '../../host/daemon/identity.ts'
 import { addressProblem } from '../../host/daemon/new-address.ts'
@@ -197,8 +199,26 @@ function notAHost({ directory }: Host): CommandError {
   )
 }
 
+const lost = command({
+  name: 'lost',
+  section: 'host_lost',
+  operands: '<names...>',
+  summary: 'Mark the agents of lost hosts as gone, and revoke their logins.',
+  about:
+    'Run it on a server. It ends the logins of their agents and proxies. After a restore, a new host that has taken the name of a lost one keeps its own.',
+  examples: [['meseta host lost host3 host4 --yes', 'both are destroyed']],
+  shared: yesSetting,
+  own: hostDirectorySetting,
+  async run({ options, operands, terminal }) {
+    const host = new Host(options.dir, terminal.env)
+    host.requireServer()
+    confirmed(options, 'these hosts can return only as new ones')
+    await dismissLostHosts(host, namesIn(operands), terminal)
+  },
+})
+
 export const hostCommand = noun(
   'host',
-  'Move this host to other hardware, take it out of its cluster, or take Meseta off it.',
-  [adopt, leaveCommand, teardownCommand],
+  'Move this host to other hardware, take Meseta off it, or take hosts out of the cluster.',
+  [adopt, leaveCommand, lost, teardownCommand],
 )

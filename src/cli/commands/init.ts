@@ -73,7 +73,7 @@ export const initCommand = command({
     const { server } = host
     requireOriginal(host)
     await checkProxy(host, options)
-    const { backup, saved } = backupOf(options)
+    const { backup, saved } = await backupOf(options)
     const cluster = backup?.cluster ?? options.cluster
     const stays = server !== undefined && (saved === undefined || isRestoredFrom(host, saved))
     if (stays) await keepServer(host, server, options, terminal)
@@ -101,10 +101,10 @@ export const initCommand = command({
 })
 
 /** The backup to restore, and the authority in it. */
-function backupOf({ from_backup: file, passphrase_file, start }: Options) {
+async function backupOf({ from_backup: file, passphrase_file, start }: Options) {
   if (file === '') return {}
   if (!start) throw usage('--from-backup: needs a running server')
-  const backup = openBackup(file, passphrase_file)
+  const backup = await openBackup(file, passphrase_file)
   const keys = authorityIn(backup)?.get(authorityVariable)
   return { backup, saved: keys && parseShared(new TextDecoder().decode(keys)) }
 }

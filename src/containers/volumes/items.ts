@@ -4,6 +4,8 @@
  * Passes over the running instance send blocks of files, which are known by number. The final pass
  * sends the blocks that have changed since, and an entry for each name. So renaming or deleting a
  * file in between costs nothing.
+ *
+ * Backups store this stream, so every later release must be able to read it.
  */
 import { createHash } from 'node:crypto'
 import Type, { type Static } from 'typebox'

@@ -6,7 +6,7 @@ import type { Owners } from './owners.ts'
 export const volumesProgram = installedFile('src/containers/volumes/main')
 
 export interface ReadJob {
-  readonly type: 'read'
+  readonly type: 'read' | 'chown'
   /** Paths, by the directory that the service's document names. */
   readonly volumes: Readonly<Record<string, string>>
   readonly owners: Owners
@@ -23,7 +23,7 @@ export interface WriteJob {
 /** Without a pass or data, it only keeps the program from ending. */
 export interface Step {
   readonly type: 'step'
-  readonly pass?: 'live' | 'final' | undefined
+  readonly pass?: 'live' | 'final' | 'only' | undefined
   readonly data?: Uint8Array | undefined
 }
 

@@ -3,7 +3,8 @@
  * process of its own, because it blocks on the disk and computes checksums.
  */
 import { removeTreeSync } from '../../adapters/storage/remove-tree.ts'
-import { type Item, itemsOf, nextPiece } from './items.ts'
+import { chownVolumes } from './chown.ts'
+import { type Item, itemsOf, nextPiece, type Owner } from './items.ts'
 import type { Step, VolumesAnswer, VolumesRequest } from './job.ts'
 import { VolumeReader } from './reader.ts'
 import { VolumeWriter } from './writer.ts'
@@ -18,11 +19,11 @@ let staging: string | undefined
 let idle = setTimeout(end, IDLE_MS)
 
 function step({ pass: kind, data }: Step): VolumesAnswer {
-  if (reader !== undefined && kind !== undefined) {
-    pass ??= reader.pass(kind === 'final')
+  if (kind !== undefined) pass ??= reader?.pass(kind !== 'live', kind !== 'final')
+  if (kind !== undefined && pass !== undefined) {
     const piece = nextPiece(pass)
     if (piece.last) pass = undefined
-    return { ...piece, total: reader.total }
+    return { ...piece, total: reader?.total ?? 0 }
   }
   if (writer === undefined || data === undefined) return {}
   for (const item of itemsOf(data)) writer.take(item)
@@ -32,11 +33,11 @@ function step({ pass: kind, data }: Step): VolumesAnswer {
 function answer(request: VolumesRequest): VolumesAnswer {
   try {
     if (request.type === 'step') return step(request)
-    if (request.type === 'read') reader = new VolumeReader(request.volumes, request.owners)
-    else {
+    if (request.type === 'write') {
       writer = new VolumeWriter(request)
       staging = request.staging
-    }
+    } else if (request.type === 'read') reader = new VolumeReader(request.volumes, request.owners)
+    else pass = chownVolumes(request.volumes, request.owners.user as Owner, request.owners.users)
     return {}
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException

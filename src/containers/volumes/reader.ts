@@ -1,7 +1,4 @@
-/**
- * Turns volumes into a stream (items.ts). Their task may be running and replacing directories by
- * links, so each name is opened in its open directory, and no link is followed.
- */
+/** Turns volumes into a stream (items.ts). */
 import * as fs from 'node:fs'
 import { readFully, roomOf } from './files.ts'
 import {
@@ -17,29 +14,15 @@ import {
 } from './items.ts'
 import { mayRead, type Owners } from './owners.ts'
 import { dataRanges, rightsDeniedByAcls, syncFileSystem } from './programs.ts'
+import { type Found, keyOf, unlessGone, walk } from './walk.ts'
 
-const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_NOCTTY } = fs.constants
+const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK, O_NOCTTY } = fs.constants
 /** More than the tick of any file system's clock. */
 const TICK_MS = 2000
 /** A write through a mapping never changes the times of a file there. */
 const TMPFS = 0x01021994
 /** Below this, reading the holes is faster than looking for them. */
 const HOLES_BYTES = 32 * 2 ** 20
-/** The errors of a name that has been removed or replaced since it was listed. */
-const raceCodes = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO', 'EAGAIN']
-
-interface Found {
-  readonly volume: string
-  readonly path: string
-  /** Valid until the next one is found. */
-  readonly handle: Buffer
-  readonly stat: fs.BigIntStats
-}
-
-interface Subdirectory {
-  readonly path: string
-  readonly descriptor: number
-}
 
 /** What the receiver has of a file. */
 interface Sent {
@@ -61,6 +44,7 @@ export class VolumeReader {
   #files = 0
   #pass = 0
   #isFinal = false
+  #isInUse = true
   /** Files that were last changed before this have no pages that a task can write unnoticed. */
   #settledMs = 0
 
@@ -69,8 +53,12 @@ export class VolumeReader {
     this.#owners = owners
   }
 
-  /** @param isFinal no task uses the volumes */
-  *pass(isFinal: boolean): Generator<Item | undefined> {
+  /**
+   * @param isFinal the pass completes the copy
+   * @param isInUse tasks may change the volumes meanwhile
+   */
+  *pass(isFinal: boolean, isInUse = !isFinal): Generator<Item | undefined> {
+    this.#isInUse = isInUse
     this.#isFinal = isFinal
     if (++this.#pass === 1) yield* this.#begin()
     if (!isFinal) this.#settle()
@@ -80,7 +68,9 @@ export class VolumeReader {
     )
     for (const found of this.#walk()) {
       const sent = found.stat.isFile() ? yield* this.#send(found) : undefined
-      yield isFinal ? entryOf(found, sent, denied.get(keyOf(found.stat))) : undefined
+      const isGone = isInUse && found.stat.isFile() && sent === undefined
+      if (!isFinal || isGone) yield
+      else yield unlessGone(isInUse, () => entryOf(found, sent, denied.get(keyOf(found.stat))))
     }
     for (const [key, { number, pass }] of this.#sent) {
       if (pass === this.#pass) continue
@@ -116,70 +106,39 @@ export class VolumeReader {
   }
 
   *#walk(): Generator<Found> {
-    for (const [volume, directory] of this.#volumes) {
-      // Recursion would overflow the call stack in a deep tree.
-      const stack = [this.#list(volume, '', fs.openSync(directory, O_RDONLY | O_DIRECTORY))]
-      try {
-        for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
-          const { done, value } = top.next()
-          if (done) stack.pop()
-          else if ('descriptor' in value)
-            stack.push(this.#list(volume, value.path, value.descriptor))
-          else yield value
-        }
-      } finally {
-        for (const each of stack) each.return(undefined)
-      }
+    for (const found of walk(this.#volumes, this.#isInUse)) {
+      if (found.path !== '' && found.stat.isDirectory()) this.#checkAccess(found)
+      yield found
     }
   }
 
-  *#list(volume: string, path: string, descriptor: number): Generator<Found | Subdirectory, void> {
-    try {
-      const own = `/proc/self/fd/${descriptor}/`
-      const stat = fs.fstatSync(descriptor, { bigint: true })
-      const directory = { volume, path, handle: Buffer.from(own), stat }
-      if (path !== '') this.#checkAccess(directory)
-      yield directory
-      for (const name of this.#unlessGone(() => fs.readdirSync(own, 'latin1'))?.sort() ?? []) {
-        const handle = Buffer.from(own + name, 'latin1')
-        const inner = path === '' ? name : `${path}/${name}`
-        const stat = this.#unlessGone(() => fs.lstatSync(handle, { bigint: true }))
-        // A socket is of no use without its server.
-        if (stat === undefined || stat.isSocket()) continue
-        if (!stat.isDirectory()) {
-          yield { volume, path: inner, handle, stat }
-          continue
-        }
-        const next = this.#unlessGone(() =>
-          fs.openSync(handle, O_RDONLY | O_DIRECTORY | O_NOFOLLOW),
-        )
-        if (next !== undefined) yield { path: inner, descriptor: next }
-      }
-    } finally {
-      fs.closeSync(descriptor)
-    }
+  /** A running task may delete a file whose inode then goes to a new one. That is not a hard link. */
+  #keyOf({ volume, path, stat }: Found): string {
+    if (!this.#isFinal || !this.#isInUse) return keyOf(stat)
+    return stat.nlink > 1n ? `${keyOf(stat)} ${stat.ctimeNs}` : `${volume}\0${path}`
   }
 
   *#send(found: Found): Generator<Item | undefined, Sent | undefined> {
-    const known = this.#sent.get(keyOf(found.stat))
+    const known = this.#sent.get(this.#keyOf(found))
     const isSame = known?.changedNs === found.stat.ctimeNs && known.size === Number(found.stat.size)
     if (known !== undefined && (isSame || known.pass === this.#pass)) {
       known.pass = this.#pass
       return known
     }
     const flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY
-    const descriptor = this.#unlessGone(() => fs.openSync(found.handle, flags))
+    const descriptor = unlessGone(this.#isInUse, () => fs.openSync(found.handle, flags))
     if (descriptor === undefined) return undefined
     try {
       const stat = fs.fstatSync(descriptor, { bigint: true })
       if (!stat.isFile()) return undefined
       this.#checkAccess({ ...found, stat })
       const size = Number(stat.size)
-      const sent = this.#sent.get(keyOf(stat)) ?? {
+      const key = this.#keyOf({ ...found, stat })
+      const sent = this.#sent.get(key) ?? {
         ...{ number: this.#files++, hashes: new Map<number, string>(), size, pass: 0 },
       }
       const changedNs = Number(stat.ctimeMs) < this.#settledMs ? stat.ctimeNs : undefined
-      this.#sent.set(keyOf(stat), Object.assign(sent, { size, changedNs, pass: this.#pass }))
+      this.#sent.set(key, Object.assign(sent, { size, changedNs, pass: this.#pass }))
       const sparse = roomOf(stat) < size
       const ranges = size - roomOf(stat) > HOLES_BYTES ? dataRanges(descriptor) : undefined
       for (const block of blocksToRead(size, ranges ?? [[0, size]], sent.hashes)) {
@@ -204,20 +163,6 @@ export class VolumeReader {
         `the service's user cannot read ${shownPath(found)}, so only an administrator can save it`,
       )
   }
-
-  #unlessGone<T>(work: () => T): T | undefined {
-    try {
-      return work()
-    } catch (error) {
-      if (this.#isFinal || !raceCodes.includes((error as NodeJS.ErrnoException).code ?? ''))
-        throw error
-      return undefined
-    }
-  }
-}
-
-function keyOf({ dev, ino }: fs.BigIntStats): string {
-  return `${dev} ${ino}`
 }
 
 function attributesOf({ uid, gid, mode }: fs.BigIntStats) {

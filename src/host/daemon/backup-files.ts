@@ -2,18 +2,23 @@
  * The regular backups of one server, in a directory that it may share with people and other servers.
  * Nothing here blocks, because the directory is often on another machine.
  */
-import { open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { open, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { decodeHeader } from '../../backup/file.ts'
+import { withArchive } from '../../backup/archive.ts'
+import { serviceData, standsFor } from '../../backup/data/part.ts'
+import { decodeHeader, type Header } from '../../backup/file.ts'
 
 export interface BackupFile {
   readonly path: string
   readonly savedMs: number
+  /** False if the data of some service could not be saved. */
+  readonly isComplete: boolean
 }
 
 /** `meseta backup save` cannot find a part whose nodes are all down, and leaves it out. */
 const requiredParts = ['authority', 'scheduler', 'registry']
-const namePattern = /^meseta-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-(.+)\.backup$/
+const namedMax = 5
+const namePattern = /^meseta-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-(.+?)(\.incomplete)?\.backup$/
 
 export class BackupFiles {
   /** Where a backup is until it is checked. */
@@ -33,27 +38,32 @@ export class BackupFiles {
     const entries = await readdir(this.#directory, { withFileTypes: true })
     return entries
       .flatMap((entry) => {
-        const [, hour, minute, second, owner] = namePattern.exec(entry.name) ?? []
+        const [, hour, minute, second, owner, incomplete] = namePattern.exec(entry.name) ?? []
         const savedMs = Date.parse(`${hour}:${minute}:${second}Z`)
         const isOwn = owner === this.#owner && entry.isFile() && savedMs <= nowMs
-        return isOwn ? { path: join(this.#directory, entry.name), savedMs } : []
+        return isOwn
+          ? { path: join(this.#directory, entry.name), savedMs, isComplete: !incomplete }
+          : []
       })
       .sort((a, b) => b.savedMs - a.savedMs)
   }
 
   /**
    * Makes the draft the newest backup, and only then deletes those beyond `keep`.
-   * @throws if the draft is damaged or incomplete
+   * @param intervalMs an incomplete backup that is younger is only an earlier attempt at this one
+   * @throws if the draft is damaged, or lacks a part that every cluster has
    */
-  async add(nowMs: number, keep: number): Promise<string> {
-    const parts = await partsIn(this.draft)
+  async add(nowMs: number, keep: number, intervalMs = 0): Promise<string> {
+    const header = await headerOf(this.draft)
+    const parts = header?.parts
     const missing = requiredParts.find((name) => !parts?.includes(name))
-    if (missing !== undefined) {
+    if (header === undefined || missing !== undefined) {
       await rm(this.draft)
       throw new Error(parts ? `no node with the part ${missing} answers` : 'the file is damaged')
     }
     const time = new Date(nowMs).toISOString().replaceAll(/:|\.\d+/g, '')
-    const path = join(this.#directory, `meseta-${time}-${this.#owner}.backup`)
+    const mark = header.missing?.some(({ failed }) => failed) ? '.incomplete' : ''
+    const path = join(this.#directory, `meseta-${time}-${this.#owner}${mark}.backup`)
     await rename(this.draft, path)
     const directory = await open(this.#directory)
     // Some shared folders cannot sync a directory.
@@ -61,22 +71,44 @@ export class BackupFiles {
       .sync()
       .catch((error) => (error.code === 'EINVAL' ? undefined : Promise.reject(error)))
       .finally(() => directory.close())
-    await this.#prune((await this.list(nowMs)).slice(keep), new Set(parts))
-    return path
-  }
-
-  /** The last copy of a state stays, since its nodes may only be down. */
-  async #prune(surplus: readonly BackupFile[], kept: Set<string>): Promise<void> {
-    for (const { path } of surplus) {
-      const parts = await partsIn(path)
-      if (parts?.every((name) => kept.has(name))) await rm(path)
-      else for (const name of parts ?? []) kept.add(name)
+    const [, previous] = await this.list(nowMs)
+    // Otherwise a few attempts would displace the backups of many days.
+    if (previous && !previous.isComplete && nowMs - previous.savedMs < intervalMs) {
+      const attempt = await headerOf(previous.path)
+      if (attempt?.parts.every((name) => header.parts.includes(name))) await rm(previous.path)
     }
+    await prune(await this.list(nowMs), header, keep)
+    return path
   }
 }
 
+/** Deletes the files beyond `keep` whose parts have enough newer copies. */
+async function prune(files: readonly BackupFile[], newest: Header, keep: number): Promise<void> {
+  const wanted = [...newest.parts, ...(newest.missing ?? []).map(({ name }) => name)]
+  const copiesToKeep = (part: string): number => {
+    // The last copy of a state stays, since its nodes may only be down.
+    if (!standsFor(serviceData.kind, part)) return 1
+    return wanted.some((name) => standsFor(name, part)) ? keep : 0
+  }
+  const copies = new Map<string, number>()
+  for (const [position, { path }] of files.entries()) {
+    const parts = (await headerOf(path))?.parts
+    const isSpare = parts?.every((name) => (copies.get(name) ?? 0) >= copiesToKeep(name))
+    if (position >= keep && isSpare) await rm(path)
+    else for (const name of parts ?? []) copies.set(name, (copies.get(name) ?? 0) + 1)
+  }
+}
+
+/** Says which parts of an incomplete backup have failed, and why. */
+export async function failuresIn({ path }: BackupFile): Promise<string> {
+  const failures = ((await headerOf(path))?.missing ?? []).filter(({ failed }) => failed)
+  const named = failures.slice(0, namedMax).map(({ name, reason }) => `${name} (${reason})`)
+  const more = failures.length > namedMax ? ` and ${failures.length - namedMax} more` : ''
+  return `it lacks ${named.join(', ')}${more}`
+}
+
 /** Undefined unless the file is a whole backup. */
-async function partsIn(path: string): Promise<readonly string[] | undefined> {
-  const header = decodeHeader(await readFile(path))
-  return header.ok ? header.value.parts : undefined
+async function headerOf(path: string): Promise<Header | undefined> {
+  const header = await withArchive(path, ({ index }) => decodeHeader(index))
+  return header.ok ? header.value : undefined
 }

@@ -2,8 +2,11 @@
  * The regular backups of a server. The files say when the next one is due, so neither a restart nor
  * a long downtime upsets the schedule.
  */
-import { execFile } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
 import { isDeepStrictEqual } from 'node:util'
 import Type, { type Static } from 'typebox'
 import type { BackupsView } from '../../../protocol/operator/backups.ts'
@@ -12,11 +15,21 @@ import { pinOf } from '../../security/servers/join-tokens.ts'
 import { type ConfigFile, readConfigFile } from '../../settings/config-file.ts'
 import { resolveSettings, section } from '../../settings/settings.ts'
 import { ownCommand } from '../processes/command-lines.ts'
-import { BackupFiles } from './backup-files.ts'
+import { type BackupFile, BackupFiles, failuresIn } from './backup-files.ts'
 import type { Host } from './host.ts'
 import { pauseUnless } from './service.ts'
 
 const hourMs = 3_600_000
+
+export const dataTimeoutSetting = {
+  data_timeout_ms: Type.Integer({
+    description: 'time limit for saving the data of one service or instance',
+    default: hourMs,
+    minimum: 1000,
+    maximum: 7 * 24 * hourMs,
+    flag: 'data-timeout',
+  }),
+}
 
 export const scheduleSection = section(
   'backup_schedule',
@@ -29,6 +42,7 @@ export const scheduleSection = section(
       flag: 'interval',
     }),
     keep: Type.Integer({ description: 'number of backups to keep', default: 14, minimum: 1 }),
+    ...dataTimeoutSetting,
     passphrase_file: Type.String({ description: 'file with their passphrase', default: '' }),
     unencrypted: Type.Boolean({ description: 'save keys without encryption', default: false }),
   }),
@@ -41,7 +55,8 @@ const settingsMs = 5000
 const lookMs = 60_000
 /** A server may need this long to start, and then as long for its first backup. */
 const startMs = 60_000
-const saveTimeoutMs = 1_800_000
+/** The command names each part that it begins. It hangs if it is silent this much longer than a part may take. */
+const silenceMs = 1_800_000
 
 export class RegularBackups {
   readonly #host: Host
@@ -53,6 +68,11 @@ export class RegularBackups {
   #nextMs = 0
   #newestMs: number | undefined
   #failure: string | undefined
+  /** What the newest backup lacks. */
+  #gaps: string | undefined
+  /** Attempts since the last complete backup that have copied data, and when the next may begin (monotonic). */
+  #attempts = 0
+  #retryMs = 0
 
   constructor(host: Host, log: Log) {
     this.#host = host
@@ -67,7 +87,9 @@ export class RegularBackups {
     const age_ms = this.#newestMs === undefined ? undefined : Date.now() - this.#newestMs
     const isLate = age_ms === undefined || age_ms > interval_ms + Math.min(interval_ms, hourMs)
     const hasTried = failure !== undefined || performance.now() - this.#sinceMs > 2 * startMs
-    return { dir, ...(age_ms !== undefined && { age_ms }), overdue: isLate && hasTried, ...failure }
+    const newest = { dir, ...(age_ms !== undefined && { age_ms }) }
+    if (this.#gaps === undefined) return { ...newest, overdue: isLate && hasTried, ...failure }
+    return { ...newest, overdue: true, ...(failure ?? { incomplete: true, failure: this.#gaps }) }
   }
 
   /** @param isReady whether all nodes of the server run */
@@ -108,7 +130,8 @@ export class RegularBackups {
     const schedule = scheduleOf(this.#host, file)
     if (schedule === undefined || !isDeepStrictEqual(schedule, before)) {
       this.#sinceMs = this.#nextMs = performance.now()
-      this.#newestMs = this.#failure = undefined
+      this.#newestMs = this.#failure = this.#gaps = undefined
+      this.#attempts = this.#retryMs = 0
     }
     this.#schedule = schedule
   }
@@ -118,14 +141,44 @@ export class RegularBackups {
     if (performance.now() < this.#nextMs) return
     this.#nextMs = performance.now() + Math.min(lookMs, interval_ms / 2)
     const files = new BackupFiles(dir, ownerOf(this.#host))
-    this.#newestMs = (await files.list(Date.now()))[0]?.savedMs
-    if (Date.now() - (this.#newestMs ?? 0) >= interval_ms) {
-      await save(this.#host, schedule, files.draft, signal)
-      const path = await files.add(Date.now(), keep)
-      this.#newestMs = Date.now()
-      this.#log.write('info', `saved the backup ${path}`)
+    const newest = await this.#readNewest(files)
+    if (!newest?.isComplete || Date.now() - newest.savedMs >= interval_ms) {
+      if (performance.now() < this.#retryMs) return
+      await this.#attempt(schedule, files.draft, signal)
+      const path = await files.add(Date.now(), keep, interval_ms)
+      await this.#readNewest(files)
+      if (this.#gaps !== undefined) this.#log.write('error', `saved ${path}, but ${this.#gaps}`)
+      else {
+        this.#attempts = this.#retryMs = 0
+        this.#log.write('info', `saved the backup ${path}`)
+      }
     }
     this.#failure = undefined
+  }
+
+  async #readNewest(files: BackupFiles): Promise<BackupFile | undefined> {
+    const all = await files.list(Date.now())
+    const [newest] = all
+    this.#newestMs = all.find(({ isComplete }) => isComplete)?.savedMs
+    this.#gaps = newest?.isComplete === false ? await failuresIn(newest) : undefined
+    return newest
+  }
+
+  /** Copying data loads the services, and stops some. So the pauses between such attempts grow. */
+  async #attempt(schedule: Schedule, draft: string, signal: AbortSignal): Promise<void> {
+    let hasCopied = false
+    // A server that crashed may have left one, which the command would protect.
+    await rm(draft, { force: true })
+    try {
+      await save(this.#host, schedule, draft, signal, (line) => {
+        hasCopied ||= line.includes('data:')
+        this.#log.write('info', `backup: ${line}`)
+      })
+    } finally {
+      if (hasCopied)
+        this.#retryMs =
+          performance.now() + Math.min(schedule.interval_ms, lookMs * 4 ** this.#attempts++)
+    }
   }
 }
 
@@ -149,20 +202,35 @@ function ownerOf(host: Host): string {
 }
 
 /** In a process of its own, because the encryption takes seconds, and a write may hang. */
-function save(host: Host, schedule: Schedule, file: string, signal: AbortSignal): Promise<void> {
+async function save(
+  host: Host,
+  schedule: Schedule,
+  file: string,
+  signal: AbortSignal,
+  onLine: (line: string) => void,
+): Promise<void> {
   const { cluster, nats_url, nats_credentials } = host.connection
   const [program = '', ...args] = ownCommand([
     ...['backup', 'save', file, '--force', '--no-stale', `--config=${host.config}`],
     ...[`--cluster=${cluster}`, `--nats=${nats_url}`, `--nats-credentials=${nats_credentials}`],
+    `--data-timeout=${schedule.data_timeout_ms}ms`,
     `--passphrase-file=${schedule.passphrase_file}`,
     schedule.unencrypted ? '--unencrypted' : '--no-unencrypted',
   ])
-  const options = { signal, timeout: saveTimeoutMs, killSignal: 'SIGKILL' } as const
-  return new Promise((done, fail) => {
-    execFile(program, args, options, (error, _, stderr) => {
-      if (error === null) return done()
-      const said = /(?<=^error: ).*/m.exec(stderr)?.[0]
-      fail(new Error(said ?? `"meseta backup save" ended with ${error.signal ?? error.code}`))
-    })
+  const child = spawn(program, args, {
+    signal,
+    killSignal: 'SIGKILL',
+    stdio: ['ignore', 'ignore', 'pipe'],
   })
+  const watchdog = setTimeout(() => child.kill('SIGKILL'), silenceMs + schedule.data_timeout_ms)
+  let failure: string | undefined
+  createInterface(child.stderr).on('line', (line) => {
+    watchdog.refresh()
+    failure ??= /(?<=^error: ).*/.exec(line)?.[0]
+    if (failure === undefined) onLine(line)
+  })
+  const [code, killedBy] = await once(child, 'close').finally(() => clearTimeout(watchdog))
+  // An incomplete backup is still a file, which says what it lacks.
+  if (code === 0 || failure?.startsWith('INCOMPLETE:')) return
+  throw new Error(failure ?? `"meseta backup save" ended with ${killedBy ?? code}`)
 }

@@ -36,6 +36,7 @@ import { lookFromServer } from '../daemon/health.ts'
 import { Host } from '../daemon/host.ts'
 import { checkNetwork } from '../firewall/check.ts'
 import { authorityOf, checkAuthority, renewDays } from './authority.ts'
+import { checkBackups } from './backups.ts'
 import { checkBrokers } from './brokers.ts'
 import { tryHost } from './checks.ts'
 import { checkDaemon } from './daemon.ts'
@@ -255,6 +256,7 @@ async function* checkCluster(
   const facts = { ...told, ...work, reports: [...seen, ...told.reports] }
   yield* healthFindings(judge(facts), facts)
   if (work.scheduler === 'up') yield* checkServices(work.services)
+  if (work.scheduler === 'up') yield* await checkBackups(client, work.services, facts)
   yield* await checkMailboxes(client, work.scheduler === 'up' ? work.services : [], mayAskNodes)
   yield* checkFeatures(agents)
   yield* await checkRules(client)

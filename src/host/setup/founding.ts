@@ -119,7 +119,8 @@ export function afterRestore(host: Host, { servers }: SharedAuthority): string {
   return `
 After this restore:
 - Run the line for agents on each old agent, unless a new server has the address of an old one. They keep their tasks.
-- For each agent that is lost, run "meseta agent gone HOST --yes" before a new host takes its name. Then restore the data that it had: meseta service restore
+- Name the hosts that are lost, to end their agents and logins: meseta host lost HOST... --yes${dirFlag(host)}
+- When new agents have joined, restore the data of the lost ones: meseta backup restore-data FILE
 - ${logins}
 - A backup has no settings of hosts. On a new host, give options such as --preemption and [backup.schedule] again, or copy the old config.toml.
 - The old servers (${servers.map(({ name }) => name).join(', ')}) retire when this one reaches them. Then they can join again. Keep those of release 0.3.0 or earlier from starting.`

@@ -27,6 +27,7 @@ import { tlsWarnings } from '../../services/traffic/certificates.ts'
 import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
 import { maySee } from '../access.ts'
+import { ownerRefusals, ownerWarnings } from '../file-owners.ts'
 import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
@@ -52,6 +53,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       ...jobRefusals(state.jobs, documents.job),
       ...loginRefusals(state, documents),
       ...storageRefusals(state.data, documents, all),
+      ...ownerRefusals(state.data, all),
     ]
     if (refusals[0] !== undefined)
       return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
@@ -96,7 +98,12 @@ function warningsAbout(
     return all.map((each) => ({ ...each, kind, name }))
   })
   const ofGroups = groupWarnings(state.placement, documents, changes)
-  return [...own, ...sizeWarnings(state.data, documents), ...ofGroups]
+  return [
+    ...own,
+    ...sizeWarnings(state.data, documents),
+    ...ownerWarnings(state.data, documents),
+    ...ofGroups,
+  ]
 }
 
 /** The kernel's default for `fs.nr_open`. Only an agent knows the value of its host. */

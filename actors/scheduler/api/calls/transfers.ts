@@ -1,4 +1,6 @@
 /** Calls that save, restore and move data. */
+
+import { failure } from '../../../../protocol/errors.ts'
 import type { WorkTransfer } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { mayDo } from '../../../../src/security/acl/index.ts'
@@ -12,6 +14,10 @@ import type { Caller, Handlers } from '../handlers.ts'
 export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
   START_TRANSFER(state, { start_transfer, request_id }, answer, caller) {
     const asker = { request_id, by: caller?.principal, ...rightsOf(caller) }
+    if (start_transfer.kind === 'chown' && !asker.isTrusted) {
+      const action = 'hand storage to another user, which only an admin can'
+      return answer.refused(failure('DENIED', { principal: asker.by ?? '', action }))
+    }
     const started = startTransfer(state, start_transfer, asker)
     if (started.ok) answer.done({ start_transfer: { transfer: transferState(started.value) } })
     else answer.refused(started.error)

@@ -26,6 +26,7 @@ import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
+import { serviceChown } from '../../transfers/chown.ts'
 import { transferCommands } from '../../transfers/commands.ts'
 import { serviceExec } from './exec.ts'
 import { serviceExport } from './export.ts'
@@ -164,6 +165,7 @@ export const serviceCommand = noun(
     rm,
     storage,
     ...transferCommands,
+    serviceChown,
     wipe,
     serviceExport,
     serviceImport,

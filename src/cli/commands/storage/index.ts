@@ -16,6 +16,7 @@ import { sizeText } from '../../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
+import { storageChown } from '../../transfers/chown.ts'
 import { transferCommandsFor } from '../../transfers/commands.ts'
 import { namedStorageSubject } from '../../transfers/subjects.ts'
 import { packCommand } from './pack.ts'
@@ -89,6 +90,7 @@ export const storageCommand = noun('storage', 'Manage the storage that services 
     'Documents may mount it, but their tasks must have ended. If its host is lost, they start on another one.',
   ),
   ...transferCommandsFor(namedStorageSubject),
+  storageChown,
   packCommand,
 ])
 

@@ -1,0 +1,36 @@
+/** The replicated state of a service in a section. Each frame is a page of variables, in MessagePack. */
+import { pack, unpack } from '../../../protocol/codec.ts'
+import { withActors } from '../../cluster/service-actors.ts'
+import { findState, type RemoteState } from '../../cluster/states.ts'
+import { restoreState, withSnapshot } from '../state-copy.ts'
+import type { NamedValue } from '../state-file.ts'
+import type { Frames, Sink, Subject } from './part.ts'
+
+export async function saveServiceState(subject: Subject, sink: Sink): Promise<void> {
+  await withState(subject, (state) =>
+    withSnapshot(state, async (pages) => {
+      sink.clear()
+      for await (const { variables } of pages) {
+        subject.signal.throwIfAborted()
+        sink.write(pack(variables.map(({ name, value }) => ({ name, value }))))
+      }
+    }),
+  )
+}
+
+export function restoreServiceState(subject: Subject, frames: Frames): Promise<void> {
+  function* variables(): Generator<NamedValue> {
+    for (const frame of frames()) yield* unpack(frame) as NamedValue[]
+  }
+  const names = new Set(Array.from(variables(), ({ name }) => name))
+  return withState(subject, (state) => restoreState(state, { names, variables }, true))
+}
+
+function withState<T>(
+  { options, service }: Subject,
+  use: (state: RemoteState) => Promise<T>,
+): Promise<T> {
+  return withActors({ ...options, service }, async (reach) =>
+    use(await findState(reach, { state: 'state', node: '' }, undefined)),
+  )
+}

@@ -1,0 +1,49 @@
+/** The field `backup`: which data of a service goes into the backups of its cluster. */
+import { flag, oneOf, optional, type Read, table, withRule, withShortForm } from './fields.ts'
+import { isTable } from './literal.ts'
+import { type InstanceWithStorage, usesStorage } from './storage.ts'
+import { command } from './task-spec.ts'
+
+const fields = table({
+  /** `none` says that the data needs no backup. */
+  data: oneOf('state', 'storage', 'dump', 'none'),
+  /** Stops the instance while the last changes of its storage are copied. */
+  stop: optional(flag()),
+  /** Runs in an instance, and writes the data to standard output. */
+  dump: optional(command),
+  /** Runs in an instance, and reads that data from standard input. */
+  restore: optional(command),
+})
+export type BackupDocument = Read<typeof fields>
+
+export const backup = withRule(withShortForm(fields, longFormOf), (given) => {
+  if (given.stop && given.data !== 'storage') return 'has stop, which is only for data = "storage"'
+  const commands = [given.dump, given.restore].filter((each) => each !== undefined)
+  if (given.data === 'dump' && commands.length < 2)
+    return 'needs two commands: dump prints the data, and restore reads it from standard input'
+  if (given.data !== 'dump' && commands.length > 0)
+    return `has commands, which data = "${given.data}" does not run: leave out data, or the commands`
+  return undefined
+})
+
+function longFormOf(given: unknown): unknown {
+  if (!isTable(given)) return { data: given }
+  return 'dump' in given || 'restore' in given ? { data: 'dump', ...given } : given
+}
+
+interface WithBackup extends InstanceWithStorage {
+  readonly backup: BackupDocument | undefined
+  readonly state_replicas: number | undefined
+}
+
+/** An error in the combination of `backup` with other fields: the end of a sentence. */
+export function validateBackup(given: WithBackup): string | undefined {
+  const hasState = given.state_replicas !== undefined
+  if (given.backup?.data === 'state' && !hasState)
+    return 'asks for a backup of its state, but has no state_replicas'
+  if (given.backup?.data !== 'storage') return undefined
+  if (!usesStorage(given)) return 'asks for a backup of its storage, but has none'
+  return hasState
+    ? 'has state_replicas, whose files cannot be copied one by one: use backup = "state"'
+    : undefined
+}

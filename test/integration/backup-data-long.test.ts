@@ -1,0 +1,149 @@
+/** Dumps, storage and a state in a backup, with real processes. One cluster serves all tests. */
+import { randomBytes } from 'node:crypto'
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { clusterFor } from '../support/cluster.ts'
+import { meseta, Running } from '../support/meseta.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('the data of services in backups')
+const slow = { timeoutMs: 300_000 }
+const directory = temporaryDirectory('backup-data')
+const file = join(directory, 'backup')
+const cluster = clusterFor(test)
+const rows = randomBytes(3_000_000)
+const common = { storage: '20MB', update: { healthy_after: 0 } }
+const idle = { ...common, command: 'echo start >>data/starts && exec sleep 900' }
+const db = (dump: string, restore = 'cat >data/rows') => ({ ...idle, backup: { dump, restore } })
+const module = `
+import { nodeModule, Type } from 'meseta/runtime'
+import { replicatedState } from 'meseta/state'
+export default nodeModule({ name: 'shop', summary: 'Keeps a state.', options: Type.Object({}), children: () => [replicatedState()] })`
+let scheduler: Running | undefined
+
+test.before(async () => {
+  const args = ['start', 'scheduler', '--work-dir', join(directory, 'scheduler')]
+  scheduler = new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
+  await scheduler.says(/became the leading scheduler/)
+})
+test.after(async () => {
+  scheduler?.child.kill('SIGTERM')
+  await scheduler?.ended
+})
+
+const attempt = (line: string) => meseta(line.split(' '), { MESETA_NATS_URL: cluster().natsUrl })
+
+async function run(line: string): Promise<string> {
+  const { code, stdout, stderr } = await attempt(line)
+  assert.is(code, 0, stderr)
+  return stdout + stderr
+}
+
+function allRun(): Promise<unknown> {
+  const look = async () =>
+    JSON.parse(await run('service ls -o json')).every(({ state }) => state === 'running')
+  return until(look, { what: 'all services to run', timeoutMs: 120_000, intervalMs: 500 })
+}
+
+async function apply(service: object): Promise<void> {
+  writeFileSync(join(directory, 'work.json'), JSON.stringify({ service }))
+  await run(`apply -f ${directory}/work.json`)
+  await allRun()
+}
+
+async function pathIn(service: string, name: string, index = 0): Promise<string> {
+  const { paths } = JSON.parse(await run(`service storage ${service} -o json`))[index]
+  return join(Object.values<string>(paths)[0]!, name)
+}
+
+const startsOf = async (service: string) => readFileSync(await pathIn(service, 'starts'), 'utf8')
+
+test('a backup stops only those that ask for it, and names what it lacks', slow, async () => {
+  writeFileSync(join(directory, 'shop.mjs'), module)
+  await apply({
+    db: db('cat data/rows'),
+    files: { ...idle, backup: 'storage' },
+    paused: { ...idle, backup: { data: 'storage', stop: true } },
+    shop: { ...common, module: './shop.mjs', state_replicas: 1, backup: 'state' },
+    wiki: { ...idle, count: 2 },
+  })
+  for (const name of ['db', 'files', 'paused']) writeFileSync(await pathIn(name, 'rows'), rows)
+  await run('store set greeting saved --service shop')
+  for (const line of [`backup save ${file}`, `backup show ${file}`])
+    assert.equal((await run(line)).match(/(?<=not cover the service )\w+/g), ['wiki'])
+  assert.match((await attempt('doctor')).stdout, /^warn .* the data of wiki \(its storage\)$/m)
+  await until(async () => (await startsOf('paused')) === 'start\nstart\n', {
+    what: 'a restart',
+    timeoutMs: 60_000,
+  })
+  assert.equal([await startsOf('db'), await startsOf('files')], ['start\n', 'start\n'])
+})
+
+test('data that exists is replaced only with --force', slow, async () => {
+  const paths = await Promise.all(['db', 'files', 'paused'].map((name) => pathIn(name, 'rows')))
+  for (const path of paths) writeFileSync(path, 'later')
+  await run('store set greeting later --service shop')
+  assert.is((await run(`backup restore-data ${file}`)).match(/^left out/gm)?.length, 4)
+  for (const path of paths) assert.is(readFileSync(path, 'utf8'), 'later')
+  await run(`backup restore-data ${file} db files paused shop --force`)
+  for (const path of paths) assert.ok(readFileSync(path).equals(rows), path)
+  assert.is(await run('store get greeting --service shop'), 'saved')
+  for (const name of ['shop', 'files', 'paused']) await run(`service rm ${name}`)
+})
+
+test('a dump that fails is no backup, and replaces none', slow, async () => {
+  const good = readFileSync(file)
+  const failures = [
+    ['(echo half; exit 3) | cat', '1m', /exited with 3/],
+    ['true', '1m', /printed nothing/],
+    ['echo half; sleep 900', '1s', /longer than the data timeout/],
+  ] as const
+  for (const [dump, timeout, reason] of failures) {
+    await apply({ db: db(dump) })
+    const { code, stderr } = await attempt(`backup save ${file} --force --data-timeout ${timeout}`)
+    assert.match(stderr, reason)
+    assert.is(code, 1)
+  }
+  assert.ok(readFileSync(file).equals(good))
+  await apply({ db: db('echo half; kill -9 $$') })
+  assert.is((await attempt(`backup save ${file}.2`)).code, 1)
+  assert.match(await run(`backup show ${file}.2`), /scheduler.*lacks data:db:0: .* 137/s)
+})
+
+test('a restore of lost data that has failed can be repeated', slow, async () => {
+  await run('service scale db 0')
+  await until(() => run('service wipe db --yes'), {
+    what: 'the wipe',
+    timeoutMs: 60_000,
+    intervalMs: 500,
+  })
+  assert.match((await attempt(`backup restore-data ${file} db`)).stderr, 'its count is 0')
+  await apply({ db: { ...db('true', 'echo no room >&2; exit 4'), count: 1 } })
+  assert.match((await attempt(`backup restore-data ${file} db`)).stderr, 'exited with 4\nno room')
+  await apply({ db: db('true') })
+  await run(`backup restore-data ${file} db`)
+  assert.ok(readFileSync(await pathIn('db', 'rows')).equals(rows))
+  assert.match(await run(`backup restore-data ${file} db`), 'left out')
+})
+
+const asRoot = process.getuid?.() === 0 ? test : test.skip
+
+asRoot('a service goes to another user with the files of all its instances', slow, async () => {
+  chmodSync(cluster().directory, 0o755)
+  assert.match((await attempt('service chown wiki nowhere --yes')).stderr, 'no user nowhere')
+  assert.is(await startsOf('wiki'), 'start\n')
+  await run('service chown wiki nobody --yes')
+  for (const index of [0, 1]) {
+    const path = await pathIn('wiki', 'starts', index)
+    await until(() => readFileSync(path, 'utf8') === 'start\nstart\n', {
+      what: 'a write',
+      timeoutMs: 60_000,
+    })
+    assert.is(statSync(path).uid, 65_534)
+  }
+  assert.match(await run('service export wiki'), 'user = "nobody"')
+})
+
+test.run()
