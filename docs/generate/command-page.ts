@@ -1,6 +1,8 @@
 /** Generates the command reference from the help texts: an overview, and a page for each group. */
 import { Command, Option } from 'commander'
 import { addOptions, describe } from '../../src/cli/options/command.ts'
+import { highlightsOf } from '../../src/cli/options/module-help.ts'
+import { sharedHeading } from '../../src/cli/options/short-help.ts'
 import { allCommands, buildProgram, commandGroups } from '../../src/cli/program.ts'
 import { builtInModules, loadModule } from '../../src/host/node/modules.ts'
 import { section } from '../../src/settings/settings.ts'
@@ -108,7 +110,7 @@ async function readHelp(): Promise<{ entries: Entry[]; sharedHelp: string }> {
   for (const name of builtInModules) {
     const module = await loadModule(name)
     const command = new Command(`meseta start ${name}`)
-    describe(command, { summary: module.summary, examples: [] })
+    describe(command, { summary: module.summary, ...highlightsOf(name) })
     addOptions(command, section(module.name, module.options).settings, 'Options of the module:')
     add(command.name(), command)
   }
@@ -119,7 +121,7 @@ async function readHelp(): Promise<{ entries: Entry[]; sharedHelp: string }> {
 function moveShared(command: Command, shared: Command): string[] {
   const flags: string[] = []
   for (const option of command.options) {
-    if (option.hidden || option.helpGroupHeading !== 'Shared options:') continue
+    if (option.hidden || option.helpGroupHeading !== sharedHeading) continue
     const listed = shared.options.find(({ long }) => long === option.long)
     // If the same flag has another meaning for this command, it stays in its own help.
     if (listed !== undefined && listed.description !== option.description) continue
@@ -132,8 +134,8 @@ function moveShared(command: Command, shared: Command): string[] {
 
 const intro = `# Command reference
 
-These pages are generated from the command's own help: \`meseta <command> --help\` prints the same. This page also
-explains [settings](#settings), [shared options](#shared-options) and [exit codes](#exit-codes).
+These pages are generated from the command's own help: \`meseta <command> --help\` prints the same, and \`-h\` prints
+only the common options and examples. This page also explains [settings](#settings), [shared options](#shared-options) and [exit codes](#exit-codes).
 
 ## Commands`
 

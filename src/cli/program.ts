@@ -3,6 +3,7 @@ import { type Argument, Command } from 'commander'
 import { version } from '../version.ts'
 import type { Catalog } from './catalog.ts'
 import { type CliCommand, type Host, takeSharedOptions } from './options/command.ts'
+import { addShortHelp } from './options/short-help.ts'
 
 /** Commands that people use for one purpose. The manual has a page for each group, `NAME.md`. */
 export interface CommandGroup {
@@ -203,11 +204,12 @@ export function buildProgram(
     })
     .addHelpText(
       'after',
-      '\nEvery option can also be set by an environment variable or in the configuration file.\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 no leader, 5 denied; `run` exits with the exit code of its task.',
+      '\nAfter a command, -h shows its common options and examples, and --help shows all.\nEvery option can also be set by an environment variable or in the configuration file.\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 no leader, 5 denied; `run` exits with the exit code of its task.',
     )
   const sections = commands.flatMap((each) => each.sections)
   const allSections = catalog?.sections ?? sections
   const whole: Host = { ...host, sections: () => sections, allSections }
+  addShortHelp(program)
   takeSharedOptions(program, whole)
   for (const each of commands) each.attach(program, whole)
   for (const each of program.commands) each.helpGroup(headingOf(each.name()))

@@ -14,7 +14,8 @@ import { configSetting } from '../../settings/shared-settings.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
 import { recorded } from './recorded.ts'
-import { type Example, fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
+import { addShortHelp, type Highlights, SettingOption, sharedHeading } from './short-help.ts'
+import { fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
 
 /** The input of a command. */
 export interface Invocation<Options> {
@@ -32,7 +33,8 @@ export interface Invocation<Options> {
   withFlags(flags: ReadonlyMap<string, unknown>): Invocation<Options>
 }
 
-export interface CommandOptions<Shared extends TProperties, Own extends TProperties> {
+export interface CommandOptions<Shared extends TProperties, Own extends TProperties>
+  extends Highlights {
   readonly name: string
   /** One line for the list of commands. */
   readonly summary: string
@@ -40,7 +42,6 @@ export interface CommandOptions<Shared extends TProperties, Own extends TPropert
   readonly about?: string
   /** In commander's notation: `<id>`, `[command...]`. */
   readonly operands?: string
-  readonly examples: readonly Example[]
   /** Settings from shared-settings.ts: keys at the top level of the file. */
   readonly shared?: Shared
   /** Settings of this command only: keys of a table such as `status` or `agent_ls`. */
@@ -104,7 +105,7 @@ export function command<
       const built = parent.command(`${spec.name}${spec.operands ? ` ${spec.operands}` : ''}`)
       describe(built, spec)
       addOptions(built, own.settings, 'Options:')
-      addOptions(built, [...shared.settings, ...configSection.settings], 'Shared options:')
+      addOptions(built, [...shared.settings, ...configSection.settings], sharedHeading)
       built.passThroughOptions(Boolean(spec.passThrough))
       if (spec.passThrough === 'name') takeOptionsAfterName(built)
       if (spec.synonyms !== undefined) takeSynonyms(built, spec.synonyms)
@@ -172,6 +173,7 @@ export function noun(name: string, summary: string, verbs: readonly CliCommand[]
     sections: commands.flatMap(({ sections }) => sections),
     attach(parent, host) {
       const built = parent.command(name).description(summary)
+      addShortHelp(built)
       takeSharedOptions(built, host)
       for (const each of commands) each.attach(built, host)
     },
@@ -180,7 +182,7 @@ export function noun(name: string, summary: string, verbs: readonly CliCommand[]
 
 export type Described = Pick<
   CommandOptions<NoSettings, NoSettings>,
-  'summary' | 'about' | 'examples' | 'unknownOptionHint'
+  'summary' | 'about' | 'examples' | 'common' | 'unknownOptionHint'
 >
 
 /** Adds help to a commander command, and errors that show its usage. */
@@ -189,6 +191,7 @@ export function describe(built: Command, described: Described): void {
   built.exitOverride((error) => {
     throw refusal(built, examples, error, unknownOptionHint)
   })
+  addShortHelp(built, described)
   built.summary(summary)
   built.description(about === undefined ? summary : `${summary}\n\n${about}`)
   if (examples.length === 0) return
@@ -234,7 +237,7 @@ function optionsOf(setting: Setting): Option[] {
   const { flag, short, placeholder, kind } = setting
   const names = short === undefined ? flag : `${short}, ${flag}`
   const value = kind === 'boolean' ? '' : ` <${placeholder}>`
-  const option = new Option(`${names}${value}`, helpLine(setting))
+  const option = new SettingOption(`${names}${value}`, helpLine(setting), setting)
   if (kind === 'list') {
     option.argParser((item: string, before: string[] | undefined) => [...(before ?? []), item])
   }

@@ -69,18 +69,35 @@ export const runCommand = command({
   summary: 'Create a job from a file or a command, and run it now or on schedule.',
   about:
     'A job that has no schedule and follows no other job runs now, and again with "start". While earlier runs go on, it waits in the queue. The next scheduled times are printed, so that you can check them.',
+  common: [
+    '--schedule',
+    '--after',
+    '--cpus',
+    '--mem',
+    '--image',
+    '--send',
+    '--each',
+    '--wait',
+    '--results',
+  ],
   examples: [
-    ['meseta job run backup.toml', 'from a file'],
-    [
-      "meseta job run --schedule '0 3 * * *' --zone Europe/Berlin backup -- ./backup.sh",
-      'every night at three',
-    ],
-    ['meseta job run --after prepare fit -- ./fit.sh', 'when the job prepare has succeeded'],
-    ['meseta job run --print-id --generate-name fit -- ./fit.sh', 'from a script, as with sbatch'],
-    ['meseta job run --wait once -- /srv/migrate.sh', 'now, and exit with its result'],
+    ['meseta job run --wait who -- id', 'now, and exit with its result'],
     [
       'meseta job run --send fit.py --each samples.txt --results out fit -- python3 fit.py {}',
       'a local script, once for each line',
+    ],
+    [
+      "meseta job run --schedule '0 3 * * *' --zone Europe/Berlin backup -- /srv/backup.sh",
+      'every night at three',
+    ],
+    ['meseta job run backup.toml', 'from a file'],
+    [
+      'meseta job run --after prepare --send fit.sh fit -- ./fit.sh',
+      'when the job prepare has succeeded',
+    ],
+    [
+      'meseta job run --print-id --generate-name --send fit.sh fit -- ./fit.sh',
+      'from a script, as with sbatch',
     ],
     [
       'meseta job run --workdir . --inherit-env fit -- python3 fit.py',

@@ -48,6 +48,17 @@ const run = command({
   summary: 'Run a command as a service that is kept running.',
   about:
     'For more options, write a document and use "meseta apply". If the service exists, it is updated.',
+  common: [
+    '--count',
+    '--cpus',
+    '--mem',
+    '--env',
+    '--image',
+    '--port',
+    '--health',
+    '--route',
+    '--storage',
+  ],
   examples: [
     ['meseta service run web -- python3 -m http.server 8080', 'one instance'],
     [

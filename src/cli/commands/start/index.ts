@@ -26,6 +26,7 @@ import {
   flagsOf,
   type Invocation,
 } from '../../options/command.ts'
+import { highlightsOf } from '../../options/module-help.ts'
 import { withExample } from '../../options/usage-errors.ts'
 
 /** Separates the nodes of one process. */
@@ -152,9 +153,10 @@ function moduleParser(module: NodeModule, given: string, terminal: Terminal): Co
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.err(text),
       outputError: () => undefined,
+      getOutHelpWidth: () => terminal.columns(),
     })
     .allowExcessArguments(false)
-  describe(parser, { summary: module.summary, examples: [] })
+  describe(parser, { summary: module.summary, ...highlightsOf(given) })
   addOptions(parser, section(module.name, module.options).settings, 'Options of the module:')
   const config = section(undefined, Type.Object(configSetting))
   addHiddenOptions(
