@@ -117,6 +117,7 @@ const states: Readonly<Record<TaskState | AgentCondition | FrameworkCondition, S
 const workloadStates: Readonly<Record<string, StateLabel>> = {
   running: ['run', 'running'],
   starting: ['start', 'starting'],
+  blocked: ['fail', 'blocked'],
   failing: ['fail', 'failing'],
   available: ['run', 'available'],
   completed: ['done', 'completed'],

@@ -4,7 +4,7 @@ import type { Child } from 'hono/jsx'
 import { useEffect, useState } from 'hono/jsx/dom'
 import { clockTime, count, plural } from './format.ts'
 import type { Live } from './live.ts'
-import type { PageLocation } from './location.ts'
+import { href, type PageLocation } from './location.ts'
 import { Icon, MarkOf, ThemeIcon } from './marks.tsx'
 import { may } from './permissions.ts'
 import { type Session, session, signOut } from './session.ts'
@@ -157,9 +157,9 @@ function SignedIn() {
   )
 }
 
-/** One line about the health of the cluster. Problems come first, each with a link to its list. */
+/** One line about the health of the cluster. Only present problems have a colour. */
 function ClusterHealth({ frame }: { frame: Frame }) {
-  const { agents, tasks, ended, leader } = frame
+  const { agents, tasks, ended, leader, troubled } = frame
   if (leader === undefined) {
     return (
       <a class="state lost" href="#/log">
@@ -177,22 +177,30 @@ function ClusterHealth({ frame }: { frame: Frame }) {
         {count(agents[state] ?? 0)} of {plural(all, 'agent')} {state}
       </a>
     ))
-  const failed = (ended.TASK_FAILED ?? 0) + (ended.TASK_LOST ?? 0)
-  if (failed > 0) {
+  for (const { state, count: services, first } of troubled) {
     troubles.push(
-      <a key="failed" class="state fail" href="#/tasks?tab=failed">
-        <MarkOf state="TASK_FAILED" />
-        {plural(failed, 'task')} failed in the last hour
+      <a
+        key={state}
+        class="state fail"
+        href={services === 1 ? href('services', first) : '#/services'}
+      >
+        <MarkOf state={state} />
+        {plural(services, 'service')} {state}
       </a>,
     )
   }
   if (troubles.length > 0) return <>{troubles}</>
   if (all === 0) return <span class="muted">No agents yet</span>
   const active = sum(tasks)
+  const failed = (ended.TASK_FAILED ?? 0) + (ended.TASK_LOST ?? 0)
   return (
     <span class="muted">
       {plural(all, 'agent')} ·{' '}
       {active === 0 ? 'no tasks running' : `${plural(active, 'task')} active`}
+      {failed > 0 && ' · '}
+      {failed > 0 && (
+        <a href="#/tasks?tab=failed">{plural(failed, 'task')} failed in the last hour</a>
+      )}
     </span>
   )
 }

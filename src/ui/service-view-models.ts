@@ -36,9 +36,11 @@ export interface FailedCheckRow {
 }
 
 export interface ServiceHistory {
-  /** Both newest first. */
+  /** All lists are newest first. */
   readonly versions: readonly VersionRow[]
   readonly failures: readonly FailureRow[]
+  /** The failures of versions that no longer run. */
+  readonly formerFailures: readonly FailureRow[]
   /** Where a revert leads by default. */
   readonly revertsTo?: number
   /** The sandbox of the last failure, if it can be read. */

@@ -65,6 +65,15 @@ export interface Frame {
   /** Number of tasks that ended in the last hour. */
   readonly ended: Counts<TaskState>
   readonly frameworks: number
+  readonly troubled: readonly TroubledServices[]
+}
+
+/** The services that lack instances for one kind of reason. */
+export interface TroubledServices {
+  readonly state: 'failing' | 'blocked'
+  readonly count: number
+  /** The name of one of them. */
+  readonly first: string
 }
 
 /** What the pages offer only to some logins. Without `change`, a login may only read. */

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type PageLocation, parseLocation } from '../../../src/ui/address.ts'
-import type { MissingView, View } from '../../../src/ui/view-models.ts'
+import type { Frame, MissingView, View } from '../../../src/ui/view-models.ts'
 import { authorize } from '../access/viewers.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'
@@ -17,6 +17,7 @@ import { frameworksView, frameworkView } from './views/frameworks.ts'
 import { actorsView, eventsView, linesView, logView, metricsView } from './views/internals.ts'
 import { frameOf, overviewView } from './views/overview.ts'
 import { queueView } from './views/queue.ts'
+import { troubleReader } from './views/service-troubles.ts'
 import type { ViewBuilder, ViewSources } from './views/sources.ts'
 import { tasksView, taskView } from './views/tasks.ts'
 import { jobsView, jobView, servicesView, serviceView } from './views/workloads.ts'
@@ -77,11 +78,13 @@ export class ViewCache {
   readonly #sources: ViewSources
   readonly #clock: Clock
   readonly #entries = new Map<string, Entry>()
+  readonly #troubled: () => Frame['troubled']
   #named: Contents | undefined
 
   constructor(sources: ViewSources, clock: Clock) {
     this.#sources = sources
     this.#clock = clock
+    this.#troubled = troubleReader(sources.context)
   }
 
   /** The content for an address, as it is or was a moment ago. */
@@ -119,7 +122,9 @@ export class ViewCache {
     const view = contents === undefined ? unread : await this.#view(location, contents)
     const isTrouble = contents === undefined || view === undefined
     return {
-      frame: JSON.stringify(frameOf(contents ?? context.mirror.contents, this.#sources)),
+      frame: JSON.stringify(
+        frameOf(contents ?? context.mirror.contents, this.#sources, this.#troubled()),
+      ),
       view: (isTrouble ? before : undefined) ?? JSON.stringify(view ?? unanswered),
       isTrouble,
     }

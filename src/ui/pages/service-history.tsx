@@ -2,7 +2,7 @@
 
 import { callScheduler } from '../calls.ts'
 import { Confirm } from '../components.tsx'
-import { count } from '../format.ts'
+import { count, plural } from '../format.ts'
 import type { EndedRow, FailureRow, ServiceHistory, VersionRow } from '../service-view-models.ts'
 import { agentColumn, type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
@@ -77,6 +77,24 @@ export function Failures({ history: { failures, sandbox } }: { history: ServiceH
         />
       )}
     </>
+  )
+}
+
+/** Folded, because they say nothing about the service as it runs now. */
+export function FormerFailures({ rows }: { rows: readonly FailureRow[] }) {
+  if (rows.length === 0) return null
+  return (
+    <details class="section">
+      <summary class="muted">
+        {plural(rows.length, 'failure')} of versions that no longer run
+      </summary>
+      <Table
+        label="Failures of other versions"
+        columns={failureColumns}
+        rows={rows}
+        keyOf={({ task }) => task}
+      />
+    </details>
   )
 }
 

@@ -9,7 +9,7 @@ import { agentColumn, type Column, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { InstanceRow, ServiceView } from '../workload-view-models.ts'
 import { FailedChecks } from './failed-checks.tsx'
-import { Completions, Failures, Versions } from './service-history.tsx'
+import { Completions, Failures, FormerFailures, Versions } from './service-history.tsx'
 import { TrafficShares } from './traffic.tsx'
 
 /** States of a service during an update. */
@@ -122,6 +122,7 @@ export function ServicePage({ view }: { view: ServiceView }) {
           <FailedChecks rows={view.failedChecks} />
           <Completions rows={view.completions} />
           <Failures history={history} />
+          <FormerFailures rows={history.formerFailures} />
         </div>
         <aside class="side">
           <Facts facts={[['Version', String(version)], ...factsOf(view.document)]} />

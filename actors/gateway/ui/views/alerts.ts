@@ -11,6 +11,7 @@ import { readHealth, type Work } from '../../cluster/health.ts'
 import { entryOf } from '../../entry-of.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { conditionOf, frameworkName } from '../rows.ts'
+import { troubleOf } from './service-troubles.ts'
 import type { Page } from './sources.ts'
 
 /** Less than the time that the cache of views gives a page. */
@@ -66,8 +67,9 @@ function workloadAlerts({ services = [], jobs = [], failing_hosts = [] }: Work):
     ...services.flatMap((service): Alert[] => {
       const { name, reason } = service
       if (!lacksInstances(service) || reason === undefined) return []
-      const state = shownState(service)
-      const text = `is ${state === 'failing' ? state : 'incomplete'}: ${reason}`
+      const trouble = troubleOf(service)
+      const state = trouble ?? shownState(service)
+      const text = `is ${trouble ?? 'incomplete'}: ${reason}`
       return [{ state, kind: 'service', name, link: link('services', name), text }]
     }),
     ...jobs.flatMap(({ name, last }): Alert[] => {

@@ -18,7 +18,11 @@ import type { Page, ViewSources } from './sources.ts'
 
 const endStates = ['FINISHED', 'FAILED', 'KILLED', 'LOST', 'ERROR', 'GONE', 'DROPPED'] as const
 
-export function frameOf(contents: Contents, sources: ViewSources): Frame {
+export function frameOf(
+  contents: Contents,
+  sources: ViewSources,
+  troubled: Frame['troubled'],
+): Frame {
   const { context, history } = sources
   const leader = context.leader()
   return defined({
@@ -27,6 +31,7 @@ export function frameOf(contents: Contents, sources: ViewSources): Frame {
     tasks: activeCounts(contents.tasks.counts()),
     ended: history.isFiltered ? endedIn(contents, sources.now()) : endedLately(history),
     frameworks: contents.frameworks.size,
+    troubled,
     leader: leader && parsePid(leader.pid).node,
     lostAt: leader === undefined ? history.lostAt : undefined,
   })

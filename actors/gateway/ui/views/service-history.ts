@@ -5,20 +5,38 @@ import {
   type GetService,
   GetVersions,
   type ServiceCompletion,
+  type ServiceFailure,
+  type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import type { EndedRow, ServiceHistory } from '../../../../src/ui/service-view-models.ts'
+import type {
+  EndedRow,
+  FailureRow,
+  ServiceHistory,
+} from '../../../../src/ui/service-view-models.ts'
 import { differencesOf } from '../../../../src/workloads/differences.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { outputLink, sandboxOf } from '../task-output.ts'
 import type { Page } from './sources.ts'
 
+/** The failures of versions that are wanted or still run. During a revert, the others are its cause. */
+export function currentFailures(
+  service: Pick<ServiceState, 'state' | 'version'>,
+  instances: ReadonlyArray<{ readonly version: number }>,
+  failures: readonly ServiceFailure[],
+): readonly ServiceFailure[] {
+  if (service.state === 'reverting') return failures
+  const versions = new Set([service, ...instances].map(({ version }) => version))
+  return failures.filter(({ version }) => versions.has(version))
+}
+
 export async function serviceHistory(
   { service: { name }, failures = [], reverts_to }: Reply<typeof GetService>['get_service'],
+  current: readonly ServiceFailure[],
   page: Page,
 ): Promise<ServiceHistory> {
-  const last = failures.at(-1)
+  const last = current.at(-1)
   const [{ get_versions }, sandbox] = await Promise.all([
     askScheduler(GetVersions, { get_versions: { name } }, page.context),
     last && sandboxOf({ ...last, part: causeOf(last).failed_part }, page),
@@ -36,15 +54,23 @@ export async function serviceHistory(
   )
   return {
     versions: versions.reverse(),
-    failures: failures.toReversed().map((each) => ({
-      ...endedRow(each, outputLink({ ...each, part: causeOf(each).failed_part })),
-      reason: each.reason,
-      ...defined({ exitCode: each.exit_code }),
-    })),
+    failures: current.map(failureRow).reverse(),
+    formerFailures: failures
+      .filter((each) => !current.includes(each))
+      .map(failureRow)
+      .reverse(),
     ...defined({
       revertsTo: reverts_to,
       sandbox: sandbox && { agent: sandbox.agentId, path: sandbox.path },
     }),
+  }
+}
+
+function failureRow(failure: ServiceFailure): FailureRow {
+  return {
+    ...endedRow(failure, outputLink({ ...failure, part: causeOf(failure).failed_part })),
+    reason: failure.reason,
+    ...defined({ exitCode: failure.exit_code }),
   }
 }
 

@@ -14,7 +14,6 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { shownState } from '../../../../src/client/service-state.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import { link } from '../../../../src/ui/address.ts'
 import type { MissingView } from '../../../../src/ui/view-models.ts'
@@ -37,7 +36,8 @@ import { textFilter } from '../pagination.ts'
 import { rounded } from '../rows.ts'
 import { outputLink } from '../task-output.ts'
 import { failedChecks } from './failed-checks.ts'
-import { endedRow, placeOf, serviceHistory } from './service-history.ts'
+import { currentFailures, endedRow, placeOf, serviceHistory } from './service-history.ts'
+import { stateOnPages } from './service-troubles.ts'
 import type { Page, ViewSources } from './sources.ts'
 import { factsOf } from './workload-facts.ts'
 
@@ -81,7 +81,7 @@ export async function servicesView(page: Page): Promise<ServicesView> {
 
 function serviceRow(service: ServiceState): ServiceRow {
   const { name, count, running, available, completed, version, description, reason } = service
-  const state = shownState(service)
+  const state = stateOnPages(service)
   return defined({
     name,
     state,
@@ -110,9 +110,10 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
   const links = taskLinks(new Set(instances.map(({ task_id }) => task_id)), contents)
   const { outcome } = service
   const route = routed?.get_routes.routes.find((each) => each.service === name)
-  const suspects = suspectTasks(document as ServiceDocument, instances, failures)
+  const current = currentFailures(service, instances, failures)
+  const suspects = suspectTasks(document as ServiceDocument, instances, current)
   const [history, checks] = await Promise.all([
-    serviceHistory(answer.get_service, page),
+    serviceHistory(answer.get_service, current, page),
     failedChecks(suspects, page),
   ])
   return {
