@@ -40,6 +40,8 @@ export type {
   Watchable,
   WatchOptions,
 } from './handles.ts'
+export { entityHandler } from './http/handler.ts'
+export type { EntityAccess, EntityHandlerOptions, EntityRoute } from './http/options.ts'
 export type { Inspection } from './inspection.ts'
 export { cxOf, entityRef } from './plain.ts'
 export type { AnyEvent, EntityRef, MachineType, PlainState, SignatureOf } from './plain-types.ts'

@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import { CREATE, TIMEOUT_MS_MAX } from '../../../../protocol/entities.ts'
 import { CommandError } from '../../../base/command-error.ts'
+import { jsonOf } from '../../../base/json-of.ts'
 import {
   clientOf,
   findType,
@@ -16,7 +17,7 @@ import { oneLine } from '../../../terminal/plain-text.ts'
 import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
 import { bodyOf } from '../../options/request-body.ts'
 import { count, ls } from './lists.ts'
-import { jsonOf, reaching, shared } from './reaching.ts'
+import { reaching, shared } from './reaching.ts'
 import { discard, resume, retry, stuck } from './stuck.ts'
 
 const requestSettings = {

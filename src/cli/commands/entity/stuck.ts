@@ -3,6 +3,7 @@ import Type from 'typebox'
 import { stuckKinds } from '../../../../protocol/entities.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
+import { jsonOf } from '../../../base/json-of.ts'
 import {
   findType,
   hostedTypes,
@@ -15,7 +16,7 @@ import * as option from '../../../settings/option.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import { command, type Invocation, type Outcome } from '../../options/command.ts'
-import { jsonOf, reaching, shared } from './reaching.ts'
+import { reaching, shared } from './reaching.ts'
 
 interface Row extends StuckItem {
   readonly service: string

@@ -1,0 +1,150 @@
+/** The OpenAPI 3.1 document of a handler. It names only what is public. */
+import type { Message } from '../../../protocol/message.ts'
+import { jsonSchemaOf } from '../../../protocol/standard-schema.ts'
+import type { EntityHandlerOptions } from './options.ts'
+import { KEY_LENGTH_MAX } from './requests.ts'
+import type { Route } from './routes.ts'
+import { ENTITIES_PER_STREAM_MAX } from './streams.ts'
+
+const text = { type: 'string' }
+const idSchema = { ...text, minLength: 1, maxLength: 128 }
+const idParameter = {
+  name: 'id',
+  in: 'path',
+  required: true,
+  description: 'Write the ids `.` and `..` as `=.` and `=..`.',
+  schema: idSchema,
+}
+
+const problemSchema = {
+  type: 'object',
+  required: ['status', 'code', 'detail'],
+  properties: { type: text, title: text, status: { type: 'integer' }, code: text, detail: text },
+}
+
+const problem = (description: string) => ({
+  description,
+  content: { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } },
+})
+
+const commonProblems = {
+  400: problem('The request is not valid.'),
+  403: problem('The caller may not do this.'),
+  404: problem('There is no such entity.'),
+  default: problem('Another refusal or failure.'),
+}
+
+const writeProblems = {
+  ...commonProblems,
+  409: problem('The entity does not accept this now, or a request with this key is under way.'),
+  413: problem('The body is too large.'),
+  422: problem('The key was used for another request.'),
+  503: problem('The entity is not available. Repeat the request with the same key.'),
+  504: problem('The request may have taken effect. Repeat it with the same key.'),
+}
+
+const json = (schema: object) => ({ 'application/json': { schema } })
+
+export function openApiOf(
+  routes: readonly Route[],
+  basePath: string,
+  options: EntityHandlerOptions,
+): object {
+  const { info = { title: 'Entities', version: '1' }, requireKey = false } = options
+  const schemas: Record<string, unknown> = { Problem: problemSchema }
+  const component = (wanted: string, schema: Message['body']) => {
+    let name = wanted.replaceAll(/[^\w.-]/g, '_')
+    while (name in schemas) name += '_'
+    const $ref = `#/components/schemas/${name}`
+    schemas[name] = movedTo($ref, jsonSchemaOf(schema))
+    return { $ref }
+  }
+  const keyParameter = {
+    name: 'Idempotency-Key',
+    in: 'header',
+    required: requireKey,
+    description:
+      'Requests of one caller with the same key take effect once, and get the same answer.',
+    schema: { ...text, minLength: 1, maxLength: KEY_LENGTH_MAX },
+  }
+  const write = (route: string, action: string, { doc, body, reply }: Message, status: number) => {
+    const operationId = `${route}.${action}`
+    const answer = reply === undefined ? {} : component(`${operationId}.answer`, reply)
+    return {
+      operationId,
+      tags: [route],
+      summary: doc,
+      parameters: [idParameter, keyParameter],
+      requestBody: { required: true, content: json(component(operationId, body)) },
+      responses: {
+        [status]: { description: 'The change is stored.', content: json(answer) },
+        ...writeProblems,
+      },
+    }
+  }
+
+  const paths: Record<string, object> = {}
+  for (const { name, create, messages, isReadable } of routes) {
+    if (create || isReadable)
+      paths[`/${name}/{id}`] = {
+        ...(create && { put: write(name, 'create', create, 201) }),
+        ...(isReadable && { get: readOperation(name) }),
+      }
+    for (const [type, message] of messages)
+      paths[`/${name}/{id}/${encodeURIComponent(type)}`] = {
+        post: write(name, `send.${type}`, message, 200),
+      }
+  }
+  const readable = routes.filter(({ isReadable }) => isReadable)
+  if (readable.length > 0) paths['/watch'] = { get: watchOperation(readable) }
+  return {
+    openapi: '3.1.0',
+    info,
+    servers: [{ url: basePath || '/' }],
+    paths,
+    components: { schemas },
+  }
+}
+
+function readOperation(route: string): object {
+  return {
+    operationId: `${route}.read`,
+    tags: [route],
+    summary: 'Reads the entity.',
+    parameters: [idParameter],
+    responses: { 200: { description: 'Its view.', content: json({}) }, ...commonProblems },
+  }
+}
+
+function watchOperation(routes: readonly Route[]): object {
+  const ids = { type: 'array', items: idSchema }
+  return {
+    operationId: 'watch',
+    summary: `Follows up to ${ENTITIES_PER_STREAM_MAX} entities.`,
+    parameters: [
+      ...routes.map(({ name }) => ({ name, in: 'query', schema: ids })),
+      { name: 'lastEventId', in: 'query', schema: text },
+      { name: 'Last-Event-ID', in: 'header', schema: text },
+    ],
+    responses: {
+      200: {
+        description:
+          'Events `update`, with `{ route, id, state, emitted, isDone, hasMissed }`, and `problem`.',
+        content: { 'text/event-stream': { schema: text } },
+      },
+      204: { description: 'The client has the final states of all these entities.' },
+      ...commonProblems,
+    },
+  }
+}
+
+/** A recursive schema refers to its own root as `#`, which here would be the whole document. */
+function movedTo(place: string, schema: unknown): unknown {
+  const text = JSON.stringify(schema, (key, value) => {
+    if (typeof value === 'bigint') return Number(value)
+    const isLocal = key === '$ref' && typeof value === 'string' && /^#(\/|$)/.test(value)
+    return isLocal ? place + value.slice(1) : value
+  })
+  const { $schema, ...moved } = JSON.parse(text)
+  return moved
+}

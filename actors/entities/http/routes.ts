@@ -1,0 +1,57 @@
+/** Checks the routes of an application once, so that a mistake stops its start and publishes nothing. */
+import { CREATE } from '../../../protocol/entities.ts'
+import type { Message } from '../../../protocol/message.ts'
+import type { MessageSet } from '../handles.ts'
+import type { Hosted } from '../turn.ts'
+import type { EntityRoute } from './options.ts'
+
+export interface Route {
+  readonly name: string
+  readonly entities: MessageSet<readonly Message[], unknown>
+  readonly create: Message | undefined
+  readonly messages: ReadonlyMap<string, Message>
+  readonly isReadable: boolean
+  readonly emitted: ReadonlySet<string>
+}
+
+/** One entity of a route. */
+export interface Target {
+  readonly route: Route
+  readonly id: string
+}
+
+/** @throws TypeError */
+export function routeOf(name: string, given: EntityRoute): Route {
+  const { entities, create = false, send = [], read = false, emitted = [], ...unknown } = given
+  const refuse = (problem: string) => new TypeError(`the route ${name}: ${problem}`)
+  if (!/^[\w-]+$/.test(name)) throw refuse('its name may have only letters, digits, "-" and "_"')
+  const type = entities?.type as unknown as Hosted | undefined
+  if (type?.declared === undefined)
+    throw refuse('entities must be a client, as from entitiesOf() or connectEntities()')
+  const [stray] = Object.keys(unknown)
+  if (stray !== undefined) throw refuse(`${stray} is not one of create, send, read and emitted`)
+  if (!Array.isArray(send) || !Array.isArray(emitted))
+    throw refuse('send and emitted must be lists of names')
+  const { label, declared, unchecked, view } = type
+  const isPlainMachine = declared.has(CREATE)
+  // A plain machine also answers each event with its view.
+  if (view === undefined && (read || isPlainMachine))
+    throw refuse(`give the entity ${label} a view, or clients would get its whole state`)
+  if (create && !isPlainMachine) throw refuse(`remove create: its first message creates a ${label}`)
+  if (create && unchecked.has(CREATE))
+    throw refuse(`give the entity ${label} a schema for its input`)
+  const names = [...declared.keys()].filter((each) => each !== CREATE)
+  for (const each of send) {
+    if (!names.includes(each))
+      throw refuse(`the entity ${label} does not take ${each}, only ${names.join(', ')}`)
+    if (unchecked.has(each)) throw refuse(`give the entity ${label} a schema for ${each} in events`)
+  }
+  return {
+    name,
+    entities: entities as Route['entities'],
+    create: create ? declared.get(CREATE) : undefined,
+    messages: new Map(send.map((each) => [each, declared.get(each)!])),
+    isReadable: read,
+    emitted: new Set(emitted),
+  }
+}
