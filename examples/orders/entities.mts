@@ -1,90 +1,84 @@
 /** The orders and the customers. Nothing here loads or saves: each turn is stored before it has an effect. */
-import { type EntityContext, type EntityInput, entity, type HeldRequest } from 'meseta/entities'
-import { message } from 'meseta/protocol'
-import { Type } from 'meseta/runtime'
-import { assign, fromPromise, setup } from 'meseta/xstate'
+import { cxOf, entity, entityRef } from 'meseta/entities'
+import { assign, emit, fromPromise, setup } from 'meseta/xstate'
+import { z } from 'zod'
 import type { Charge, Payment } from './payments.mts'
 
-const Name = Type.String({ pattern: '^[\\w.-]{1,64}$' })
-const Buyer = Type.Object({ customer: Name })
-const Item = Type.Object({ name: Name, cents: Type.Integer({ minimum: 1, maximum: 1e9 }) })
-const Total = Type.Object({ status: Type.String(), cents: Type.Integer() })
+const Name = z.string().regex(/^[\w.-]{1,64}$/)
+const Item = z.object({ name: Name, cents: z.int().min(1).max(1e9) })
+type Item = z.infer<typeof Item>
 
-export const Place = message('PLACE', 'Opens the order.', Buyer, Total)
-export const Add = message('ADD', 'Adds an item.', Item, Total)
-export const Pay = message('PAY', 'Is answered once the order is paid.', Type.Object({}), Total)
-const Bought = message('BOUGHT', 'Tells of a paid order.', Type.Object({ cents: Type.Integer() }))
+const centsOf = (items: readonly Item[]) => items.reduce((sum, { cents }) => sum + cents, 0)
 
-interface Context {
-  readonly cx: EntityContext
-  readonly customer: string
-  readonly items: readonly Type.Static<typeof Item>[]
-  /** The request to pay, while it waits for the payment provider. */
-  readonly payer?: HeldRequest | undefined
-}
+const customerMachine = setup({
+  types: {} as {
+    context: { orders: number; cents: number }
+    events: { type: 'BOUGHT'; cents: number }
+  },
+}).createMachine({
+  context: { orders: 0, cents: 0 },
+  on: {
+    BOUGHT: {
+      actions: assign({
+        orders: ({ context }) => context.orders + 1,
+        cents: ({ context, event }) => context.cents + event.cents,
+      }),
+    },
+  },
+})
 
-type Event =
-  | { type: 'PLACE'; body: Type.Static<typeof Buyer> }
-  | { type: 'ADD'; body: Type.Static<typeof Item> }
-  | { type: 'PAY' }
+export const Customer = entity(customerMachine, {
+  label: 'customer',
+  autoCreate: true,
+  view: ({ context }) => context,
+})
 
-const centsOf = ({ items }: Context) => items.reduce((sum, { cents }) => sum + cents, 0)
-
-function machineOf(charge: Charge) {
-  return setup({
-    types: {} as { context: Context; events: Event; input: EntityInput },
-    delays: { patience: 15 * 60_000 },
-    actors: {
-      charge: fromPromise<boolean, Payment>(({ input, signal }) => charge(input, signal)),
+const orderMachine = (charge: Charge) =>
+  setup({
+    types: {} as {
+      input: { customer: string }
+      context: { customer: string; items: Item[] }
+      events: ({ type: 'ADD' } & Item) | { type: 'PAY' }
+      emitted: { type: 'declined' }
+    },
+    actors: { charge: fromPromise<boolean, Payment>(({ input, signal }) => charge(input, signal)) },
+    guards: {
+      hasRoom: ({ context }) => context.items.length < 100,
+      hasItems: ({ context }) => context.items.length > 0,
     },
     actions: {
-      confirm({ context }) {
-        const { cx, customer, payer } = context
-        const cents = centsOf(context)
-        cx.answer(payer, { status: 'paid', cents })
-        cx.send({ entity: 'customer', id: customer }, Bought, { cents })
+      tellCustomer({ context: { customer, items }, self }) {
+        entityRef(self, Customer, customer).send({ type: 'BOUGHT', cents: centsOf(items) })
       },
-      decline: ({ context: { cx, payer } }) =>
-        cx.deny(payer, { code: 'DECLINED', message: 'the payment was declined' }),
     },
   }).createMachine({
-    context: ({ input }) => ({ cx: input.cx, customer: '', items: [] }),
-    initial: 'new',
+    context: ({ input }) => ({ customer: input.customer, items: [] }),
+    initial: 'open',
     states: {
-      new: {
-        on: {
-          PLACE: {
-            target: 'open',
-            actions: assign({ customer: ({ event }) => event.body.customer }),
-          },
-        },
-      },
       open: {
         on: {
           ADD: {
-            guard: ({ context }) => context.items.length < 100,
-            actions: assign({ items: ({ context, event }) => [...context.items, event.body] }),
+            guard: 'hasRoom',
+            actions: assign({
+              items: ({ context, event: { name, cents } }) => [...context.items, { name, cents }],
+            }),
           },
-          PAY: {
-            guard: ({ context }) => context.items.length > 0,
-            target: 'charging',
-            actions: assign({ payer: ({ context }) => context.cx.hold() }),
-          },
+          PAY: { guard: 'hasItems', target: 'charging' },
         },
-        after: { patience: 'expired' },
+        after: { 900000: 'expired' },
       },
       charging: {
         // After a rejection or a crash, the promise starts again with this input, and so with this key.
         invoke: {
           src: 'charge',
-          input: ({ context }) => ({
-            key: context.cx.newId(),
-            order: context.cx.id,
-            cents: centsOf(context),
+          input: ({ context, self }) => ({
+            key: cxOf(self).newId(),
+            order: cxOf(self).id,
+            cents: centsOf(context.items),
           }),
           onDone: [
-            { guard: ({ event }) => event.output, target: 'paid', actions: 'confirm' },
-            { target: 'open', actions: 'decline' },
+            { guard: ({ event }) => event.output, target: 'paid', actions: 'tellCustomer' },
+            { target: 'open', actions: emit({ type: 'declined' }) },
           ],
         },
       },
@@ -92,26 +86,12 @@ function machineOf(charge: Charge) {
       expired: { type: 'final' },
     },
   })
-}
 
 /** The type of the orders that are paid through `charge`. */
-export function orderType(charge: Charge) {
-  return entity({
+export const orderType = (charge: Charge) =>
+  entity(orderMachine(charge), {
     label: 'order',
-    messages: [Place, Add, Pay],
-    machine: machineOf(charge),
-    answer: ({ value, context }) => ({ status: value, cents: centsOf(context) }),
+    input: z.object({ customer: Name }),
+    events: { ADD: Item, PAY: z.object({}) },
+    view: ({ value, context }) => ({ status: value, ...context, cents: centsOf(context.items) }),
   })
-}
-
-export const Customer = entity({
-  label: 'customer',
-  messages: [Bought],
-  init: () => ({ orders: 0, cents: 0 }),
-  handlers: {
-    BOUGHT(customer, { cents }) {
-      customer.orders++
-      customer.cents += cents
-    },
-  },
-})

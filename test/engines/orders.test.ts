@@ -126,14 +126,15 @@ function replay(writes: readonly Request[]) {
   const answers = new Map<unknown, unknown>()
   for (const { path, key, body, answer } of writes) {
     if (!answers.has(key)) {
-      if (key === 'pay') order.status = 'paid'
+      if (key === 'pay') order.status = 'charging'
       if (body?.cents !== undefined) order.lines.push(body)
       order.cents += body?.cents ?? 0
       answers.set(key, { status: order.status, cents: order.cents })
     }
-    assert.equal(answer, answers.get(key), `the answer to ${path} with the key ${key}`)
+    const { status, cents } = answer as typeof order
+    assert.equal({ status, cents }, answers.get(key), `the answer to ${path} with the key ${key}`)
   }
-  return order
+  return order.status === 'charging' ? { ...order, status: 'paid' } : order
 }
 
 step('three hosts with the Debian package run the example', async () => {
@@ -162,6 +163,10 @@ step('three hosts with the Debian package run the example', async () => {
   say('the cluster is up')
 
   await first.run('cp -r /usr/share/meseta/examples/orders /root')
+  // In place of `npm install`, because the hosts have no network.
+  await first.run(
+    'cd /opt/meseta && cp -rL --parents node_modules/{zod,hono,@hono/node-server} /root/orders',
+  )
   const payments = `http://${outside.address}:${PAYMENTS_PORT}`
   await edit('orders.toml', (text) => `${text}args = ["--payments", "${payments}"]\n`)
   await edit('orders.toml', (text) => text.replace('["http"]', `{ http.host = ${FRONT_PORT} }`))
@@ -172,15 +177,16 @@ step('three hosts with the Debian package run the example', async () => {
 
 step('through the route, each refusal has its status', async () => {
   const curl = `curl -s -o /dev/null -w '%{http_code}' ${servers[0]!.address}:${ROUTE_PORT}`
-  const add = `/orders/o-17/items -H 'Idempotency-Key: tea' -d`
+  const add = `/orders/o-17/ADD -H 'Idempotency-Key: tea' -d`
   for (const [request, status] of [
     ['/orders/o-17', 404],
-    ['/orders/o-17/payment -X POST', 409],
+    ['/orders/o-17/PAY -X POST', 404],
     ['/orders/o-17', 404],
     ['/orders/o-17 -X PUT -d ann', 400],
     [`/orders/o-17 -X PUT -d '{"customer": 7}'`, 400],
-    [`/orders/o-17 -X PUT -d ${'x'.repeat(20_000)}`, 413],
-    [`/orders/o-17 -X PUT -d '{"customer": "ann"}'`, 200],
+    [`/orders/o-17 -X PUT -d @<(printf %300000s x)`, 413],
+    [`/orders/o-17 -X PUT -d '{"customer": "ann"}'`, 201],
+    ['/orders/o-17/PAY -X POST', 409],
     [`${add} '{"name": "tea", "cents": 900}'`, 200],
     [`${add} '{"name": "tea", "cents": 800}'`, 422],
   ] as const)
@@ -213,12 +219,12 @@ for (const [fault, index, begin, end] of [
 }
 
 step('it goes on during an update to a version that renames a stored field', async () => {
-  const rename = (text: string) => text.replaceAll(/(?<!\/)\bitems\b/g, 'lines')
+  const rename = (text: string) => text.replaceAll(/\bitems\b/g, 'lines')
   const migration = `label: 'order',
     version: 2,
     migrate: ({ context: { items, ...rest }, ...stored }) => ({ ...stored, context: { ...rest, lines: items } }),`
   await edit('entities.mts', (text) => rename(text).replace("label: 'order',", migration))
-  await edit('front.mts', rename)
+  await edit('page.html', rename)
   await measure('update', apply)
 })
 
@@ -228,7 +234,7 @@ step('every acknowledged write is read back, and each key has taken effect once'
   assert.is(code, 0, stderr)
   const requests = lines('request')
   assert.equal(
-    requests.filter(({ status }) => status !== 200),
+    requests.filter(({ status }) => status !== 200 && status !== 201),
     [],
   )
 
@@ -243,13 +249,14 @@ step('every acknowledged write is read back, and each key has taken effect once'
       const stored = found.get(`/orders/${id}`) as { status: string }
       // On a slow machine, the test outlasts the first unpaid orders.
       if (wanted.status === 'open' && stored.status === 'expired') wanted.status = 'expired'
-      assert.equal(stored, { ...wanted, customer }, `the order ${id}`)
+      assert.equal(stored, { ...wanted, customer, cents }, `the order ${id}`)
       if (wanted.status !== 'paid') continue
       payments.push([id, cents])
       total.orders++
       total.cents += cents
     }
-    assert.equal(found.get(`/customers/${customer}`), total, `the customer ${customer}`)
+    if (total.orders === 0) assert.is((found.get(`/customers/${customer}`) as Request).status, 404)
+    else assert.equal(found.get(`/customers/${customer}`), total, `the customer ${customer}`)
   }
 
   const charges = lines<{ key: string; order: string; cents: number }>('charge')

@@ -43,7 +43,8 @@ function clientAt(front) {
         })
         const { status } = response
         const text = await response.text()
-        if ([502, 503, 504].includes(status)) throw new Error(`${status} ${text}`)
+        if ([502, 503, 504].includes(status) || response.headers.has('retry-after'))
+          throw new Error(`${status} ${text}`)
         const tookMs = Date.now() - sentMs
         return { path, key, body, status, answer: JSON.parse(text), sentMs, tookMs, failures }
       } catch (error) {
@@ -58,21 +59,23 @@ async function shop(shopper) {
   const client = clientAt(shopper)
   const customer = `c${shopper}`
   const send = async (...request) => {
-    print({ type: 'request', shopper, ...(await client(...request)) })
+    const done = await client(...request)
+    print({ type: 'request', shopper, ...done })
     await pause(2 * THINKING_MS * Math.random())
+    return done.answer
   }
   paths.push(`/customers/${customer}`)
   for (let number = shopper; !isOver; number++) {
     const order = `/orders/${customer}-${number}`
-    const add = (name, cents) => send('POST', `${order}/items`, name, { name, cents })
+    const add = (name, cents) => send('POST', `${order}/ADD`, name, { name, cents })
     paths.push(order)
     await send('PUT', order, 'place', { customer })
     await add('tea', 100 + number)
     await add('milk', 20)
     await add('tea', 100 + number)
     await add('honey', 3)
-    if (number % 4 !== 0) await send('POST', `${order}/payment`, 'pay')
-    await send('GET', `/customers/${customer}`)
+    if (number % 4 !== 0) await send('POST', `${order}/PAY`, 'pay')
+    while ((await send('GET', order)).status === 'charging');
   }
 }
 
