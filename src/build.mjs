@@ -24,6 +24,7 @@ import {
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { bundleCommand, includePerl, keepOnDemand } from './packages/bundle.mjs'
+import { copyElk } from './packages/elk.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const forDevelopment = process.argv.includes('--development')
@@ -195,7 +196,7 @@ async function bundlePages(esbuild) {
     copyFileSync(join(root, 'node_modules', path), license)
     return license
   })
-  return [...licenses, ...results.flatMap(outputsOf)]
+  return [...licenses, ...copyElk(root, join(out, folder)), ...results.flatMap(outputsOf)]
 }
 
 function outputsOf({ metafile }) {

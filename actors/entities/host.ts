@@ -27,6 +27,7 @@ import { Caller } from './caller.ts'
 import { Crashes } from './crashes.ts'
 import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
+import { pageHandlers, pageMessages } from './pages.ts'
 import { Placement } from './placement.ts'
 import { isQuery, Query } from './queries.ts'
 import { idProblem, nameOf } from './record.ts'
@@ -194,6 +195,7 @@ const messages = [
   ListStuck,
   RefreshStuck,
   GroupChanged,
+  ...pageMessages,
 ] as const
 
 export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
@@ -213,6 +215,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     return host
   },
   handlers: {
+    ...pageHandlers,
     ASK_ENTITY(host, attempt, cx) {
       const { to } = attempt
       const reason = idProblem(to.id) ?? objectionOf(host, to)

@@ -64,6 +64,8 @@ interface PageFrameProps {
 export function PageFrame({ location, live, find, children }: PageFrameProps) {
   const [isOpen, setOpen] = useState(false)
   const { frame } = live
+  const [first = ''] = location.path
+  const section = first === 'entities' ? 'services' : first
   const isStale = live.lostAt !== undefined || (frame !== undefined && frame.leader === undefined)
   return (
     <>
@@ -111,7 +113,7 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
                 <li key={path}>
                   <a
                     href={`#/${path}`}
-                    aria-current={(location.path[0] ?? '') === path ? 'page' : undefined}
+                    aria-current={section === path ? 'page' : undefined}
                     onClick={() => setOpen(false)}
                   >
                     {name}

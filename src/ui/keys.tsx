@@ -63,6 +63,7 @@ export function useKeys({ location, find, help }: KeyActions): void {
 
 /** A task's address is two levels below the list: its framework and its own id. */
 function parentOf(path: readonly string[]): readonly string[] {
+  if (path[0] === 'entities' && path.length <= 3) return ['services', ...path.slice(1, 2)]
   return path[0] === 'tasks'
     ? path.slice(0, path.length > 3 ? 3 : path.length > 1 ? 1 : 0)
     : path.slice(0, -1)

@@ -4,6 +4,7 @@
  */
 
 import type { UsageSummary } from '../client/task-usage.ts'
+import type { EntitiesView, EntityView } from './entity-view-models.ts'
 import type { Fact } from './fact.ts'
 import type { QueueView } from './queue-view-model.ts'
 import type { ShareChart } from './share-view-model.ts'
@@ -108,6 +109,8 @@ export type View =
   | SandboxView
   | ServicesView
   | ServiceView
+  | EntitiesView
+  | EntityView
   | JobsView
   | JobView
   | QueueView

@@ -51,6 +51,8 @@ export interface Traffic {
 
 export interface ServiceView extends ServiceRow {
   readonly page: 'service'
+  /** It has a replicated state, so it may host entities. */
+  readonly hasState: boolean
   readonly history: ServiceHistory
   /** Result of the last update. */
   readonly outcome?: { readonly version: number; readonly ended: number; readonly reason: string }

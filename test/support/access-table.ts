@@ -426,6 +426,8 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /live?at=/tasks', 'reads', 'hide'],
   ['GET /live?at=/services', 'reads', 'hide'],
   [`GET /live?at=/services/${name}`, 'reads', 'hide or deny'],
+  // It needs the same rights as LEASE_LOGIN.
+  [`GET /live?at=/entities/${name}`, 'changes', 'hide or user'],
   ['GET /live?at=/jobs', 'reads', 'hide'],
   [`GET /live?at=/jobs/${name}`, 'reads', 'hide or deny'],
   ['GET /live?at=/sandboxes/{agent}@host/unknown-task/output', 'reads', 'nothing'],
@@ -453,7 +455,7 @@ export const memberRows: ReadonlyArray<readonly [row: RegExp, outcome: string]> 
   // What these name does not exist.
   [/ (KILL_TASK|(WAIT|KILL|REMOVE)_CONTAINER)$/, 'fails'],
   // A page that says that it does not exist, and an empty list of killed tasks.
-  [/at=\/(services|jobs)\/|\/tasks\/delete/, 'answered'],
+  [/at=\/(services|entities|jobs)\/|\/tasks\/delete/, 'answered'],
 ]
 
 /** The login of each role. Nodes that run in the test's cluster have these names. */

@@ -82,10 +82,25 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
   }
   return {
     GET_SERVICES: () => ({
-      get_services: { services: [service, { ...waiting, reason: `${name}fits nowhere` }] },
+      get_services: {
+        services: [
+          service,
+          {
+            ...waiting,
+            reason: `${name}fits nowhere`,
+            reasons: [{ code: 'FITS_NOWHERE', message: 'fits nowhere' }],
+          },
+        ],
+      },
     }),
     GET_SERVICE: () => ({
-      get_service: { service, document, versions: [3, 4], reverts_to: 3, failures: [failure] },
+      get_service: {
+        service,
+        document,
+        versions: [3, 4],
+        reverts_to: 3,
+        failures: [{ ...failure, version: 2, task_id: 'web-old' }, failure],
+      },
     }),
     GET_VERSIONS: () => ({ get_versions: { versions } }),
     PROMOTE_SERVICE() {

@@ -115,6 +115,8 @@ export const publicPaths: ReadonlySet<string> = new Set([
   '/ui/icon.svg',
   '/ui/xterm.css',
   '/ui/xterm.js',
+  '/ui/elk-worker.js',
+  '/ui/elk.license',
   '/version',
 ])
 

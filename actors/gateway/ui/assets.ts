@@ -1,6 +1,6 @@
 /**
- * The files of the web pages: one document, one script, one style sheet, and the terminal, all
- * served by this gateway.
+ * The files of the web pages: one document, one script, one style sheet, the terminal, and the
+ * layout of statecharts, all served by this gateway.
  */
 
 import { createHash } from 'node:crypto'
@@ -44,6 +44,8 @@ const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 20 20"><path 
 const types: Readonly<Record<string, string>> = {
   'app.css': 'text/css; charset=utf-8',
   'app.js': 'text/javascript; charset=utf-8',
+  'elk-worker.js': 'text/javascript; charset=utf-8',
+  'elk.license': 'text/plain; charset=utf-8',
   'icon.svg': 'image/svg+xml',
   'index.html': 'text/html; charset=utf-8',
   'xterm.css': 'text/css; charset=utf-8',

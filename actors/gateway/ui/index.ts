@@ -8,6 +8,7 @@ import { GetContainers } from '../../../protocol/operator/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Ports } from '../../../src/runtime/ports.ts'
 import { loginOf } from '../../../src/security/http/index.ts'
+import { parseLocation } from '../../../src/ui/address.ts'
 import type { Usage } from '../../../src/ui/view-models.ts'
 import { contextForLogin } from '../access/viewers.ts'
 import { agentCaller } from '../cluster/ask-agent.ts'
@@ -56,7 +57,7 @@ export function webUi(
 ): (request: Request) => Promise<Response> {
   const assets = new Assets(disk)
   const sources = { context, history, now: () => clock.now() }
-  const maker = new ViewCache(sources, clock)
+  const shared = new ViewCache(sources, clock)
   const { mirror, fault } = context
   /** Agents check the caller's permissions, even if the gateway itself has no rules. */
   const contextOf = (request: Request) =>
@@ -66,7 +67,13 @@ export function webUi(
     live(query, request) {
       const address = query.text('at') ?? '/'
       if (address.length > addressLengthMax) return text(414, 'The address is too long.')
-      const denied = deniedActions(contextOf(request), loginOf(request)?.readOnly === true)
+      const isReadOnly = loginOf(request)?.readOnly === true
+      const denied = deniedActions(contextOf(request), isReadOnly)
+      // Logins that see all of the cluster share their pages, but not the right to a service's data.
+      const maker =
+        parseLocation(address).path[0] === 'entities'
+          ? new ViewCache({ ...sources, context: contextOf(request), mayLease: !isReadOnly }, clock)
+          : shared
       return liveStream({ address, denied, maker, mirror, clock, fault })
     },
     async find(query) {

@@ -5,10 +5,11 @@
 
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type PageLocation, parseLocation } from '../../../src/ui/address.ts'
-import type { Frame, MissingView, View } from '../../../src/ui/view-models.ts'
+import type { MissingView, View } from '../../../src/ui/view-models.ts'
 import { authorize } from '../access/viewers.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'
+import { entitiesView } from './entities/index.ts'
 import { sandboxView } from './task-output.ts'
 import { withTimeout } from './timeout.ts'
 import { agentsView, agentView, mapView } from './views/agents.ts'
@@ -17,7 +18,7 @@ import { frameworksView, frameworkView } from './views/frameworks.ts'
 import { actorsView, eventsView, linesView, logView, metricsView } from './views/internals.ts'
 import { frameOf, overviewView } from './views/overview.ts'
 import { queueView } from './views/queue.ts'
-import { troubleReader } from './views/service-troubles.ts'
+import { troubledServices } from './views/service-troubles.ts'
 import type { ViewBuilder, ViewSources } from './views/sources.ts'
 import { tasksView, taskView } from './views/tasks.ts'
 import { jobsView, jobView, servicesView, serviceView } from './views/workloads.ts'
@@ -43,6 +44,7 @@ export const views: Readonly<Record<string, ViewBuilder>> = {
   tasks: (page) => (page.path[2] === undefined ? tasksView : taskView)(page),
   sandboxes: sandboxView,
   services: listOr(servicesView, serviceView),
+  entities: entitiesView,
   jobs: listOr(jobsView, jobView),
   queue: queueView,
   offers: offersView,
@@ -78,13 +80,11 @@ export class ViewCache {
   readonly #sources: ViewSources
   readonly #clock: Clock
   readonly #entries = new Map<string, Entry>()
-  readonly #troubled: () => Frame['troubled']
   #named: Contents | undefined
 
   constructor(sources: ViewSources, clock: Clock) {
     this.#sources = sources
     this.#clock = clock
-    this.#troubled = troubleReader(sources.context)
   }
 
   /** The content for an address, as it is or was a moment ago. */
@@ -123,7 +123,7 @@ export class ViewCache {
     const isTrouble = contents === undefined || view === undefined
     return {
       frame: JSON.stringify(
-        frameOf(contents ?? context.mirror.contents, this.#sources, this.#troubled()),
+        frameOf(contents ?? context.mirror.contents, this.#sources, troubledServices(context)),
       ),
       view: (isTrouble ? before : undefined) ?? JSON.stringify(view ?? unanswered),
       isTrouble,

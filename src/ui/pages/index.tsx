@@ -8,6 +8,8 @@ import { ActorsPage } from './actors.tsx'
 import { AgentPage } from './agent.tsx'
 import { AgentsPage } from './agent-list.tsx'
 import { MapPage } from './agent-map.tsx'
+import { EntityPage } from './entity.tsx'
+import { EntitiesPage } from './entity-list.tsx'
 import { EventsPage } from './events.tsx'
 import { FrameworkPage } from './framework.tsx'
 import { FrameworksPage } from './framework-list.tsx'
@@ -41,6 +43,8 @@ const pages: { readonly [Shown in View as Shown['page']]: Draw<Shown> } = {
   sandbox: SandboxPage,
   services: ServicesPage,
   service: ServicePage,
+  entities: EntitiesPage,
+  entity: EntityPage,
   jobs: JobsPage,
   job: JobPage,
   queue: QueuePage,

@@ -3,6 +3,7 @@ import { callScheduler } from '../calls.ts'
 import { Confirm, Facts, factsOf, InTerminal, PageHeader } from '../components.tsx'
 import { Field } from '../fields.tsx'
 import { count, plural, sentence, stateLabel } from '../format.ts'
+import { href } from '../location.ts'
 import { State } from '../marks.tsx'
 import { may } from '../permissions.ts'
 import { agentColumn, type Column, Table } from '../table.tsx'
@@ -65,6 +66,11 @@ export function ServicePage({ view }: { view: ServiceView }) {
         title={name}
         actions={
           <>
+            {view.hasState && may('change') && (
+              <a class="button" href={href('entities', name)}>
+                Entities
+              </a>
+            )}
             <Scale name={name} present={wanted} />
             {state === 'canary' && (
               <Confirm

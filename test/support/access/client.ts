@@ -230,7 +230,7 @@ async function firstRecord(response: IncomingMessage, call: string | undefined):
   for await (const chunk of response) {
     text += chunk.toString('latin1')
     // A page that takes long follows in a later event.
-    text = text.replace(/^.*(currently unavailable|Loading the state).*\n\n/, '')
+    text = text.replace(/^.*(currently unavailable|Loading the state|Connecting to the).*\n\n/, '')
     const [size = ''] = /^\d+\n/.exec(text) ?? []
     const isWhole = isEvents
       ? text.includes('\n\n')

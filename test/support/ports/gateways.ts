@@ -50,6 +50,8 @@ export const gatewayRoutes: Port['routes'] = {
   'GET /ui/icon.svg': 'free',
   'GET /ui/xterm.css': 'free',
   'GET /ui/xterm.js': 'free',
+  'GET /ui/elk-worker.js': 'free',
+  'GET /ui/elk.license': 'free',
   'POST /ui/work': 'guarded',
   'POST /ui/shell': 'guarded',
   'POST /api/v1/scheduler': 'guarded',

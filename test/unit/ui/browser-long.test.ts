@@ -242,6 +242,20 @@ if (chromium === undefined) {
     )
   })
 
+  test(
+    'a blocked service is in the banner, and the failures of old versions are folded',
+    slow,
+    async () => {
+      const { page } = await open(at('/services/web'))
+      await page.getByRole('status').getByRole('link', { name: '1 service blocked' }).waitFor()
+      const old = page.getByRole('link', { name: 'web-old' })
+      assert.is(await old.isVisible(), false)
+      await page.getByText('1 failure of versions that no longer run').click()
+      await old.waitFor()
+      await page.close()
+    },
+  )
+
   test('promoting and scaling a service, and starting a job, take two steps', slow, async () => {
     const { page, faults } = await open(at('/services/web'))
     await page.getByText('Update to version 4: 1 of 3 done').waitFor()

@@ -50,9 +50,10 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'agent-unreachable': '/agents?state=unreachable',
 }
 
-function problemAlert({ code, severity, cause, next }: Problem): Alert {
+function problemAlert({ code, subject, severity, cause, next }: Problem): Alert {
   const state = severity === 'critical' ? 'unreachable' : 'disconnected'
-  return { state, name: '', text: cause, next, link: pages[code] ?? '/log' }
+  const page = subject && code.startsWith('entities-') ? link('entities', subject) : pages[code]
+  return { state, name: '', text: cause, next, link: page ?? '/log' }
 }
 
 /** Hosts that jobs avoid, services that lack instances for a known reason, and jobs whose last run failed. */

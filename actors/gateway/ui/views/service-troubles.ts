@@ -5,6 +5,7 @@ import { lacksInstances, shownState } from '../../../../src/client/service-state
 import type { TroubledServices } from '../../../../src/ui/view-models.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../../context.ts'
+import { entryOf } from '../../entry-of.ts'
 import { ignoring } from '../../http/responses.ts'
 
 const REFRESH_MS = 5000
@@ -43,8 +44,14 @@ export function troubledAmong(services: readonly ServiceState[]): TroubledServic
   })
 }
 
-/** The function returns the last answer and refreshes it, so that no page waits for the scheduler. */
-export function troubleReader(context: GatewayContext): () => readonly TroubledServices[] {
+const readers = new WeakMap<GatewayContext, () => readonly TroubledServices[]>()
+
+/** Returns the last answer and refreshes it, so that no page waits for the scheduler. */
+export function troubledServices(context: GatewayContext): readonly TroubledServices[] {
+  return entryOf(readers, context, () => troubleReader(context))()
+}
+
+function troubleReader(context: GatewayContext): () => readonly TroubledServices[] {
   const { clock } = context.cluster
   let known: readonly TroubledServices[] = []
   let readMs = Number.NEGATIVE_INFINITY

@@ -9,6 +9,8 @@ import type { History } from '../history.ts'
 export interface ViewSources {
   readonly context: GatewayContext
   readonly history: History
+  /** The context is that of one viewer, in whose name the gateway may lease a login. */
+  readonly mayLease?: boolean
   /** Wall clock, ms. */
   now(): number
 }

@@ -119,6 +119,7 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
   return {
     page: 'service',
     ...serviceRow(service),
+    hasState: Boolean((document as ServiceDocument).state_replicas),
     history,
     failedChecks: checks,
     document: factsOf(document),

@@ -1,0 +1,87 @@
+/** The gateway's pages of entities, on a cluster without logins. Only the scheduler is a stand-in. */
+import Type from 'typebox'
+import { entity } from '../../actors/entities/index.ts'
+import { OwnCluster } from '../../actors/gateway/cluster/client.ts'
+import { CallRefused } from '../../actors/gateway/http/responses.ts'
+import { entitiesView } from '../../actors/gateway/ui/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { parseLocation } from '../../src/ui/address.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('the data of the pages of entities')
+
+const Write = message('WRITE', 'Keeps a text, and rings later.', Type.String())
+const Ring = message('RING', 'Throws.', Type.Object({}))
+const Note = entity({
+  label: 'note',
+  messages: [Write, Ring],
+  messageAttemptsMax: 1,
+  init: () => ({ text: '' }),
+  handlers: {
+    WRITE(note, text, cx) {
+      note.text = text
+      if (text === 'ring') cx.remind('bell', 20_000, Ring, {})
+    },
+    RING() {
+      throw new Error('the bell is broken')
+    },
+  },
+})
+
+/** The service is called `a`, after its first node. */
+async function viewer() {
+  const hosted = await entityWorld([Note], { names: ['a', 'b', 'c'] })
+  const { w, probe } = hosted
+  const scheduler = { isDenying: false }
+  const cluster = await probe.turn((cx) => new OwnCluster(cx, 5000, cx.self))
+  cluster.call = async (_subject, { get_service }) => {
+    if (get_service) return { get_service: { service: get_service } }
+    if (scheduler.isDenying) throw new CallRefused({ code: 'DENIED', message: 'no' })
+    return { lease_login: {} }
+  }
+  const context = { cluster, subjects: {}, fault: assert.unreachable }
+  const show = (address: string) =>
+    w.run(entitiesView({ ...parseLocation(`/entities/${address}`), context, mayLease: true }))
+  return { ...hosted, scheduler, show }
+}
+
+test('a table has pages of ids, a state that is cut if it is long, reminders and given-up messages', async () => {
+  const { w, ask, show } = await viewer()
+  for (let number = 10; number < 62; number++) await ask(`n${number}`, Write, 'x')
+  const { listing } = await show('a')
+  assert.equal([listing.entities.length, listing.chart, listing.counts], [50, undefined, undefined])
+  const last = [{ id: 'n60' }, { id: 'n61' }]
+  assert.equal((await show(`a/note?page=${listing.next}`)).listing.entities, last)
+  assert.equal((await show('a/note?q=n6')).listing.entities, last)
+
+  await ask('long', Write, 'x'.repeat(100_000))
+  assert.match((await show('a/note/long')).entity.data, /^.{1,51000}shows the rest\.$/s)
+  await ask('n10', Write, 'ring')
+  assert.is((await show('a/note/n10')).entity.timers[0].name, 'bell')
+  // The idle connection closes meanwhile.
+  await w.advance(40_000)
+  const [{ to, kind, reason }] = (await show('a')).stuck.rows
+  assert.equal([to.id, kind], ['n10', 'given-up'])
+  assert.match(reason, 'the bell is broken')
+  assert.is((await show('a/note/n11')).stuck.total, 0)
+  await w.stop()
+})
+
+test('a page says what is missing, outlasts a node, and ends with the right to see it', async () => {
+  const { w, ask, show, nodes, scheduler } = await viewer()
+  await ask('n', Write, 'x')
+  assert.match((await show('other')).text, 'no running node of other')
+  assert.match((await show('a/nope')).text, 'are note, and not nope')
+  assert.match((await show('a/note/nope')).text, 'note/nope does not exist')
+  const { node } = (await show('a/note/n')).entity
+  await w.crash(nodes.get(node))
+  await w.advance(15_000)
+  assert.is.not((await show('a/note/n')).entity.node, node)
+  scheduler.isDenying = true
+  await w.advance(1000)
+  assert.is((await show('a/note/n')).title, 'You may not see this page')
+  await w.stop()
+})
+
+test.run()
