@@ -25,6 +25,7 @@ import { Slots } from './attempts.ts'
 import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Caller } from './caller.ts'
 import { Crashes } from './crashes.ts'
+import { markNextWork } from './idle-time.ts'
 import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
 import { pageHandlers, pageMessages } from './pages.ts'
@@ -131,7 +132,7 @@ class EntityHost implements Swept {
   }
 
   refresh(then?: () => void): void {
-    this.cx.after('refresh', REFRESH_MS, () => this.refresh())
+    this.cx.after('refresh', REFRESH_MS, () => this.refresh(), { upkeep: true })
     this.troubles.trimGivenUp()
     this.records.recheck()
     this.crashes.sync(then)
@@ -297,7 +298,8 @@ function join(host: EntityHost, cx: Context): void {
 }
 
 function tick(host: EntityHost, cx: Context): void {
-  cx.after('tick', TICK_MS, () => tick(host, cx))
+  cx.after('tick', TICK_MS, () => tick(host, cx), { upkeep: true })
+  markNextWork(host)
   const nowMs = cx.monotonic()
   for (const activation of host.activations.values()) activation.expire(nowMs)
   host.passivate(nowMs - host.args.idleMs, host.args.activeBytes)

@@ -1,4 +1,4 @@
-/** The actor runtime, a separate library. Its contract: docs/develop/runtime.md. */
+/** The actor runtime, a separate library. Its contract: docs/reference/runtime.md. */
 export type { Accepts } from './actor/accepted.ts'
 export { child, type Handlers, type Hooks, type TableOptions, table } from './actor/behaviour.ts'
 export type {

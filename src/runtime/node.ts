@@ -1,6 +1,6 @@
 /**
  * A node: the actors of one process (or of one simulated process), their run queue, and their connection
- * to the broker. It serves turns and routes messages. Guarantees: docs/develop/runtime.md.
+ * to the broker. It serves turns and routes messages. Guarantees: docs/reference/runtime.md.
  */
 import { type Subjects, subjects as subjectsOf } from '../../protocol/subjects.ts'
 import type { Cell } from './actor/cell.ts'

@@ -19,6 +19,7 @@ const readers = {
   'src/cluster/connection.ts': 'nats-server',
   'src/containers/images/files.ts': 'tar',
   'src/containers/images/registry.ts': 'skopeo',
+  'src/framework/local-node.ts': 'the loader of a native addon',
   'src/host/doctor/brokers.ts': 'nats-server',
   'src/host/node/modules.ts': 'Node',
   'src/workloads/files.ts': 'the parsers of TOML and YAML',

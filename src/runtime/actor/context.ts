@@ -210,7 +210,7 @@ export interface ChildSpec<A = unknown> {
   /** Waits before a restart, doubling from `minMs` to `maxMs`, back to `minMs` after `maxMs` of life. */
   readonly backoff?: { readonly minMs: number; readonly maxMs: number }
   /**
-   * Maximum number of waiting user messages; the next is refused (see docs/develop/runtime.md). Default
+   * Maximum number of waiting user messages; the next is refused (see docs/reference/runtime.md). Default
    * 100,000.
    */
   readonly mailboxMax?: number
