@@ -32,7 +32,10 @@ for (const [user, args, refusal] of [
   ['listener', ['start', '--name', 'a1', 'agent'], 'publish on meseta.node.a1.actors'],
 ] as const) {
   test(`meseta ${args.join(' ')} ends with exit code 5 if its user may not ${refusal}`, async () => {
-    const { code, stdout, stderr } = await meseta(args, { MESETA_NATS_URL: url(user), MESETA_AGENT_WORK_DIR: temporaryDirectory('agent') })
+    const { code, stdout, stderr } = await meseta(args, {
+      MESETA_NATS_URL: url(user),
+      MESETA_AGENT_WORK_DIR: temporaryDirectory('agent'),
+    })
     assert.is(code, 5)
     assert.is(stdout, '')
     assert.ok(stderr.includes(`DENIED: the broker does not let this user ${refusal}`), stderr)
