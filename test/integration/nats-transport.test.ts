@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { createConnection, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { nkeys } from 'nats'
+import { ProtocolHandler } from 'nats/lib/nats-base-client/internal_mod.js'
 import { type NatsTransportOptions, natsTransport } from '../../src/adapters/nats/nats.ts'
 import { type NatsServerOptions, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { type ConnectionStatus, type Delivery, TransportError } from '../../src/runtime/ports.ts'
@@ -234,6 +235,21 @@ test('a client that is refused for a while logs in again, and reports it once', 
     reported.map(({ type }) => type),
     ['disconnected', 'lost', 'reconnected'],
   )
+})
+
+test('refused logins leave nothing behind that waits for the reconnection', async () => {
+  const server = await startServer()
+  await connect(server.url, { reconnectWaitMs: 10 })
+  const { dialLoop } = ProtocolHandler.prototype
+  cleanups.push(() => Object.assign(ProtocolHandler.prototype, { dialLoop }))
+  let waiting = 0
+  ProtocolHandler.prototype.dialLoop = function () {
+    waiting++
+    return dialLoop.call(this)
+  }
+  await server.kill()
+  await refuseLogins(server.port, 5)
+  assert.is(waiting, 1)
 })
 
 test('renewed credentials are used at the next login', async () => {

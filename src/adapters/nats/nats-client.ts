@@ -382,6 +382,15 @@ export class NatsClient extends ProtocolHandler {
     if (error.isAuthError()) this.#socket?.destroy()
   }
 
+  /**
+   * The library also calls this after each refused login. Every call would wait for the reconnection, and
+   * keep the memory of its attempt until then: https://github.com/nats-io/nats.js/issues/433
+   */
+  override async disconnected(error?: Error): Promise<void> {
+    const isReconnecting = this.connectedOnce && this.connectPromise !== null
+    if (!isReconnecting) await super.disconnected(error)
+  }
+
   /** Called when the broker does not answer pings. */
   override disconnect(): void {
     this.listener?.silent()
