@@ -1,7 +1,10 @@
 /** Which seccomp filter a container with an image gets (isolators/privileges.ts). */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { LinuxInfo } from '../../protocol/v1/container.ts'
-import { asClosedAsDocker } from '../../src/containers/images/default-seccomp.ts'
+import {
+  asClosedAsDocker,
+  withSplitCapabilities,
+} from '../../src/containers/images/default-seccomp.ts'
 import { seccompFilter } from '../../src/containers/images/index.ts'
 import type { Ports } from '../../src/runtime/index.ts'
 import type { Confinement } from './config.ts'
@@ -62,9 +65,15 @@ export async function readSeccomp(
 ): Promise<object | undefined> {
   const text = profile === undefined ? profileText : await readProfile(profile, isDefault, ports)
   if (text === undefined) return undefined
-  const filter = seccompFilter(text, capabilities)
-  if (!filter.ok) throw new Error(`the seccomp profile ${profile} ${filter.error}`)
-  return isDefault ? asClosedAsDocker(filter.value, capabilities) : filter.value
+  const filterFor = (held: readonly string[]) => {
+    const filter = seccompFilter(text, held)
+    if (!filter.ok) throw new Error(`the seccomp profile ${profile} ${filter.error}`)
+    return filter.value
+  }
+  const own = filterFor(capabilities)
+  if (!isDefault) return own
+  const ofAdmin = filterFor([...capabilities, 'SYS_ADMIN'])
+  return asClosedAsDocker(withSplitCapabilities(own, ofAdmin, capabilities), capabilities)
 }
 
 async function readProfile(path: string, isDefault: true | undefined, ports: Ports) {

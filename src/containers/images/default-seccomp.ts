@@ -43,9 +43,7 @@ export function asClosedAsDocker(
     ...(capabilities.includes('SYS_ADMIN') ? [] : cloneRules(processor)),
   ]
   const replaced = new Set(own.flatMap(({ names }) => names))
-  const kept = filter.syscalls
-    .map((rule) => ({ ...rule, names: rule.names.filter((name) => !replaced.has(name)) }))
-    .filter(({ names }) => names.length > 0)
+  const kept = rulesFor(filter, (name) => !replaced.has(name))
   // An administrator may have taken more out of the profile.
   const wasAllowed = (name: string) =>
     filter.syscalls.some(({ names, action }) => action === ALLOW && names.includes(name))
@@ -54,6 +52,29 @@ export function asClosedAsDocker(
   const unknown = probed.filter((name) => !syscalls.some(({ names }) => names.includes(name)))
   if (unknown.length > 0) syscalls.push({ ...denial(unknown), errnoRet: ENOSYS })
   return { ...filter, syscalls }
+}
+
+/** Linux 5.8 split these capabilities from SYS_ADMIN. Docker's profile knows them, but the host's may not. */
+const splitFromAdmin: Readonly<Record<string, string>> = { BPF: 'bpf', PERFMON: 'perf_event_open' }
+
+/** @param ofAdmin the filter that the same profile gives a container with SYS_ADMIN */
+export function withSplitCapabilities(
+  filter: SeccompFilter,
+  ofAdmin: SeccompFilter,
+  capabilities: readonly string[],
+): SeccompFilter {
+  const calls = capabilities.flatMap((name) => splitFromAdmin[name] ?? [])
+  const syscalls = [
+    ...rulesFor(filter, (name) => !calls.includes(name)),
+    ...rulesFor(ofAdmin, (name) => calls.includes(name)),
+  ]
+  return { ...filter, syscalls }
+}
+
+function rulesFor({ syscalls }: SeccompFilter, isKept: (name: string) => boolean): FilterRule[] {
+  return syscalls
+    .map((rule) => ({ ...rule, names: rule.names.filter(isKept) }))
+    .filter(({ names }) => names.length > 0)
 }
 
 function denial(names: readonly string[], ...args: readonly object[]): FilterRule {

@@ -1,5 +1,8 @@
 /** Profiles as docker and containers-common have them. */
-import { asClosedAsDocker } from '../../../../src/containers/images/default-seccomp.ts'
+import {
+  asClosedAsDocker,
+  withSplitCapabilities,
+} from '../../../../src/containers/images/default-seccomp.ts'
 import { seccompFilter } from '../../../../src/containers/images/index.ts'
 import { assert, suite } from '../../../support/suite.ts'
 
@@ -76,6 +79,20 @@ test('the default filter never opens what the profile of the host closes', () =>
     ({ action }) => action === allow.action,
   )
   assert.equal(allowed, [{ names: ['read'], ...allow }])
+})
+
+test('PERFMON and BPF each open their call without SYS_ADMIN', () => {
+  const names = ['bpf', 'perf_event_open', 'setns']
+  const closed = {
+    defaultAction: 'SCMP_ACT_ERRNO',
+    syscalls: [{ names, action: 'SCMP_ACT_ERRNO' }],
+  }
+  const ofAdmin = { ...closed, syscalls: [{ names, ...allow }] }
+  for (const [capability, call] of Object.entries({ PERFMON: 'perf_event_open', BPF: 'bpf' }))
+    assert.equal(withSplitCapabilities(closed, ofAdmin, [capability]).syscalls, [
+      { names: names.filter((name) => name !== call), action: 'SCMP_ACT_ERRNO' },
+      { names: [call], ...allow },
+    ])
 })
 
 test.run()
