@@ -77,7 +77,7 @@ withImages(
 )
 
 withImages('an image for several platforms has the digest of its index', slow, async () => {
-  const { name, push, registry, manifestOf } = await start()
+  const { name, push, registry, manifestOf, manifests: sent } = await start()
   const manifests = ['other', ownPlatform.architecture].map((architecture) => ({
     mediaType: mediaTypes.oci.manifest,
     digest: push(architecture, architecture),
@@ -87,6 +87,8 @@ withImages('an image for several platforms has the digest of its index', slow, a
   const mediaType = 'application/vnd.oci.image.index.v1+json'
   const digest = registry.addManifest('app', 'latest', { schemaVersion: 2, mediaType, manifests })
   const first = await unpacked(name, newStore())
+  // One look before the download, and the download.
+  assert.equal(sent, ['latest', manifests[1].digest, manifests[1].digest])
   push('moved')
   for (const each of [first, await unpacked(name, newStore(), { digest })])
     assert.equal([each.digest ?? each, each.command], [digest, [ownPlatform.architecture]])
@@ -98,7 +100,7 @@ withImages(
   async () => {
     const { name, push, baseDownloads } = await start()
     const [store, digest] = [newStore(), push('old')]
-    const { digest: _, name: __, ...record } = await unpacked(name, store)
+    const { digest: _, name: __, diffIds: ___, ...record } = await unpacked(name, store)
     for (const path of [
       join(store, 'known'),
       ...record.layers.map((each: string) => `${each}.pulled`),
@@ -107,6 +109,10 @@ withImages(
     folderWith({ [await cacheFile(store, name, systemDisk)]: `${JSON.stringify(record)}\n` }, '/')
     const { digest: content } = await unpacked(name, store)
     assert.match(content, /^content:/)
+    // The store takes both layers for its own, and must then fetch the second.
+    push('other', '2')
+    const { layers } = await unpacked(`${name}:2`, store)
+    assert.is(readFileSync(join(layers[1], 'word'), 'utf8'), 'other')
     assert.is((await unpacked(name, store, { fresh: true })).digest, digest)
     assert.is(baseDownloads(), 1)
     push('new')

@@ -66,6 +66,7 @@ export async function registryWith(archive: string, login?: string): Promise<Reg
 /** Serves the folder of a `StaticRegistry`, whose images may change meanwhile. */
 export async function serveRegistry(folder: string, login?: string) {
   const blobs: string[] = []
+  const manifests: string[] = []
   const server = createServer(({ url = '', headers }, response) => {
     const path = join(folder, url.replace(/^\/v2\/$/, '/v2/index.html').slice('/v2'.length))
     if (login !== undefined && headers.authorization !== `Basic ${btoa(login)}`) {
@@ -75,6 +76,7 @@ export async function serveRegistry(folder: string, login?: string) {
     else {
       const data = readFileSync(path)
       if (url.includes('/blobs/')) blobs.push(url.split('/').at(-1)!)
+      if (url.includes('/manifests/')) manifests.push(url.split('/').at(-1)!)
       const type = url.includes('/manifests/') ? JSON.parse(`${data}`).mediaType : 'text/plain'
       response.writeHead(200, { 'content-type': type }).end(data)
     }
@@ -84,6 +86,6 @@ export async function serveRegistry(folder: string, login?: string) {
     server.close()
     server.closeAllConnections()
   }
-  /** `blobs` has the digest of each one that it has sent. */
-  return { host: `127.0.0.1:${(server.address() as AddressInfo).port}`, blobs, close }
+  /** `blobs` and `manifests` have the name of each one that it has sent. */
+  return { host: `127.0.0.1:${(server.address() as AddressInfo).port}`, blobs, manifests, close }
 }

@@ -12,6 +12,7 @@ import {
   findImage,
   type ImageRequest,
   imageSource,
+  isAdmitted,
   readByDigest,
   renewRetention,
   retain,
@@ -176,7 +177,7 @@ async function findOrPull(
   const isRemote = !isAbsolute(path)
   for (let sought = fresh ? undefined : request; ; ) {
     const found = sought && (await findImage(sought, ports.disk))
-    if (found) return found
+    if (found && (await isAdmitted(request, found.digest, ports.disk))) return found
     const pending = pendingPulls.get(key)
     if (pending === undefined) break
     signal.throwIfAborted()

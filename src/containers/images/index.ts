@@ -21,6 +21,7 @@ export { contentDigest, isContentDigest } from './digests.ts'
 export { filesOf, layersOf } from './eviction.ts'
 export { type ImageRequest, type UnpackedImage, unpackCommand } from './job.ts'
 export { loginSecretProblem } from './logins.ts'
+export { isAdmitted } from './policy.ts'
 export { pruneImages } from './prune.ts'
 export {
   evictableBytes,

@@ -69,6 +69,8 @@ export interface UnpackedImage {
   readonly layers: readonly string[]
   /** For each layer, the stamp of the file that was found to contain it. */
   readonly sources?: readonly string[] | undefined
+  /** From a layer's digest in the registry to the digest of its content. Releases up to 0.5.0 did not record it. */
+  readonly diffIds?: Readonly<Record<string, string>>
   readonly entrypoint: readonly string[]
   readonly command: readonly string[]
   /** `NAME=VALUE` */

@@ -39,6 +39,8 @@ export interface Layer {
   readonly diffId: string
   /** A pull has left it out, because the store has it. */
   readonly isStored?: boolean
+  /** Its digest in the registry's manifest. Skopeo may compress it, and so change `digest`. */
+  readonly blob?: string | undefined
   readonly size: () => Promise<number>
   /** Copies its archive to a new file. */
   readonly copyTo: (path: string) => Promise<void>

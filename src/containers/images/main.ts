@@ -13,10 +13,17 @@ import { imageFiles, type Opener, stampOfFile } from './files.ts'
 import { takeConfidential, type UnpackedImage, type UnpackJob } from './job.ts'
 import { type Layout, readLayout } from './layout.ts'
 import { readImageText } from './merged.ts'
+import { admit, isAdmitted } from './policy.ts'
 import { type Found, Refused, Registry, RegistryDown } from './registry.ts'
 import { run } from './run.ts'
 import { remote } from './source.ts'
-import { foldersOf, makeRoomFor, reusableLayers, unpackLayers } from './store.ts'
+import {
+  foldersOf,
+  makeRoomFor,
+  probablyReusableLayers,
+  reusableLayers,
+  unpackLayers,
+} from './store.ts'
 
 const job = JSON.parse(process.argv[2] ?? '') as UnpackJob
 const confidential = takeConfidential(process.env)
@@ -57,6 +64,7 @@ async function readFromHost(): Promise<Layout> {
 }
 
 async function fromHost(): Promise<UnpackedImage> {
+  await admit(job, '', systemDisk)
   // Whoever may read an archive may read all of it, so the layers from the store will do.
   if (!job.fresh && (await stat(path).catch(() => undefined))?.isFile()) {
     const file = await opener(path)
@@ -79,18 +87,23 @@ async function fromRegistry(): Promise<UnpackedImage> {
   await run('flock', ['0'], { stdin: openSync(job.known, 'a') })
   // Layers from earlier releases count as pulled once their image has been found.
   await findImage({ ...job, digest: undefined }, systemDisk)
-  const stored = await findImage(job, systemDisk)
+  const present = await findImage(job, systemDisk)
+  const stored =
+    present && (await isAdmitted(job, present.digest, systemDisk)) ? present : undefined
   // The content of a digest never changes.
   if (stored !== undefined && (!job.fresh || path.includes('@'))) return stored
-  if (job.policy === 'never')
+  // This throws if the policy rejects the image. Otherwise only its signatures are left to verify.
+  const unverified = job.fresh ? undefined : present?.digest
+  if (unverified !== undefined) await admit(job, unverified, systemDisk)
+  if (job.policy === 'never' && unverified === undefined)
     throw new ImageError(`this agent does not have the image ${path}, and its pull_policy is never`)
   const registry = new Registry(job, confidential, stored && answerMs)
   try {
-    const { found, isNewest } = await findManifest(registry)
-    const destination = { folder: scratch, has: reusableLayers(job), makeRoom: makeRoomFor(job) }
-    const image =
-      (await findImage({ ...job, digest: found.digest }, systemDisk)) ??
-      (await imageOf(await registry.pull(found, destination)))
+    const { found, isNewest } = await findManifest(
+      registry,
+      isContentDigest(unverified) ? required : (required ?? unverified),
+    )
+    const image = await storedOrPulled(registry, found)
     return await record(image, isNewest ? job.known : undefined)
   } catch (error) {
     const isOptional = error instanceof RegistryDown || job.policy === 'newer'
@@ -101,14 +114,35 @@ async function fromRegistry(): Promise<UnpackedImage> {
   }
 }
 
+async function storedOrPulled(registry: Registry, found: Found): Promise<UnpackedImage> {
+  const { rule, missingProof } = await admit(job, found.digest, systemDisk)
+  const stored = await findImage({ ...job, digest: found.digest }, systemDisk)
+  if (stored !== undefined && missingProof === undefined) return stored
+  const destination = {
+    folder: scratch,
+    has: reusableLayers(job),
+    probablyHas: probablyReusableLayers(job),
+    makeRoom: makeRoomFor(job),
+  }
+  const image = await imageOf(await registry.pull(found, destination, rule))
+  if (missingProof !== undefined) {
+    await mkdir(dirname(missingProof), { recursive: true })
+    await writeFile(missingProof, '')
+  }
+  return image
+}
+
 /** The tag comes first, so that tasks without a digest get its newest image too. */
-async function findManifest(registry: Registry): Promise<{ found: Found; isNewest: boolean }> {
+async function findManifest(
+  registry: Registry,
+  wanted: string | undefined,
+): Promise<{ found: Found; isNewest: boolean }> {
   const newest = await registry.find().catch((error: unknown) => {
-    if (required === undefined || !(error instanceof Refused)) throw error
+    if (wanted === undefined || !(error instanceof Refused)) throw error
   })
-  if (newest && newest.digest === (required ?? newest.digest))
+  if (newest && newest.digest === (wanted ?? newest.digest))
     return { found: newest, isNewest: true }
-  const found = await registry.find(required).catch((error: Error) => {
+  const found = await registry.find(wanted).catch((error: Error) => {
     const isGone = newest && error instanceof Refused
     throw isGone ? new Refused(`${error.message}. ${restartAdvice}`) : error
   })
@@ -128,7 +162,10 @@ async function imageOf(layout: Layout): Promise<UnpackedImage> {
     passwd: await readImageText(layers, '/etc/passwd'),
     group: await readImageText(layers, '/etc/group'),
   }
-  const image = { ...describe(layout), sources, accounts }
+  const diffIds = Object.fromEntries(
+    layout.layers.flatMap(({ blob, diffId }) => (blob ? [[blob, diffId]] : [])),
+  )
+  const image = { ...describe(layout), sources, accounts, diffIds }
   await record(image)
   // After a power failure, the registry may be down too.
   await run('sync', ['-f', job.store])
@@ -156,9 +193,7 @@ function describe(layout: Layout): UnpackedImage {
 async function inspect(): Promise<UnpackedImage> {
   if (!path.startsWith(remote)) return describe(await readFromHost())
   const registry = new Registry(job, confidential, answerMs)
-  const has = async (diffIds: readonly string[]) => diffIds.map(() => true)
-  const destination = { folder: scratch, has, makeRoom: makeRoomFor(job) }
-  const layout = await registry.pull(await registry.find(), destination)
+  const layout = await registry.describe(await registry.find(), scratch)
   const { Volumes, Healthcheck, ExposedPorts } = Object(layout.config.config)
   return { ...describe(layout), config: { Volumes, Healthcheck, ExposedPorts } }
 }

@@ -3,6 +3,7 @@
 export interface Platform {
   readonly os?: string
   readonly architecture?: string
+  readonly variant?: string
 }
 
 /** Go's names, which images use, where they differ from Node's. */
@@ -21,6 +22,20 @@ export const ownPlatform = {
 export function fitsHost({ os, architecture }: Platform = {}): boolean {
   const own = ownPlatform
   return (!os || os === own.os) && (!architecture || architecture === own.architecture)
+}
+
+/** The variants that every host with Node can run, the best first. */
+const variants = process.arch === 'arm' ? ['v7', 'v6', 'v5', ''] : ['v8', '', 'v1']
+
+/** Chooses among the entries of an index. */
+export function bestForHost<Entry extends { readonly platform?: Platform }>(
+  entries: readonly Entry[],
+): Entry | undefined {
+  const fitting = entries.filter(({ platform }) => fitsHost(platform))
+  const [best = fitting[0]] = variants.flatMap((variant) =>
+    fitting.filter(({ platform }) => platform && (platform.variant ?? '') === variant),
+  )
+  return best
 }
 
 export function platformName({ os, architecture }: Platform = {}): string {

@@ -1,14 +1,15 @@
 /** Reads an image from a registry with skopeo, and downloads the layers that the store lacks. */
-import { link, mkdir, open, writeFile } from 'node:fs/promises'
+import { link, mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { reportProgress } from '../fetcher/index.ts'
 import { digestOf, ImageError, isDigest } from './digests.ts'
 import { staging } from './eviction.ts'
-import { folderFiles } from './files.ts'
+import { folderFiles, type ImageFiles } from './files.ts'
 import type { Confidential, UnpackJob } from './job.ts'
 import { type Descriptor, type Layout, layoutOf, type Manifest, readLayout } from './layout.ts'
 import { loginsFor } from './logins.ts'
-import { fitsHost } from './platform.ts'
+import { bestForHost, ownPlatform, platformName } from './platform.ts'
+import type { Rule } from './policy.ts'
 import { run } from './run.ts'
 import { makeSkopeoHome } from './skopeo-home.ts'
 import { isOnThisHost, registryOf, repositoryOf, withoutNeedlessTag } from './source.ts'
@@ -39,6 +40,8 @@ export interface Destination {
   readonly folder: string
   /** Which of these layers need no download. */
   readonly has: (diffIds: readonly string[]) => Promise<readonly boolean[]>
+  /** The same by the digests of a manifest. A wrong answer only costs time. */
+  readonly probablyHas: (blobs: readonly string[]) => Promise<readonly boolean[]>
   readonly makeRoom: (bytes: number) => Promise<void>
 }
 
@@ -65,61 +68,68 @@ export class Registry {
     return { from, digest: named ?? (await sha256(text)), manifest: JSON.parse(text) }
   }
 
-  /** The layers that the destination has cannot be copied from the result. */
-  async pull(found: Found, { folder, has, makeRoom }: Destination): Promise<Layout> {
-    const files = folderFiles(folder, (file) => open(file, 'r'))
-    if (found.manifest.config === undefined && found.manifest.manifests === undefined) {
-      // Docker's first format has no configuration, and its digest is not the digest of its text.
-      await this.#copy(found.from, folder)
-      return { ...(await readLayout(files)), digest: undefined }
-    }
-    const { from, config, blobs } = await this.#describe(found)
-    const described = layoutOf(files, found.digest, config, blobs.map(partOf))
-    const isStored = await has(described.layers.map(({ diffId }) => diffId))
-    const missing = new Map(
-      blobs.flatMap((each, at) => (isStored[at] ? [] : [[each.digest, each.size ?? 0]])),
-    )
-    let fetched = described.layers
-    if (missing.size > 0) {
-      const bytes = [...missing.values()].reduce((sum, size) => sum + size)
-      await makeRoom(bytes)
-      // Skopeo skips each blob whose file exists.
-      for (const blob of blobs.filter(({ digest }) => !missing.has(digest))) {
-        const file = join(folder, partOf(blob).name)
-        await mkdir(dirname(file), { recursive: true })
-        await writeFile(file, '')
-      }
-      await this.#copy(from, folder, bytes)
-      // Nobody else can change these files, so a link is as good as a copy.
-      const copy = (name: string, to: string) => link(join(folder, name), to).then(() => true)
-      // Skopeo may have compressed some, which changes their names.
-      fetched = (await readLayout({ ...files, copy, size: async () => 0 })).layers
-    }
-    const layers = described.layers.map((layer, at) =>
-      isStored[at]
-        ? { ...layer, isStored: true }
-        : { ...(fetched[at] ?? layer), diffId: layer.diffId },
-    )
-    return { ...described, layers }
+  /** Reads only the configuration. The result has no files. */
+  async describe(found: Found, folder: string): Promise<Layout> {
+    if (isFirstFormat(found)) return this.#pullFirstFormat(found, folder, undefined)
+    const text = await this.#byDigest(found, (from) => this.#inspect(from, '--config'))
+    const config = JSON.parse(text) as Layout['config']
+    const parts = (config.rootfs?.diff_ids ?? []).map((digest) => partOf({ digest }))
+    return layoutOf(filesIn(folder), found.digest, config, parts)
   }
 
-  /** The configuration and the layers for this host, and a name by which the registry gives them. */
-  async #describe({ from: name, digest, manifest }: Found) {
-    // The tag may move meanwhile. But a registry that is only a folder of files may know no digests.
-    let from = `${repositoryOf(name)}@${digest}`
-    const text = await this.#inspect(from, '--config').catch((error: unknown) => {
-      if (!(error instanceof Refused) || from === name) throw error
-      from = name
-      return this.#inspect(from, '--config')
-    })
-    // Skopeo has chosen among the variants of the processor.
-    const fitting = manifest.manifests?.filter(({ platform }) => fitsHost(platform))
-    for (const each of fitting ?? [undefined]) {
-      const { config, layers } = each ? (await this.find(each.digest)).manifest : manifest
-      if (config && config.digest === (await digestOf([Buffer.from(text)], config.digest)))
-        return { from, config: JSON.parse(text) as Layout['config'], blobs: layers ?? [] }
+  /**
+   * Registries count each request for a manifest as a pull, and each run of skopeo makes one. So the
+   * configuration comes with the layers, and until then the store can only guess which of them it has.
+   * The layers that it has cannot be copied from the result.
+   */
+  async pull(found: Found, destination: Destination, rule: Rule | undefined): Promise<Layout> {
+    const { folder, has, probablyHas, makeRoom } = destination
+    if (isFirstFormat(found)) return this.#pullFirstFormat(found, folder, rule)
+    const own = await this.#forThisHost(found)
+    const blobs = own.manifest.layers ?? []
+    const download = async (isStored: readonly boolean[]): Promise<Layout> => {
+      const bytes = await leaveOut(blobs, isStored, folder)
+      if (bytes > 0) await makeRoom(bytes)
+      return this.#byDigest(own, async (from) => {
+        const layout = await this.#copy(from, folder, rule, bytes)
+        const isSame = from.includes('@') || layout.digest === own.manifest.config?.digest
+        if (isSame || (await this.find()).digest === found.digest) return layout
+        throw new RegistryDown(`cannot fetch the image ${from}: it has changed during the pull`)
+      })
     }
-    throw new RegistryDown(`cannot fetch the image ${name}: it has changed during the pull`)
+    const guess = await probablyHas(blobs.map(({ digest }) => digest))
+    let layout = await download(guess)
+    const isStored = await has(layout.layers.map(({ diffId }) => diffId))
+    if (guess.some((wasLeftOut, at) => wasLeftOut && !isStored[at]))
+      layout = await download(isStored)
+    const layers = layout.layers.map((layer, at) => ({
+      ...layer,
+      isStored: isStored[at] === true,
+      blob: blobs[at]?.digest,
+    }))
+    return { ...layout, digest: found.digest, layers }
+  }
+
+  async #pullFirstFormat({ from }: Found, folder: string, rule: Rule | undefined): Promise<Layout> {
+    return { ...(await this.#copy(from, folder, rule)), digest: undefined }
+  }
+
+  async #forThisHost(found: Found): Promise<Found> {
+    const { manifests } = found.manifest
+    if (!manifests) return found
+    const chosen = bestForHost(manifests)
+    if (chosen !== undefined) return this.find(chosen.digest)
+    throw new Refused(
+      `cannot fetch the image ${this.#job.path}: no image found for ${platformName(ownPlatform)}`,
+    )
+  }
+
+  /** The tag may move meanwhile. But a registry that is only a folder of files may know no digests. */
+  #byDigest<T>({ from, digest }: Found, read: (from: string) => Promise<T>): Promise<T> {
+    return read(`${repositoryOf(from)}@${digest}`).catch((error: unknown) => {
+      if (!(error instanceof Refused) || from.includes('@')) throw error
+      return read(from)
+    })
   }
 
   async #inspect(from: string, ...options: string[]): Promise<string> {
@@ -133,14 +143,22 @@ export class Registry {
     return this.#skopeo(args, '--', [from], over.signal).finally(() => clearTimeout(timer))
   }
 
-  async #copy(from: string, folder: string, bytesTotal?: number): Promise<void> {
+  async #copy(
+    from: string,
+    folder: string,
+    rule: Rule | undefined,
+    bytesTotal = 0,
+  ): Promise<Layout> {
+    // Skopeo gets a digest, for which it would not find the rule of the tag.
+    const policy = join((await this.#access).env.HOME, 'rule.json')
+    if (rule !== undefined) await writeFile(policy, JSON.stringify({ default: rule }))
     const received = async () =>
       Number.parseInt(await run('du', ['-sb', folder]).catch(() => '0'), 10)
     const over = new AbortController()
     const stopTelling = reportProgress(async () => ({
       what: this.#job.path,
       bytes: await received(),
-      ...(bytesTotal && { bytesTotal }),
+      ...(bytesTotal > 0 && { bytesTotal }),
     }))
     let before = 0
     const watch = setInterval(async () => {
@@ -150,11 +168,13 @@ export class Registry {
     }, this.#stallMs)
     try {
       const args = ['copy', '--quiet', '--remove-signatures', '--retry-times', '3']
+      if (rule !== undefined) args.unshift('--policy', policy)
       await this.#skopeo(args, '--src-', [from, `oci:${folder}:image`], over.signal)
     } finally {
       clearInterval(watch)
       stopTelling()
     }
+    return readLayout(filesIn(folder))
   }
 
   /** @param prefix of the options for the registry */
@@ -169,6 +189,8 @@ export class Registry {
       const [, logged] = /msg="((?:[^"\\]|\\.)*)"[^"]*$/.exec((error as Error).message) ?? []
       const reason = logged?.replaceAll('\\"', '"') ?? (error as Error).message
       const message = `cannot fetch the image ${path}: ${reason}`
+      if (/Source image rejected/i.test(reason))
+        throw new Refused(`the host's policy rejects the image ${path}: ${reason}`)
       if (!refusal.test(reason)) throw new RegistryDown(message)
       throw new Refused(needsLogin.test(reason) ? `${message}. ${advice}` : message)
     }
@@ -184,6 +206,38 @@ async function accessOf({ path, store, container, logins }: UnpackJob, confident
     ...(isOnThisHost(path) ? ['tls-verify=false'] : []),
   ]
   return { env, options, advice: found.advice }
+}
+
+/** Docker's first format has no configuration, and its digest is not the digest of its text. */
+function isFirstFormat({ manifest }: Found): boolean {
+  return manifest.config === undefined && manifest.manifests === undefined
+}
+
+/** Skopeo skips each blob whose file exists. Resolves with the size of the others. */
+async function leaveOut(
+  blobs: readonly Descriptor[],
+  isStored: readonly boolean[],
+  folder: string,
+): Promise<number> {
+  const missing = new Map(
+    blobs.filter((_, at) => !isStored[at]).map(({ digest, size = 0 }) => [digest, size]),
+  )
+  await rm(folder, { recursive: true, force: true })
+  for (const blob of blobs.filter(({ digest }) => !missing.has(digest))) {
+    const file = join(folder, partOf(blob).name)
+    await mkdir(dirname(file), { recursive: true })
+    await writeFile(file, '')
+  }
+  return [...missing.values()].reduce((sum, size) => sum + size, 0)
+}
+
+/** Nobody else can change these files, so a link is as good as a copy. */
+function filesIn(folder: string): ImageFiles {
+  return {
+    ...folderFiles(folder, (file) => open(file, 'r')),
+    copy: (name, to) => link(join(folder, name), to).then(() => true),
+    size: async () => 0,
+  }
 }
 
 function partOf({ digest }: Descriptor) {

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdtemp, rename, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { systemDisk } from '../../adapters/storage/disk.ts'
-import { pulledBy, readCachedImage, scopesOf } from './cache.ts'
+import { pulledBy, readAllImages, readCachedImage, scopesOf } from './cache.ts'
 import type { MakeRoom } from './compression.ts'
 import { removeDevices } from './devices.ts'
 import { measure, recordUse, shareRefusal, sharesOf, staging, verifiedPrefix } from './eviction.ts'
@@ -16,6 +16,7 @@ import { checkLayer, unpackLayer } from './layer.ts'
 import type { Layout } from './layout.ts'
 import { evictableBytes, limitStore, makeRoom, steps } from './retention.ts'
 import { run } from './run.ts'
+import { canonicalName, repositoryOf } from './source.ts'
 import { translate } from './whiteouts.ts'
 
 /**
@@ -94,6 +95,23 @@ export function reusableLayers(job: UnpackJob) {
     (await pulledBy(folder, systemDisk)).some((scope) => scopesOf(job).includes(scope))
   return async (diffIds: readonly string[]) =>
     Promise.all((await claim(job, diffIds)).map(isReusable))
+}
+
+/** The same for the layers of a manifest, as far as earlier pulls have shown what those contain. */
+export function probablyReusableLayers(job: UnpackJob) {
+  const repository = repositoryOf(canonicalName(job.path))
+  const mayHaveUnlistedLayers = ({ diffIds, name = job.path, layers }: UnpackedImage): boolean =>
+    diffIds === undefined &&
+    repositoryOf(canonicalName(name)) === repository &&
+    layers.some(existsSync)
+  return async (blobs: readonly string[]): Promise<boolean[]> => {
+    const images = await readAllImages(job.store, systemDisk)
+    const known = new Map(images.flatMap(({ diffIds = {} }) => Object.entries(diffIds)))
+    // Records of earlier releases have no such list. Then the pull first fetches only the configuration.
+    if (!blobs.some((blob) => known.has(blob)) && images.some(mayHaveUnlistedLayers))
+      return blobs.map(() => true)
+    return reusableLayers(job)(blobs.map((blob) => known.get(blob) ?? blob))
+  }
 }
 
 export function makeRoomFor({ store }: UnpackJob): MakeRoom {
