@@ -75,8 +75,9 @@ const capabilities: readonly AgentCapabilityType[] = [
   'AGENT_DRAINING',
 ]
 
+/** One controller is enough. The agent declares each as a feature, and refuses a limit that it lacks. */
 function canLimit({ missing }: HostSupport): boolean {
-  return missing.cpus === undefined && missing.mem === undefined
+  return [missing.cpus, missing.mem, missing.pids].includes(undefined)
 }
 
 /** The registration of an agent that the master has not admitted yet. */

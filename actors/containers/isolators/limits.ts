@@ -15,7 +15,8 @@ import { groupUsage } from '../group-usage.ts'
 import type { CgroupTree } from '../host/cgroup-tree.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { Limits } from '../host/support.ts'
-import type { Isolator, Limitation } from '../isolator.ts'
+import type { Isolator } from '../isolator.ts'
+import { type MemoryGroup, memoryLimitation, memoryLimitExceeded } from '../memory-kills.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { isolatorConfig, readPlan } from '../plan.ts'
 import { pause, readText, writeText } from '../record.ts'
@@ -28,7 +29,7 @@ export interface LimitsConfig {
   /** Paths and contents of the files to write, in order. */
   readonly files: ReadonlyArray<readonly [path: string, text: string]>
   /** File in which the kernel counts out-of-memory kills, and the limit in MB. */
-  readonly memory?: { readonly folder: string; readonly version: 1 | 2; readonly limitMb: number }
+  readonly memory?: MemoryGroup
   /** In version 1, the group that counts its CPU time. */
   readonly cpuacct?: string
   /** The group whose swap the agent measures, because the kernel cannot limit it. */
@@ -75,6 +76,8 @@ export const limits: Isolator<LimitsConfig> = {
     }
     const config = limits && limitsConfigOf(limits, list, basename(run.sandbox), asked)
     const isHidden = limits?.tree.version === 2 && container?.mesos?.image !== undefined
+    if (isHidden && config === undefined && container?.linux_info?.privileged)
+      return ok(withoutLimits(`${limits.tree.folders.unified}/${basename(run.sandbox)}`))
     return ok(config && isHidden ? repeatedInside(config) : config)
   },
   async prepare(config, { run, ports, support }) {
@@ -238,6 +241,13 @@ function repeatedInside(config: LimitsConfig): LimitsConfig {
   return { ...config, files }
 }
 
+/** A privileged container may limit its own groups, and only this tree has the controllers for that. */
+function withoutLimits(group: string): LimitsConfig {
+  const task = `${group}/task`
+  // The launcher creates groups only if it has a file to write.
+  return { groups: [group, task], enter: [task], files: [[`${group}/cgroup.max.depth`, 'max']] }
+}
+
 function bytes(mb: number): string {
   return String(Math.round(Math.max(memoryMinMb, mb) * mebibyte))
 }
@@ -248,21 +258,6 @@ function amountOf(limit: { readonly value: number | 'Infinity' } | undefined): n
 
 function weight(cpus: number, perCpu: number, min: number, max: number): string {
   return String(Math.min(max, Math.max(min, Math.round(cpus * perCpu))))
-}
-
-/** If the kernel has killed one process, the others may wait for it for ever, so all are ended. */
-async function memoryLimitation(
-  { folder, version, limitMb }: NonNullable<LimitsConfig['memory']>,
-  ports: Ports,
-): Promise<Limitation | undefined> {
-  const [counts, peaks] =
-    version === 2
-      ? ['memory.events', 'memory.peak']
-      : ['memory.oom_control', 'memory.max_usage_in_bytes']
-  const killed = /^oom_kill (\d+)$/m.exec(await readText(`${folder}/${counts}`, ports))?.[1]
-  if (killed === undefined || killed === '0') return undefined
-  const peak = Number(await readText(`${folder}/${peaks}`, ports))
-  return memoryLimitExceeded(limitMb, peak > 0 ? Math.round(peak / mebibyte) : limitMb)
 }
 
 /**
@@ -280,12 +275,4 @@ async function swappingMb(group: string, ports: Ports): Promise<number> {
       kilobytes += Number(amount)
   }
   return kilobytes / 1024
-}
-
-export function memoryLimitExceeded(limitMb: number, usedMb: number): Limitation {
-  return {
-    reason: 'REASON_CONTAINER_LIMITATION_MEMORY',
-    message: `Memory limit exceeded: limit ${limitMb} MB, peak ${usedMb} MB`,
-    limitation: { resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: usedMb } }] },
-  }
 }

@@ -12,9 +12,10 @@ import { relaxing } from '../../../src/security/acl/index.ts'
 import { teamLimits } from '../confinement.ts'
 import { exactMemoryMb, processesOf, threadsOfUser } from '../host/processes.ts'
 import type { Isolator } from '../isolator.ts'
+import { memoryLimitExceeded } from '../memory-kills.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { readIdentity, readText, writeText } from '../record.ts'
-import { memoryLimitExceeded, memoryMinMb } from './limits.ts'
+import { memoryMinMb } from './limits.ts'
 
 export interface MeasuredConfig {
   readonly limitMb?: number
