@@ -1,9 +1,10 @@
 /**
  * Builds packages for hosts without Node: an archive, and where there is `dpkg-deb` a Debian package.
  *
- *     node src/packages/build.mjs [DIRECTORY]     default: the current one
+ *     node src/packages/build.mjs [--only-deb] [--own-node] [DIRECTORY]     default: the current one
  *
- * Both hold this machine's Node, so they are for its system and processor.
+ * They are for this machine's system and processor. Both contain the pinned Node, or with `--own-node` the one
+ * that runs this program.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
@@ -19,35 +20,48 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { copyBroker } from './broker.mjs'
+import { writeCaches } from './bundle.mjs'
 import { say } from './installers.mjs'
-import { copyNode, maintenanceWarning, nodeProblem } from './node.mjs'
+import { copyNode, nodeProblem } from './node.mjs'
+import { copyPinnedNode, pin } from './pinned-node.mjs'
 
 const root = resolve(import.meta.dirname, '..', '..')
 const files = join(import.meta.dirname, 'files')
-const target = resolve(process.argv[2] ?? '.')
+const { values: options, positionals } = parseArgs({
+  options: { 'only-deb': { type: 'boolean' }, 'own-node': { type: 'boolean' } },
+  allowPositionals: true,
+})
+const target = resolve(positionals[0] ?? '.')
 const { version, description } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const units = ['meseta.service', 'meseta-master.service', 'meseta-agent.service', 'meseta@.service']
 const architectures = { x64: 'amd64', arm64: 'arm64' }
 
-const problem = nodeProblem(process.execPath)
-if (problem !== undefined) {
-  say(problem)
-  process.exit(1)
+const hasOwnNode = options['own-node'] || pin === undefined
+if (hasOwnNode) {
+  const problem = nodeProblem(process.execPath)
+  say(
+    problem ??
+      `warning: the packages get this machine's Node ${process.versions.node}, not a pinned one. Check that it gets security fixes.`,
+  )
+  if (problem !== undefined) process.exit(1)
 }
-const warning = maintenanceWarning(process.versions.node, new Date())
-if (warning !== undefined) say(warning)
 
 execFileSync(process.execPath, [join(root, 'src', 'build.mjs')], { stdio: 'inherit' })
 mkdirSync(target, { recursive: true })
 const work = mkdtempSync(join(tmpdir(), 'meseta-package-'))
 try {
   const name = `meseta-${version}-${process.platform}-${process.arch}`
-  program(join(work, name))
-  const archive = join(target, `${name}.tar.gz`)
-  execFileSync('tar', ['czf', archive, '-C', work, name])
-  process.stdout.write(`${archive}\n`)
-  if (spawnSync('dpkg-deb', ['--version']).status === 0)
-    process.stdout.write(`${debian(join(work, name))}\n`)
+  const built = []
+  await program(join(work, name))
+  if (options['only-deb'] || spawnSync('dpkg-deb', ['--version']).status === 0)
+    built.push(debian(join(work, name)))
+  if (!options['only-deb']) built.unshift(await archive(name))
+  process.stdout.write(`${built.join('\n')}\n`)
+} catch (error) {
+  say(error.message)
+  process.exitCode = 1
 } finally {
   rmSync(work, { recursive: true, force: true })
 }
@@ -56,7 +70,7 @@ try {
  * A folder that runs anywhere: `bin/meseta`, and below `lib` Node, the code and the required
  * packages.
  */
-function program(directory) {
+async function program(directory) {
   const lib = join(directory, 'lib')
   mkdirSync(join(directory, 'bin'), { recursive: true })
   // Other shells drop the functions that --inherit-env passes on. With -p, bash runs neither them nor BASH_ENV.
@@ -65,7 +79,10 @@ function program(directory) {
   writeFileSync(join(directory, 'bin', 'meseta'), launcher + start, { mode: 0o755 })
   const manual = ['README.md', 'benchmarks/README.md', 'docs']
   for (const path of ['dist', 'examples', 'package.json', 'LICENSE', ...manual])
-    cpSync(join(root, path), join(lib, path), { recursive: true })
+    cpSync(join(root, path), join(lib, path), {
+      recursive: true,
+      filter: (from) => !from.endsWith('.cache'),
+    })
   rmSync(join(lib, 'docs', 'generate'), { recursive: true })
   const listed = execFileSync('npm', ['ls', '--omit=dev', '--all', '--parseable'], {
     cwd: root,
@@ -77,11 +94,21 @@ function program(directory) {
     const filter = (from) => !relative(path, from).startsWith('node_modules')
     cpSync(path, join(lib, relative(root, path)), { recursive: true, filter })
   }
-  copyNode(process.execPath, lib)
+  if (hasOwnNode) copyNode(process.execPath, lib)
+  else copyPinnedNode(lib)
+  await writeCaches(join(lib, 'dist/src/cli/bundles'), join(lib, 'node'))
   const systemd = join(directory, 'share', 'systemd')
   mkdirSync(systemd, { recursive: true })
   for (const name of [...units, 'meseta.sysusers'])
     copyFileSync(join(files, name), join(systemd, name))
+}
+
+/** It also gets a broker, for which the Debian package relies on apt. */
+async function archive(name) {
+  await copyBroker(join(work, name, 'lib'))
+  const file = join(target, `${name}.tar.gz`)
+  execFileSync('tar', ['czf', file, '-C', work, name])
+  return file
 }
 
 /** Installs without starting anything: an upgrade must not restart the masters of several hosts at once. */
@@ -113,7 +140,7 @@ function debian(directory) {
     `Version: ${version}`,
     `Architecture: ${architecture}`,
     'Maintainer: The Meseta maintainers <meseta@localhost>',
-    'Depends: libc6, libstdc++6',
+    'Depends: libc6 (>= 2.28), libstdc++6',
     'Recommends: nats-server (>= 2.9), openssl, crun, tini, skopeo, zstd, xz-utils, bzip2, containernetworking-plugins, iptables, iproute2, nftables, conntrack',
     'Section: admin',
     'Priority: optional',

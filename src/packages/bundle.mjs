@@ -37,13 +37,19 @@ export async function bundleCommand(esbuild, options) {
   ]
   const inputs = await Promise.all(bundles.map((each) => bundle(esbuild, each, options)))
   await inNode(writeCatalog, directory, 'commands')
-  // Most commands need what `status` needs. Their own code is compiled sooner than a cache of everything is read.
-  await Promise.all(
-    bundles.map(({ name, command = 'status' }) => inNode(writeCache, directory, name, command)),
-  )
+  await writeCaches(directory)
   writeFileSync(join(directory, 'license'), licensesOf(root, inputs.flat()))
   startThroughShell(join(directory, '..', 'main.js'))
   return readdirSync(directory).map((name) => join(directory, name))
+}
+
+/** V8 accepts a cache only from its own version, so a package needs those of the Node that it contains. */
+export async function writeCaches(directory, node = process.execPath) {
+  const names = readdirSync(directory).flatMap((file) => /^(.+)\.js$/.exec(file)?.[1] ?? [])
+  // Most commands need what `status` needs. Their own code is compiled sooner than a cache of everything is read.
+  const commandOf = (name) =>
+    name.startsWith('module') ? 'start' : (/^command-(.+)/.exec(name)?.[1] ?? 'status')
+  await Promise.all(names.map((name) => inNode(writeCache, directory, name, commandOf(name), node)))
 }
 
 /**
@@ -163,7 +169,7 @@ const writeCache = `
   writeFileSync(new URL(cacheName(name), directory), script.createCachedData())`
 
 /** Runs statements in a new process that has loaded a bundle. */
-async function inNode(statements, directory, name, command = '') {
+async function inNode(statements, directory, name, command = '', node = process.execPath) {
   const program = `
     import { writeFileSync } from 'node:fs'
     const [directory, name, command] = [new URL(process.argv[1]), ...process.argv.slice(2)]
@@ -177,5 +183,5 @@ async function inNode(statements, directory, name, command = '') {
   // With a fixed seed, two builds of one commit are equal.
   const flags = ['--random-seed=1', '--input-type=module', '--eval', program]
   const args = [...flags, `${pathToFileURL(directory)}/`, name, command]
-  await promisify(execFile)(process.execPath, args, { env })
+  await promisify(execFile)(node, args, { env })
 }

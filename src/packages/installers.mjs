@@ -31,15 +31,24 @@ export function fromPyPI(args, prefix) {
   ])
 }
 
-/** The conda project's own library fetches the packages from conda-forge, and needs only Python. */
-export function fromConda(specs, prefix) {
+/**
+ * The conda project's own library fetches the packages from conda-forge, and needs only Python.
+ * @param options.builtInPrefix the path that is written into the programs, if they will run elsewhere
+ * @param options.licenses a folder that gets the licences of the packages
+ */
+export function fromConda(specs, prefix, { builtInPrefix = '', licenses = '' } = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'meseta-conda-'))
   const program = `
-import asyncio, os, sys, rattler
-async def main(prefix, *specs):
+import asyncio, os, shutil, sys, rattler
+async def main(prefix, built_in, licenses, *specs):
     system = rattler.VirtualPackage.detect()
     records = await rattler.solve(['conda-forge'], specs, virtual_packages=system)
-    await rattler.install(records, prefix, show_progress=False)
+    await rattler.install(records, prefix, show_progress=False, alternative_target_prefix=built_in or None)
+    for record in records if licenses else []:
+        name = record.name.normalized
+        texts = f"{os.environ['RATTLER_CACHE_DIR']}/pkgs/{name}-{record.version}-{record.build}/info/licenses"
+        if os.path.isdir(texts):
+            shutil.copytree(texts, f'{licenses}/{name}')
 asyncio.run(main(*sys.argv[1:]))
 # A thread of rattler that still runs can abort an interpreter that shuts down.
 os._exit(0)`
@@ -47,7 +56,20 @@ os._exit(0)`
   try {
     return (
       fromPyPI(['--only-binary=:all:', RATTLER], directory) ??
-      inTurn([[join(directory, 'bin', 'python'), '-c', program, prefix, ...specs]], env)
+      inTurn(
+        [
+          [
+            join(directory, 'bin', 'python'),
+            '-c',
+            program,
+            prefix,
+            builtInPrefix,
+            licenses,
+            ...specs,
+          ],
+        ],
+        env,
+      )
     )
   } finally {
     rmSync(directory, { recursive: true, force: true })

@@ -1,4 +1,4 @@
-/** Puts a Node into a package, with the libraries that a host may lack. */
+/** Puts the builder's own Node into a package, with the libraries that a host may lack. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, copyFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,17 +7,22 @@ import { find } from './installers.mjs'
 /** Every host has the libraries of C and C++. */
 const common = /^(libc|libm|libdl|librt|libpthread|libgcc_s|libstdc\+\+)\.so\.|^libc\.musl/
 
-/** The others that a program loads. */
-function librariesOf(program) {
+/** The libraries that a program loads. */
+export function librariesOf(program) {
   const listed = spawnSync('ldd', [program], { encoding: 'utf8' }).stdout ?? ''
-  return [...listed.matchAll(/^\s*(\S+) => (\/.*) \(0x/gm)]
-    .map(([, name, path]) => ({ name, path }))
-    .filter(({ name }) => !common.test(name))
+  return [...listed.matchAll(/^\s*(\S+) => (\/.*) \(0x/gm)].map(([, name, path]) => ({
+    name,
+    path,
+  }))
+}
+
+function uncommonLibrariesOf(program) {
+  return librariesOf(program).filter(({ name }) => !common.test(name))
 }
 
 /** Why this Node cannot go into a package; undefined if it can. */
 export function nodeProblem(node) {
-  const names = librariesOf(node).map(({ name }) => name)
+  const names = uncommonLibrariesOf(node).map(({ name }) => name)
   // Such a build also reads scripts and certificates from the folders of its distribution.
   if (names.some((name) => name.startsWith('libnode.')))
     return `${node} loads libnode.so, so it does not run on other hosts. Build the packages with a Node from nodejs.org.`
@@ -30,23 +35,9 @@ export function copyNode(node, directory) {
   const copy = join(directory, 'node')
   copyFileSync(node, copy)
   chmodSync(copy, 0o755)
-  const libraries = librariesOf(node)
+  const libraries = uncommonLibrariesOf(node)
   for (const { name, path } of libraries) copyFileSync(path, join(directory, name))
   // Not LD_LIBRARY_PATH, because Meseta starts its helpers without variables.
   if (libraries.length > 0)
     execFileSync(find('patchelf'), ['--force-rpath', '--set-rpath', '$ORIGIN', copy])
-}
-
-/** By Node's schedule. From 27 on, there is one major release each year, and each has long-term support. */
-export function maintenanceWarning(version, now) {
-  const major = Number.parseInt(version, 10)
-  const end =
-    major >= 27
-      ? `${2003 + major}-04-30`
-      : major % 2 === 0
-        ? `${2016 + major / 2}-04-30`
-        : `${2013 + (major + 1) / 2}-06-01`
-  return now > new Date(end)
-    ? `warning: the packages get Node ${version}, which has had no security fixes since ${end}. Build them with a newer one.`
-    : undefined
 }

@@ -16,6 +16,7 @@ function testFile(file: string): Check {
 export const checks: readonly Check[] = [
   { name: '.ci/run', command: ['.ci/run'] },
   ...[...releaseTests('test').keys()].filter((file) => !isEngine(file)).map(testFile),
+  program('debian 13', 'test/debian/main.ts'),
   program('upgrade', 'test/upgrade/main.ts'),
   program('guestbook', 'test/guestbook/main.ts'),
   program('chaos', 'test/chaos/main.ts'),

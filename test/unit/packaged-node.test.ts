@@ -1,13 +1,15 @@
-import { maintenanceWarning } from '../../src/packages/node.mjs'
+import { checkNode } from '../../src/host/doctor/node.ts'
 import { assert, suite } from '../support/suite.ts'
 
-const test = suite('the Node of the packages')
+const test = suite('the release of Node')
 
-test('the builder warns once a release is no longer maintained', () => {
+test('doctor mentions a release once it is no longer maintained, and does not fail for it', () => {
   const ends = { '20.19.0': '2026-04-30', '25.1.0': '2026-06-01', '26.1.0': '2029-04-30' }
   for (const [version, end] of Object.entries(ends)) {
-    assert.is(maintenanceWarning(version, new Date(Date.parse(end) - 1)), undefined)
-    assert.match(maintenanceWarning(version, new Date(Date.parse(end) + 1)), `since ${end}`)
+    assert.is(checkNode(version, new Date(Date.parse(end) - 1)).level, 'ok')
+    const { level, what } = checkNode(version, new Date(Date.parse(end) + 1))
+    assert.is(level, 'info')
+    assert.match(what, `since ${end}`)
   }
 })
 

@@ -45,6 +45,7 @@ import type { Finding } from './finding.ts'
 import { healthFindings } from './health.ts'
 import { checkAgentDisk, checkDisk, checkSecrecy, checkService, stateDirectories } from './host.ts'
 import { checkMailboxes } from './mailboxes.ts'
+import { checkNode } from './node.ts'
 import { checkOffers } from './offers.ts'
 import { checkRules } from './rules.ts'
 import { checkServers } from './servers.ts'
@@ -52,7 +53,6 @@ import { checkServices } from './services.ts'
 import { checkVersions } from './versions.ts'
 
 /** Major version from which this package runs (package.json, "engines"). */
-const nodeMajorMin = 20
 
 /** All checks, one after the other. A problem that this host and the cluster both know comes once. */
 export async function* examine(
@@ -133,7 +133,7 @@ async function expiriesOf({ connection, subjects }: ClusterClient, mayAskNodes: 
 }
 
 function* checkHost({ nats_credentials, nats_url }: ConnectionOptions, env: Terminal['env']) {
-  yield checkNode(process.versions.node)
+  yield checkNode(process.versions.node, new Date())
   yield checkNatsServer(findNatsServer())
   yield* checkService()
   const config = readConfigFile(undefined, env)
@@ -144,18 +144,6 @@ function* checkHost({ nats_credentials, nats_url }: ConnectionOptions, env: Term
     join(systemConfigDirectory, 'secrets'),
   ])
   yield* checkAuthority(credentialsFileOf(nats_credentials), Date.now())
-}
-
-function checkNode(version: string): Finding {
-  const good = Number(version.split('.')[0]) >= nodeMajorMin
-  return good
-    ? { check: 'node', level: 'ok', what: `Node ${version}` }
-    : {
-        check: 'node',
-        level: 'bad',
-        what: `Node ${version}`,
-        next: `Use Node ${nodeMajorMin} or later.`,
-      }
 }
 
 function checkNatsServer(path: string | undefined): Finding {
