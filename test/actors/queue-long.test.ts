@@ -152,4 +152,11 @@ test('within a role, a later job gets an equal part and does not wait for an arr
   await w.stop()
 })
 
+test('an array at its parallelism shows the tasks that run', async () => {
+  const { submit, queue } = await cluster()
+  await submit('array', { command: 'sleep 100', count: 5, parallelism: 2 })
+  const [{ running, waiting }] = await queue()
+  assert.equal({ running, waiting }, { running: 2, waiting: 3 })
+})
+
 test.run()

@@ -144,6 +144,8 @@ export interface HeldWork {
   /** Number of the run. */
   readonly run?: number
   readonly tasks: number
+  /** Number of its tasks that run meanwhile. */
+  readonly running?: number
   readonly submittedMs: number
   readonly reasons: readonly Reason[]
 }

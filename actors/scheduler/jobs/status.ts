@@ -216,9 +216,9 @@ export function heldWork(job: Job, lookUp: JobLookup, nowMs: number): HeldWork[]
   const held = job.runs.filter(isActive).flatMap((run): HeldWork[] => {
     const own = run.after && dependencyReasons(run.after)
     const reasons = own ?? (isQueued(run) ? queued : pauseReasons(run, nowMs))
-    const tasks = progressOf(run).waiting
+    const { waiting: tasks, running } = progressOf(run)
     if (reasons.length === 0 || tasks === 0) return []
-    return [{ run: run.number, tasks, submittedMs: run.due_ms, reasons }]
+    return [{ run: run.number, tasks, running, submittedMs: run.due_ms, reasons }]
   })
   const [parent] = awaitedParents(job, lookUp).flatMap((name) => {
     const run = lookUp(name)?.runs.find((each) => isActive(each) || isStopping(each))

@@ -66,9 +66,11 @@ function queueOf(
     return [entry]
   })
   const held = [...state.workloads.values()].filter(isSeen).flatMap((workload) =>
-    (workload.held?.(state.cx.now()) ?? []).map(({ run, submittedMs, tasks, reasons }) => {
-      return { ...about(workload, run, submittedMs), waiting: tasks, running: 0, ...why(reasons) }
-    }),
+    (workload.held?.(state.cx.now()) ?? []).map(
+      ({ run, submittedMs, tasks, running = 0, reasons }) => {
+        return { ...about(workload, run, submittedMs), waiting: tasks, running, ...why(reasons) }
+      },
+    ),
   )
   const drivers = [...starved].flatMap(([taskId, frameworkId]) => {
     const { workload, task } = state.tasks.get(taskId) ?? {}
