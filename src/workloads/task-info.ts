@@ -9,7 +9,6 @@ import type { TaskDocument } from './task-spec.ts'
 
 /** The document of a task, and what only options of `meseta run` can say. */
 export interface TaskDescription extends Partial<Omit<TaskDocument, 'limits'>> {
-  /** A document's limits, and `pids`. */
   readonly limits?: Readonly<Record<string, number | 'none' | undefined>> | undefined
 }
 

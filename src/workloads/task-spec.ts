@@ -145,6 +145,8 @@ const program = {
       cpus: optional(orNone(amount('cpus'))),
       mem: optional(orNone(amount('mem'))),
       disk: optional(amount('disk')),
+      /** Processes and threads. */
+      pids: optional(orNone(integer(1, 4_194_304))),
     }),
   ),
   cpus: withDefault(amount('cpus', 0.01), 0.1),

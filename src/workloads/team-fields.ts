@@ -63,6 +63,13 @@ function memoryLimit(
   return [{ problem, option: '--no-memory-limit' }]
 }
 
+function processLimit({ limits }: Pick<TaskDocument, 'limits'>, { team }: Scope): Denial[] {
+  const limit = limits?.pids ?? 0
+  if (!team?.processes || (limit !== 'none' && limit <= team.processes)) return []
+  const problem = `has a limit for pids above the ${team.processes} of the team ${team.name}`
+  return [{ problem, option: '--processes COUNT' }]
+}
+
 /** Init tasks and sidecars have these too. */
 export const taskFieldsOfTeams: Classification<TaskDocument> = {
   user: needs('--users'),
@@ -77,7 +84,10 @@ export const taskFieldsOfTeams: Classification<TaskDocument> = {
   seccomp: needs('--no-seccomp', asOption(chosenFilter)),
   ulimits: needs('--capabilities', raisedLimits),
   cap_add: needs('--capabilities', asOption(addedCapabilities)),
-  limits: needs('--no-memory-limit', memoryLimit),
+  limits: needs('--no-memory-limit', (task, scope) => [
+    ...memoryLimit(task, scope),
+    ...processLimit(task, scope),
+  ]),
   cpus: needs('offer'),
   mem: needs('offer'),
   disk: needs('offer'),

@@ -23,7 +23,7 @@ export interface Grant {
   readonly users?: readonly string[]
   /** May have `ALL`. */
   readonly capabilities?: readonly string[]
-  readonly option?: '--no-memory-limit' | '--no-seccomp' | '--member-users'
+  readonly option?: '--no-memory-limit' | '--no-seccomp' | '--member-users' | '--processes COUNT'
 }
 
 /** What a task asks for, and its team may not have. */

@@ -12,15 +12,12 @@ import { withShortMounts } from './mounts.ts'
 import { taskSettings } from './options.ts'
 import { withImageSignal } from './process.ts'
 
-const { fetch, limit, volume, mount, secret, user, health, kill_grace } = taskSettings
+const { fetch, volume, mount, secret, user, health, kill_grace } = taskSettings
 
 /** The options of a task. Some mean a little less, because the scheduler stores and starts it. */
 export const documentSettings = {
   ...taskSettings,
   fetch: like(fetch, { description: `${descriptionOf(fetch)}. Files are not made executable` }),
-  limit: like(limit, {
-    description: 'hard limit for cpus, mem or disk (without an amount: the requested amount)',
-  }),
   volume: like(volume, {
     description:
       "absolute path on the agent's host, and its mount point in the task; :ro for read-only",
@@ -128,7 +125,6 @@ function taskFields(options: Options, words: readonly string[]): object {
       'A service gets persistent volumes of its own with --storage.',
     )
   if (options.mount.length > 0) throw usage('--mount: only "meseta run" can mount an image')
-  if (task.limits?.pids !== undefined) throw usage('--limit: only "meseta run" can limit pids')
   const ports = portFields(options)
   const on = new Map<string, string>()
   for (const each of attributesOf(options)) {

@@ -46,13 +46,17 @@ test('the same options give a task, a service and a job the same container and l
     image_user: true,
     workdir: '/data',
     volume: ['/srv:/data:ro'],
-    limit: ['mem:1GB', 'cpus:none'],
+    limit: ['mem:1GB', 'cpus:none', 'pids:5'],
     cap_add: ['net_admin'],
   }
   const { specs, placement } = singleWork(runWith(given, ['--port', '7000']))
-  assert.equal(specs[0].limits, { mem: { value: 1024 }, cpus: { value: 'Infinity' } })
+  assert.equal(specs[0].limits, {
+    mem: { value: 1024 },
+    cpus: { value: 'Infinity' },
+    pids: { value: 5 },
+  })
   assert.is(specs[0].container.stop_signal, 'image')
-  assert.equal(placement.features, ['images', 'registry', 'mounts', 'mem'])
+  assert.equal(placement.features, ['images', 'registry', 'mounts', 'mem', 'pids'])
   for (const document of [asService, asJob].map((read) => read(given, ['--port', '7000']))) {
     assert.equal(document.args, specs[0].args)
     assert.equal(containerOf(document), specs[0].container)
@@ -104,7 +108,6 @@ test('what a document cannot say is refused, with the name of the option', () =>
   const refused: Array<[object, RegExp]> = [
     [{ volume: ['db:data'] }, /--volume: db:data must be a directory of the host/],
     [{ mount: ['type=image,source=a,target=b'] }, /--mount: only "meseta run"/],
-    [{ limit: ['pids:5'] }, /--limit: only "meseta run"/],
     [{ port: ['8080'] }, /^--port /],
     [{ attribute: ['rack:a', 'rack:b'] }, /--attribute: rack has two values/],
     [{ port: ['http'], health: '/ready' }, /could be a path or a program/],
