@@ -73,7 +73,7 @@ export const errors = {
   },
   NOT_FOUND: {
     message: 'There is no {kind} {id}.',
-    advice: 'List the existing ones; a unique prefix of an id is enough.',
+    advice: 'List the existing ones, and check the name or id.',
   },
   AMBIGUOUS_ID: {
     message: '{id} is ambiguous, it matches {count}: {candidates}.',

@@ -27,6 +27,8 @@ export const teamSettings = {
   seccomp: Type.Optional(Type.Boolean()),
   /** Whether the kernel holds each task to the memory that it has asked for. */
   memory_limit: Type.Boolean(),
+  /** The memory of `meseta run -t` without `--mem`, MB. Absent or 0: the command chooses. */
+  shell_mem: Type.Optional(Type.Integer({ minimum: 0 })),
   /** Processes and threads of each task; 0: no limit. */
   processes: Type.Integer({ minimum: 0, maximum: 4_194_304 }),
   /** Its part of the files that the scheduler stores, MiB. Absent: an equal part for each team. */

@@ -179,7 +179,7 @@ export function callTo({
   agentId,
 }: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
   const sender = new InputSender()
-  return async (message, fields) => {
+  const call: SessionCall = async (message, fields) => {
     if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))
     const input = fields.write_session as Payload<typeof WriteSession>['write_session']
     const write_session = await sender.send(async (piece) => {
@@ -188,6 +188,19 @@ export function callTo({
     })
     return { type: 'WRITE_SESSION', write_session } as Reply<typeof message>
   }
+  return (message, fields) => call(message, fields).catch(explainSilence)
+}
+
+/** The code stays, because scripts rely on its exit code. */
+function explainSilence(error: unknown): never {
+  if (!(error instanceof CommandError && ['TIMEOUT', 'NO_RESPONDERS'].includes(error.code)))
+    throw error
+  throw new CommandError(
+    error.code,
+    "The session was lost, because the task's host no longer answers.",
+    'Check your network and "meseta status", then connect again. Work that must outlast your connection belongs in "meseta job run".',
+    { details: error.details },
+  )
 }
 
 class Signals {

@@ -189,7 +189,7 @@ export function notFound(
     typeof each === 'string' ? each : [...(each.names ?? []), each.id],
   )
   const { message } = failure('NOT_FOUND', { kind, id: given })
-  // If a name begins like this, the command has refused a prefix, and must not advise one.
+  // If a name begins like this, the command has refused a prefix.
   const longer = given === '' ? undefined : names.find((name) => name.startsWith(given))
   const next =
     longer === undefined ? advice('NOT_FOUND') : `Give the whole name, such as ${longer}.`

@@ -271,6 +271,12 @@ export async function printStreams(
   ])
 }
 
+/** EXDEV, as glibc, musl, Go and Node word it. They differ in the case of its first letter. */
+const CROSS_DEVICE = 'ross-device link'
+const renameWarning =
+  'warning: the task could not rename or link a file across two mounts. Storage is a mount of its own, also in a ' +
+  'service of root once a process has changed its user. Create the temporary file in the storage, or use mv.'
+
 async function printStream(
   client: ClusterClient,
   { agentId, path: sandbox }: Sandbox,
@@ -301,6 +307,7 @@ async function printStream(
   })
   const lines = prefix === undefined ? undefined : new PrefixedLines(prefix)
   let hasWarned = false
+  let hasExplained = false
   const write = async (read: Uint8Array, offset: number) => {
     if (offset >= end) return
     const given = read.subarray(0, end - offset)
@@ -309,6 +316,9 @@ async function printStream(
     hasWarned ||= stamped === undefined
     const data = stamped ?? given
     out(lines?.add(data) ?? data)
+    if (hasExplained || !Buffer.from(given).includes(CROSS_DEVICE)) return
+    hasExplained = true
+    note(renameWarning)
   }
   await followFile({ ...file, offset, write, ended, warn: note }).finally(
     () => lines && out(lines.rest()),

@@ -65,7 +65,11 @@ export async function runAsJob(given: Given): Promise<number> {
     const end = await execInTask(client, running, { ...exec, input, tty }, terminal).catch(
       (error: Error) => error,
     )
-    const { state, reason, tasks, begun = 0, ended = 0 } = await runOf(client, name)
+    const run = await runOf(client, name).catch((error: unknown) => {
+      // Without contact to the cluster, the session's own error says more.
+      throw typeof end === 'number' ? error : end
+    })
+    const { state, reason, tasks, begun = 0, ended = 0 } = run
     if (end === NOT_FOUND) terminal.note(`Probably a program is missing on ${tasks[0]?.hostname}.`)
     if (state !== 'failed' && state !== 'stopped') {
       if (typeof end === 'number') return end

@@ -21,6 +21,7 @@ import { command } from '../../options/command.ts'
 import { runAsJob } from './as-job.ts'
 import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
+import { needsShellMemory, shellMemory } from './shell-memory.ts'
 import { singleWork } from './specs.ts'
 
 export const runCommand = command({
@@ -78,14 +79,18 @@ export const runCommand = command({
     '--port': 'Named ports are for services and jobs. To forward one: --net bridge --publish 80',
     '--login': 'Only the scheduler makes logins for tasks: use "meseta job run".',
   },
-  run({ options: given, operands, terminal, sources }) {
+  async run({ options: given, operands, terminal, sources }) {
     // In a script, `--user "$UNSET"` runs the task as the caller, who may be root.
     if (sources.flags.get('--user') === '')
       terminal.note(`warning: --user is empty, so the task runs as ${callerName()}`)
-    const options = withShortMounts(fromSubmitter(given, terminal))
-    const times = checked(options, operands)
-    if (operands.length === 0 && options.image === '' && options.file === '' && !options.plan)
+    const typed = withShortMounts(fromSubmitter(given, terminal))
+    const times = checked(typed, operands)
+    if (operands.length === 0 && typed.image === '' && typed.file === '' && !typed.plan)
       throw usage('the command is missing', 'Example: meseta run -- echo hello')
+    const mem = needsShellMemory(typed, sources)
+      ? await withCluster(typed, (client) => shellMemory(client, typed, terminal))
+      : typed.mem
+    const options = { ...typed, mem }
     const run = { options, terminal, operands, name: nameOf(options, operands), ...times }
     if ((options.interactive || options.tty) && !options.plan && isMember(options))
       return withCluster(options, (client) => runAsJob({ client, ...run }))

@@ -248,6 +248,7 @@ function taskFacts({ name, settings }: TeamRow): Fact[] {
     ['capabilities', namesText(settings.capabilities)],
     ['seccomp', settings.seccomp === false ? 'as each task chooses' : "the agent's filter"],
     ['memory limit', memory_limit ? 'what each task asks for' : 'none'],
+    ['shell memory', settings.shell_mem ? `${settings.shell_mem} MB` : 'the default'],
     ['processes', processes === 0 ? 'no limit' : `${processes} for each task`],
     ['stored files', files_mib === undefined ? 'an equal part' : `${files_mib} MiB`],
     ['one-off jobs', job_ttl ? `expire ${durationText(job_ttl * 1000)} after their end` : 'stay'],

@@ -45,6 +45,10 @@ export const teamOptions = {
     'filter the system calls of its tasks with an image; if off, they get no filter by default and may choose any (at first on)',
   ),
   memory_limit: toggle('hold each task to the memory that it asks for (at first on)'),
+  shell_mem: text(
+    'default memory of a shell from "meseta run -it", as in 2GB; or "none" (at first up to 512MB)',
+    'SIZE',
+  ),
   processes: text('processes and threads of each task, or "none" (at first 4096)', 'COUNT'),
   files: text('its part of the stored files, as in 200MB (at first an equal part)', 'SIZE'),
   job_ttl: text(
@@ -74,8 +78,11 @@ export function settingsOf(options: Options): Partial<Team> {
     ...(capabilities !== undefined && { capabilities: listOf(capabilities).flatMap(capability) }),
     ...(options.seccomp !== undefined && { seccomp: options.seccomp }),
     ...(memory_limit !== undefined && { memory_limit }),
+    ...(options.shell_mem !== undefined && {
+      shell_mem: isNone(options.shell_mem) ? 0 : mebibytesOf(options.shell_mem, '--shell-mem'),
+    }),
     ...(processes !== undefined && { processes: processesOf(processes) }),
-    ...(files !== undefined && { files_mib: mebibytesOf(files) }),
+    ...(files !== undefined && { files_mib: mebibytesOf(files, '--files') }),
     ...(hosts !== undefined && { hosts: listOf(hosts).map(host) }),
   }
 }
@@ -112,10 +119,10 @@ function secondsOf(given: string): number {
   throw usage('--job-ttl: must be above 0, or "none"')
 }
 
-function mebibytesOf(given: string): number {
+function mebibytesOf(given: string, flag: string): number {
   const amount = parseAmount('disk', given)
   if (amount.ok) return Math.ceil(amount.value)
-  throw usage(`--files: ${JSON.stringify(given)} ${amount.error}`)
+  throw usage(`${flag}: ${JSON.stringify(given)} ${amount.error}`)
 }
 
 /**
