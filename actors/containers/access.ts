@@ -170,12 +170,15 @@ export function mayDeferMounts({
   return confinement === undefined && volumes.length > 0 && volumes.every(isOwnStorage)
 }
 
-/** Storage that is already prepared for another user gets its mounts at once, which saves a process. */
+/**
+ * Storage with a directory for another user gets its mounts at once. That saves a process, and serves
+ * programs whose change of user the launcher cannot see, such as 32-bit ones.
+ */
 async function belongToRoot(volumes: readonly string[], disk: Disk): Promise<boolean> {
   for (const volume of volumes) {
     for (const name of ['.', ...(await disk.list(volume).catch(() => [])).slice(0, 100)]) {
       const { kind, uid = 0, gid = 0, mode = 0 } = (await disk.stat(`${volume}/${name}`)) ?? {}
-      if (uid !== 0 || gid !== 0 || (kind !== 'symlink' && mode & 0o002)) return false
+      if (kind === 'directory' && (uid !== 0 || gid !== 0 || mode & 0o002)) return false
     }
   }
   return true

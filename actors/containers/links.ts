@@ -43,3 +43,11 @@ export async function realPath(path: string, disk: Disk): Promise<string> {
 export function isWithin(path: string, directory: string): boolean {
   return `${path}/`.startsWith(posix.join(directory, '/'))
 }
+
+/** False also for a link that leads nowhere, as /etc/resolv.conf does while its manager is stopped. */
+export async function isFile(path: string, disk: Disk): Promise<boolean> {
+  const found = await realPath(path, disk)
+    .then((place) => disk.stat(place))
+    .catch(() => undefined)
+  return found?.kind === 'file'
+}

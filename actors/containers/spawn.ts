@@ -49,8 +49,8 @@ export function spawnOptions(
     env: { ...(isPlain && locale), ...user.variables, ...home, ...env, ...added },
     ...recordedOutput(run),
     pipesOutput: true,
-    // Two more files would slow down masses of short tasks.
-    ...(('MESETA_SERVICE' in env || ('MESETA_JOB' in env && hasImage)) && { stampsOutput: true }),
+    // Two more files would slow down frameworks with masses of short tasks.
+    ...(('MESETA_SERVICE' in env || 'MESETA_JOB' in env) && { stampsOutput: true }),
     outputBytesMax: Math.ceil(ownMaxMb === undefined ? outputBytesMax : ownMaxMb * 1e6),
     detached: true,
     ...user.ids,

@@ -116,7 +116,8 @@ export class NamesHost {
     const { users } = this.#files
     const stamps = ['/etc/resolv.conf', '/etc/nsswitch.conf'].map(async (path) => {
       const target = resolve('/etc', await disk.readlink(path).catch(() => path))
-      return `${target} ${(await disk.stat(target))?.mtimeMs}`
+      const { mtimeMs, ctimeMs = mtimeMs } = (await disk.stat(target)) ?? {}
+      return `${target} ${ctimeMs}`
     })
     const stamp = String(await Promise.all(stamps))
     if (stamp === this.#stamp) return

@@ -3,14 +3,14 @@
  * gets copies of /etc/passwd and /etc/group with one more line.
  */
 import { ok } from '../../../protocol/result.ts'
-import { lateMountCommand } from '../../../src/adapters/processes/perl-isolation.ts'
 import type { Mount, Ports } from '../../../src/runtime/index.ts'
 import type { TeamUser } from '../config.ts'
+import { restoreCovers } from '../covers.ts'
 import type { Isolator } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-mounts.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
-import { destroyProgram, runAgain } from '../programs.ts'
-import { readFirst, readText, writeText } from '../record.ts'
+import { destroyProgram } from '../programs.ts'
+import { readText, writeText } from '../record.ts'
 
 interface AccountConfig extends TeamUser {
   readonly hasImage: boolean
@@ -87,13 +87,10 @@ async function restoreMounts(
       disk.stat(`/etc/${file}`),
       disk.stat(copyPath(run, file)),
     ])
-    if (ofHost === undefined || copy === undefined || ofHost.mtimeMs <= copy.mtimeMs) continue
+    if (ofHost === undefined || copy === undefined) continue
+    // A file that is moved into place keeps its old mtime.
+    if ((ofHost.ctimeMs ?? ofHost.mtimeMs) <= copy.mtimeMs) continue
     const text = await readText(`/etc/${file}`, ports)
-    const { source, target } = await writeCopy(file, text, config, run, ports)
-    const first = await readFirst(run, ports)
-    if (first === undefined) return
-    const mounted = await readText(`/proc/${first.pid}/mountinfo`, ports)
-    if (mounted.includes(` ${target} `)) continue
-    await runAgain(program, lateMountCommand(first.pid, source, target), { run, ports })
+    await restoreCovers([await writeCopy(file, text, config, run, ports)], program, run, ports)
   }
 }

@@ -6,18 +6,24 @@ import { err, ok } from '../../../protocol/result.ts'
 import { HOST_GATEWAY } from '../../../protocol/v1/container-names.ts'
 import { containerHosts, hasResolver, withDnsSettings } from '../../../src/names/index.ts'
 import type { Disk, Mount } from '../../../src/runtime/index.ts'
+import { restoreCovers } from '../covers.ts'
 import { hasOwnNetwork } from '../host/networks.ts'
-import type { Isolator } from '../isolator.ts'
+import type { Isolator, IsolatorContext } from '../isolator.ts'
+import { isFile, isWithin } from '../links.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
+import { destroyProgram } from '../programs.ts'
 import { readText, writeText } from '../record.ts'
-import { gatewayOf } from './network.ts'
+import { gatewayOf, namesPath } from './network.ts'
 
 interface NameFilesConfig {
   readonly hasImage: boolean
 }
 
+const program = 'name-files'
+const WATCH_MS = 2000
+
 export const nameFiles: Isolator<NameFilesConfig> = {
-  name: 'name-files',
+  name: program,
   plan({ command, container }, { networks }) {
     const hasImage = container?.mesos?.image !== undefined
     const isApart = hasImage || hasOwnNetwork(container) || networks.shared !== undefined
@@ -36,7 +42,7 @@ export const nameFiles: Isolator<NameFilesConfig> = {
     const write = async (name: string, text: string) => {
       const [source, target] = [`${setupPath(run)}/${name}`, `/etc/${name}`]
       // A mount needs a file to cover.
-      if (!hasImage && (await ports.disk.stat(target)) === undefined) return
+      if (!hasImage && !(await isFile(target, ports.disk))) return
       await writeText(ports.disk, source, text, 0o644)
       mounts.push({ source, target, readOnly: isReadOnly })
     }
@@ -69,13 +75,44 @@ export const nameFiles: Isolator<NameFilesConfig> = {
     // VPN clients write this file. Only the shared one follows when names begin or end, but a task
     // with all ports has names as long as it runs.
     const needsCopy = dns.length > 0 || dns_search !== undefined || (asksResolver && !isReadOnly)
-    if (!needsCopy || hasVolume('resolv.conf')) return { mounts }
-    const usual = await readText(sourceOf('/etc/resolv.conf') ?? '/etc/resolv.conf', ports)
-    // The resolver knows a container by its address, and asks that container's servers.
-    const isForwarded = address !== undefined && hasResolver(usual)
-    await write('resolv.conf', withDnsSettings(usual, isForwarded ? [] : dns, dns_search))
+    if (needsCopy && !hasVolume('resolv.conf')) {
+      const usual = await readText(sourceOf('/etc/resolv.conf') ?? '/etc/resolv.conf', ports)
+      // The resolver knows a container by its address, and asks that container's servers.
+      const isForwarded = address !== undefined && hasResolver(usual)
+      await write('resolv.conf', withDnsSettings(usual, isForwarded ? [] : dns, dns_search))
+    }
+    if (!hasImage) await recordCovers([...before, ...mounts], context)
     return { mounts }
   },
+  watch: {
+    everyMs: ({ hasImage }) => (hasImage ? 2 ** 30 : WATCH_MS),
+    atEnd: false,
+    async exceeded(_config, run, ports) {
+      const covers: Mount[] = JSON.parse((await readText(coversPath(run), ports)) || '[]')
+      await restoreCovers(covers, program, run, ports)
+      return undefined
+    },
+  },
+  async destroy({ hasImage }, run, ports) {
+    if (!hasImage) await destroyProgram(program, run, ports)
+  },
+}
+
+/** Records the top mount on each of the host's files, if the agent has written its source. */
+function recordCovers(
+  mounts: readonly Mount[],
+  { run, support, ports }: IsolatorContext,
+): Promise<void> {
+  const isOfAgent = ({ source }: Mount): boolean =>
+    isNameFile(source, run) ||
+    source === namesPath(support.networks.shared ?? run) ||
+    (support.names !== undefined && isWithin(source, support.names.directory))
+  const tops = [...new Map(mounts.map((mount) => [mount.target, mount])).values()]
+  return writeText(ports.disk, coversPath(run), JSON.stringify(tops.filter(isOfAgent)))
+}
+
+function coversPath(run: ContainerPaths): string {
+  return `${setupPath(run)}/covers.json`
 }
 
 /** They stay root's, whoever the user of the container is. */

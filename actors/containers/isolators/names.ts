@@ -96,7 +96,8 @@ export const names: Isolator<NamesConfig> = {
       readOnly: true,
     }))
     // They cover files of the host, so the agent may have to restore them (actors/names/host.ts).
-    if (isPlain)
+    // In a network of its own, name-files.ts may cover them again, and restores what is on top.
+    if (isPlain && namespaces?.net === undefined)
       await writeText(ports.disk, `${userLink(directory, run)}.mounts`, JSON.stringify(mounts))
     return { mounts }
   },

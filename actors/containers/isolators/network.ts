@@ -345,6 +345,6 @@ function infosPath(run: ContainerPaths): string {
 }
 
 /** It exists only if the container's name servers differ from the host's. */
-function namesPath(run: ContainerPaths): string {
+export function namesPath(run: ContainerPaths): string {
   return `${folderOf(run)}/resolv.conf`
 }

@@ -37,6 +37,9 @@ interface PlannedVolume {
 
 export type VolumesConfig = readonly PlannedVolume[]
 
+/** Many Compose files mount these, but a host in UTC needs neither, and Debian 13 has dropped the second. */
+const timeZoneFiles = ['/etc/localtime', '/etc/timezone']
+
 export const volumes: Isolator<VolumesConfig> = {
   name: 'volumes',
   plan(containerConfig, { missing }, run) {
@@ -122,6 +125,7 @@ export const volumes: Isolator<VolumesConfig> = {
       if (own && (await statInSandbox(folders, source)) === undefined)
         await makeInSandbox(folders, source)
       const found = await kindOf(disk, source)
+      if (found === undefined && timeZoneFiles.includes(source)) continue
       if (found === undefined) throw new Error(`${name}: there is no ${source} on this host`)
       if (persistent) {
         const link = hasImage ? await disk.readlink(source) : source

@@ -5,7 +5,7 @@
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
-import { isWithin, realPath, type Way, wayTo } from '../links.ts'
+import { isFile, isWithin, realPath, type Way, wayTo } from '../links.ts'
 import { type PlannedMount, sandboxPath } from './oci-mounts.ts'
 
 export interface Setting {
@@ -49,7 +49,13 @@ export async function orderMounts(
       if (problem !== undefined) return err(problem)
     }
   }
-  const mounts = placed.map(({ place, through, ...mount }) => mount)
+  const mounts: PlannedMount[] = []
+  for (const [index, { place, through, ...mount }] of placed.entries()) {
+    // A covered file must not be mounted. If the host replaced it, the kernel would remove the mount on top.
+    const isCovered = placed.slice(index + 1).some((upper) => upper.place === place)
+    if (!(isCovered && mount.type === 'bind' && (await isFile(mount.source ?? '', disk))))
+      mounts.push(mount)
+  }
   return ok({ mounts, warnings: await sandboxWarnings(placed, disk) })
 }
 

@@ -4,6 +4,7 @@ import type { WindowSize } from '../../../src/containers/exec/input.ts'
 import { imageCapabilities } from '../../../src/containers/images/index.ts'
 import type { Rights } from '../../../src/runtime/index.ts'
 import { maskedPaths, readonlyPaths } from './masked-paths.ts'
+import { withNestingHook } from './nested-cgroups.ts'
 import type { PlannedMount, RuntimeEdits } from './oci-mounts.ts'
 
 export interface BundleOptions {
@@ -64,7 +65,7 @@ export function bundleConfig(options: BundleOptions): object {
     // Unlike the sysctl, this field works where /proc/sys is read-only. crun refuses both together.
     ...(domainname !== undefined && !('kernel.domainname' in sysctl) && { domainname }),
     root: { path: 'rootfs', ...(linux.read_only && { readonly: true }) },
-    ...(edits && { hooks: edits.hooks }),
+    hooks: linux.privileged ? withNestingHook(edits?.hooks) : edits?.hooks,
     mounts: options.mounts.map(({ role, ...mount }) => mount),
     linux: {
       namespaces: [

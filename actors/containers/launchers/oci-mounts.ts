@@ -11,6 +11,8 @@ interface MountOptions {
   /** On the host. */
   readonly sandbox: string
   readonly mounts: readonly Mount[]
+  /** Files of the host that the container sees unless it has its own. */
+  readonly hostFiles: readonly string[]
   /** False if the host has mounted no control groups. */
   readonly hasCgroups: boolean
   /** Whether the kernel has POSIX message queues. */
@@ -61,6 +63,7 @@ export function plannedMounts(options: MountOptions): PlannedMount[] {
 function mountsOf({
   sandbox,
   mounts,
+  hostFiles,
   hasCgroups,
   hasQueues,
   isFiltered,
@@ -93,8 +96,7 @@ function mountsOf({
     virtual('sysfs', '/sys', ofKernel),
     // In the container's cgroup namespace, its own groups are the roots of these trees.
     ...(hasCgroups ? [virtual('cgroup', '/sys/fs/cgroup', ofKernel)] : []),
-    bind('/etc/resolv.conf', '/etc/resolv.conf', true),
-    bind('/etc/hosts', '/etc/hosts', true),
+    ...hostFiles.map((path) => bind(path, path, true)),
     ...(edits?.mounts ?? []),
     { ...ofHost({ source: sandbox, target: sandboxPath, readOnly: false }), role: 'sandbox' },
     ...mounts.map(({ target, ...mount }): PlannedMount => {

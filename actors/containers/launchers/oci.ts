@@ -12,7 +12,7 @@ import type { Disk, Rights, SpawnOptions } from '../../../src/runtime/index.ts'
 import { isOlder } from '../host/programs.ts'
 import { imageArgv, imageVariables } from '../image-command.ts'
 import type { LaunchInfo } from '../isolator.ts'
-import { isWithin } from '../links.ts'
+import { isFile, isWithin } from '../links.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { readText, writeText } from '../record.ts'
 import { holdStreams, type Program } from '../spawn.ts'
@@ -20,6 +20,7 @@ import { endingOn, firstPidPath, isSingleCommand, recordStop, stopSignalOf } fro
 import { pinSubpaths } from '../subpaths.ts'
 import { thermalCounters } from './masked-paths.ts'
 import { orderMounts } from './mount-order.ts'
+import { enterInnerGroup } from './nested-cgroups.ts'
 import { bundleConfig, type ExecUser, processAs, terminalOf } from './oci-config.ts'
 import { type PlannedMount, plannedMounts, type RuntimeEdits, sandboxPath } from './oci-mounts.ts'
 import { restrictVolumes } from './oci-volumes.ts'
@@ -87,6 +88,7 @@ export async function ociLaunch(
   const planned = plannedMounts({
     sandbox: run.sandbox,
     mounts: allMounts.value,
+    hostFiles: await nameFilesOfHost(disk),
     hasCgroups: (await disk.list('/sys/fs/cgroup').catch(() => [])).length > 0,
     hasQueues: (await disk.stat('/proc/sys/fs/mqueue')) !== undefined,
     isFiltered: options.deviceFilter !== undefined,
@@ -156,8 +158,19 @@ export async function ociLaunch(
     ...rest,
     ...unlimited(rights),
     ...(volumes.prepared.length > 0 && { mounts: volumes.prepared }),
-    ...inMountNamespace(script, args, program.streams),
+    ...inMountNamespace(
+      linux_info?.privileged ? enterInnerGroup + script : script,
+      args,
+      program.streams,
+    ),
   })
+}
+
+async function nameFilesOfHost(disk: Disk): Promise<string[]> {
+  const present: string[] = []
+  for (const path of ['/etc/resolv.conf', '/etc/hosts'])
+    if (await isFile(path, disk)) present.push(path)
+  return present
 }
 
 /** For a mount without a type, crun makes only the mount point. */
