@@ -5822,6 +5822,9 @@ components:
                     type: "boolean"
                   memory_limit:
                     type: "boolean"
+                  shell_mem:
+                    type: "integer"
+                    minimum: 0
                   processes:
                     type: "integer"
                     minimum: 0
@@ -13755,6 +13758,9 @@ components:
           type: "boolean"
         memory_limit:
           type: "boolean"
+        shell_mem:
+          type: "integer"
+          minimum: 0
         processes:
           type: "integer"
           minimum: 0

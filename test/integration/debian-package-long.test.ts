@@ -1,14 +1,14 @@
 /** The Debian package on a host with systemd. packages-long.test.ts goes further before a release. */
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { pin } from '../../src/packages/pinned-node.mjs'
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('the Debian package')
-const onHosts = hostsProblem() === undefined && pin !== undefined ? test : test.skip
+const onHosts = hostsProblem() === undefined && process.arch === 'x64' ? test : test.skip
 const build = resolve(import.meta.dirname, '../../src/packages/build.mjs')
 
 onHosts('it installs with the pinned Node, and runs a task', { timeoutMs: 600_000 }, async () => {
@@ -21,7 +21,10 @@ onHosts('it installs with the pinned Node, and runs a task', { timeoutMs: 600_00
     await host.copy(stdout.trim(), '/root')
     await host.run('dpkg --force-unsafe-io -i /root/meseta_*.deb && rm /root/meseta_*.deb')
     const version = (await host.run('/usr/lib/meseta/lib/node --version')).trim()
-    assert.match(pin.packages.join(), `nodejs ==${version.slice(1)} `)
+    assert.match(
+      readFileSync(resolve(build, '../pinned-node.json'), 'utf8'),
+      `nodejs ==${version.slice(1)} `,
+    )
     assert.match(
       await host.run('ls /usr/lib/meseta/lib/dist/src/cli/bundles'),
       `commands.${version}`,

@@ -16,26 +16,21 @@ const image = '/srv/app.tar'
 onHost('tasks keep their own files when those of the host are replaced', slow, async () => {
   const archive = dockerArchive({ Env: ['PATH=/bin'] })
   await host().copy(archive, '/root')
-  const service = {
-    command: 'exec sleep 999',
-    user: 'root',
-    net: 'bridge',
-    extra_hosts: { nas: '10.99.0.7' },
-    dns_search: ['own.example'],
-  }
-  const services = { plain: service, boxed: { ...service, image } }
+  const plain = { command: 'exec sleep 999', user: 'root', net: 'bridge', ports: { http: 0 } }
+  const services = { plain, boxed: { ...plain, image, extra_hosts: { nas: '10.99.0.7' } } }
   await host().write('/root/app.json', JSON.stringify({ service: services }))
   await host().run(`mv /root/${basename(archive)} ${image}; echo nameserver 10.99.0.53 >/etc/resolv.conf
     meseta apply -f /root/app.json`)
+  const read = (name: string): Promise<string> =>
+    host().run(`meseta service exec ${name} 0 -- cat /etc/hosts /etc/resolv.conf`)
+  // The bridge's addresses begin with 10.87, and only the resolver's file has a search list.
+  const own = { plain: /10\.87\..*^search/ms, boxed: /nas.*^search/ms }
   const haveOwnFiles = async (): Promise<void> => {
-    for (const name of Object.keys(services)) {
-      const read = () =>
-        host().run(`meseta service exec ${name} 0 -- cat /etc/hosts /etc/resolv.conf`)
-      await until(async () => /nas.*own\.example/s.test(await read()), {
+    for (const [name, pattern] of Object.entries(own))
+      await until(async () => pattern.test(await read(name)), {
         what: `the files of ${name}`,
         ...patiently,
       })
-    }
   }
   await haveOwnFiles()
   await host().run(
