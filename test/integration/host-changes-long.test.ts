@@ -20,10 +20,11 @@ onHost('tasks keep their own files when those of the host are replaced', slow, a
   const services = { plain, boxed: { ...plain, image, extra_hosts: { nas: '10.99.0.7' } } }
   await host().write('/root/app.json', JSON.stringify({ service: services }))
   await host().run(`mv /root/${basename(archive)} ${image}; echo nameserver 10.99.0.53 >/etc/resolv.conf
+    echo 127.0.1.1 h1 >>/etc/hosts
     meseta apply -f /root/app.json`)
   const read = (name: string): Promise<string> =>
     host().run(`meseta service exec ${name} 0 -- cat /etc/hosts /etc/resolv.conf`)
-  // The bridge's addresses begin with 10.87, and only the resolver's file has a search list.
+  // The name h1 moves to the task's address in the bridge. Only the resolver's file has a search list.
   const own = { plain: /10\.87\..*^search/ms, boxed: /nas.*^search/ms }
   const haveOwnFiles = async (): Promise<void> => {
     for (const [name, pattern] of Object.entries(own))
