@@ -12,6 +12,7 @@ export * from './result.ts'
 export * as scheduler from './scheduler.ts'
 export * from './schema.ts'
 export * from './splice.ts'
+export type { StandardSchema } from './standard-schema.ts'
 export {
   CommitVariables,
   ExpungeVariable,

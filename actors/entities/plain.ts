@@ -3,7 +3,8 @@ import Type, { type TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
 import { CREATE } from '../../protocol/entities.ts'
 import { isObject } from '../../protocol/is-object.ts'
-import { type Message, message } from '../../protocol/message.ts'
+import { type Message, message, type ParsingMessage } from '../../protocol/message.ts'
+import { err, ok, type Result } from '../../protocol/result.ts'
 import type { EntityContext, EntityRequestOptions, EntityType } from './definition.ts'
 import type { Dialect } from './machine.ts'
 import { bodyFor, Refusal } from './messages.ts'
@@ -137,8 +138,24 @@ export function entityRef<S extends Signature>(
   }
 }
 
+/** A schema may describe the whole event, or only its other fields. It gets the `type` if it asks for one. */
 function eventMessage(type: string, schema: TSchema = AnyFields): Message {
-  return message(type, `Sends the event ${type}.`, schema)
+  const declared: Message = message(type, `Sends the event ${type}.`, schema)
+  const attempt = (body: unknown): Result<unknown> => {
+    if ('parse' in declared) return (declared as ParsingMessage).parse(body)
+    const problem = declared.check(body)
+    return problem === undefined ? ok(body) : err(problem)
+  }
+  const parse = (body: unknown): Result<unknown> => {
+    const result = attempt(body)
+    const needsType = !result.ok && result.error.startsWith(`${type}.type:`)
+    return needsType ? attempt({ ...(body as object), type }) : result
+  }
+  const check = (body: unknown): string | undefined => {
+    const result = parse(body)
+    return result.ok ? undefined : result.error
+  }
+  return Object.freeze({ ...declared, parse, check })
 }
 
 /** Unlike `machine.events`, this includes the events whose transitions are empty. */

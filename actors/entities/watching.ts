@@ -70,6 +70,7 @@ export class Watching {
           for (const update of news.updates) {
             signal?.throwIfAborted()
             yield update
+            if (update.isDone) return
           }
           if (news.isDone || isClosed) return
         }

@@ -1,6 +1,7 @@
 import Type from 'typebox'
 import { createMachine } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
+import { SortedNames } from '../../actors/state/sorted-names.ts'
 import { DescribeHost } from '../../protocol/entities.ts'
 import { message } from '../../protocol/message.ts'
 import { ListVariables } from '../../protocol/state.ts'
@@ -114,6 +115,14 @@ test('stored entities follow a change of index and keepFinishedMs without a requ
   await update({ index: false })
   assert.equal(await variablesOf(e, '@state/'), [])
   await e.w.stop()
+})
+
+test('names are counted by prefix, however many there are', () => {
+  const all = Array.from({ length: 3_000 }, (_, index) => String(index))
+  const names = new SortedNames()
+  for (const name of all) names.add(name)
+  for (const prefix of ['', '!', '1', '29', '999', 'z'])
+    assert.is(names.count(prefix), all.filter((name) => name.startsWith(prefix)).length)
 })
 
 test.run()

@@ -115,6 +115,18 @@ for (const [library, schema] of Object.entries(schemas)) {
   })
 }
 
+test('the schema of an event may include its type, or forbid other fields', async () => {
+  const events = {
+    BOOK: z.object({ type: z.literal('BOOK'), cents: z.number() }),
+    CLOSE: z.strictObject({}),
+  }
+  const e = await entityWorld([entity(till, { label: 'till', events, view, autoCreate: true })])
+  assert.is(await e.outcome(e.get('x').send(book('2'))), 'INVALID_MESSAGE')
+  assert.is(await e.outcome(e.get('x').send(book(2))), 2)
+  assert.is(await e.outcome(e.get('x').send({ type: 'CLOSE' })), 2)
+  await e.w.stop()
+})
+
 test('other validators and bare fields are refused, and an asynchronous schema accepts nothing', () => {
   for (const body of [() => true, { validate() {} }, { cents: Type.Number() }])
     assert.throws(() => message('A', 'B.', body), /would check nothing/)

@@ -3,6 +3,7 @@ import { assign, createMachine, emit } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
 import { DescribeHost } from '../../protocol/entities.ts'
 import { message } from '../../protocol/message.ts'
+import { CommitVariables, FetchVariable } from '../../protocol/state.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -84,6 +85,18 @@ test('watchers get each event once while their entity crashes and moves', async 
     assert.equal(numbersIn(seen), upTo(6))
     assert.not.ok(seen.some(({ hasMissed }) => hasMissed))
   }
+  await w.stop()
+})
+
+test('a watcher leaves a copy that is out of date', async () => {
+  const { w, counter, probe } = await started()
+  const name = '@entity/counter/x'
+  const { value } = (await probe.ask(pid('state', 'a'), FetchVariable, { name })).value
+  await w.run(counter.send({ type: 'ADD' }))
+  const restored = counter.waitFor((n) => n === 0, { timeoutMs: 20_000 })
+  await w.advance(100)
+  await probe.ask(pid('state', 'a'), CommitVariables, { store: [{ name, value }] })
+  assert.is(await w.run(restored), 0)
   await w.stop()
 })
 
