@@ -40,6 +40,7 @@ const benchmarks = [
   'registrar',
   'actors',
   'entities',
+  'entity-reads',
   'log',
   'commands',
   'idle',
