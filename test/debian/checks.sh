@@ -40,7 +40,7 @@ installation() {
   cat >web.toml <<'END'
 [service.web]
 image = "/srv/app.tar"
-command = "echo started >>data/starts; exec httpd -f -p 127.0.0.1:8099 -h data"
+command = "echo started >>data/starts; httpd -f -p 127.0.0.1:8099 -h data"
 user = "root"
 storage = "10MB"
 limits = { cpus = 0.5, mem = 64, pids = 50 }
@@ -63,6 +63,7 @@ after_reboot() {
   cp /etc/hosts /etc/hosts.new && mv /etc/hosts.new /etc/hosts
   check 'it has its limits, and keeps its /etc/hosts' '^50000 100000 67108864 50 .*localhost' \
     meseta service exec web 0 -- cat /sys/fs/cgroup/{cpu,memory,pids}.max /etc/hosts
+  meseta service scale web 0
 
   local hog=(dd if=/dev/zero of=/dev/null bs=150M count=1)
   check 'the memory limit holds' 'Memory limit exceeded: limit 32 MB' run --limit mem -- "${hog[@]}"

@@ -26,9 +26,11 @@ cp "$(dirname "$0")/checks.sh" "$work/share/"
 echo "$4" >"$work/share/stage"
 : >"$work/share/output"
 # The kernel is a program that needs the libraries of Debian 13. Its processes end with their namespace.
-timeout --foreground --signal=KILL 1800 setpriv --pdeathsig KILL unshare --mount --net --pid --kill-child --mount-proc="$root/proc" sh -c '
+# Node uses io_uring where it can, and User-mode Linux 6.12 panics when it unmaps a ring.
+timeout --foreground --kill-after=1 1800 setpriv --pdeathsig KILL unshare --mount --net --pid --kill-child --mount-proc="$root/proc" sh -c '
   mount --bind "$2" "$1/mnt" && mount -t tmpfs shm "$1/dev/shm" &&
-    setsid --wait chroot "$1" linux.uml mem=3G ubd0=/mnt/disk root=/dev/ubda rw hostfs=/mnt/share con=null con0=null,fd:1 $3
+    setsid --wait chroot "$1" linux.uml mem=3G ubd0=/mnt/disk root=/dev/ubda rw hostfs=/mnt/share con=null con0=null,fd:1 \
+      sysctl.kernel.io_uring_disabled=2 $3
   true' sh "$root" "$work" "${5:-}" </dev/null &>"$work/console" || true
 cat "$work/share/output"
 grep -qx "$4: 0 failed" "$work/share/output" || { tail -n 30 "$work/console"; exit 1; }

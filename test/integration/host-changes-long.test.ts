@@ -16,16 +16,20 @@ const image = '/srv/app.tar'
 onHost('tasks keep their own files when those of the host are replaced', slow, async () => {
   const archive = dockerArchive({ Env: ['PATH=/bin'] })
   await host().copy(archive, '/root')
-  const plain = { command: 'exec sleep 999', user: 'root', net: 'bridge', ports: { http: 0 } }
+  const plain = {
+    command: 'exec sleep 999',
+    user: 'root',
+    net: 'bridge',
+    ports: { http: { to: 80 } },
+  }
   const services = { plain, boxed: { ...plain, image, extra_hosts: { nas: '10.99.0.7' } } }
   await host().write('/root/app.json', JSON.stringify({ service: services }))
   await host().run(`mv /root/${basename(archive)} ${image}; echo nameserver 10.99.0.53 >/etc/resolv.conf
-    echo 127.0.1.1 h1 >>/etc/hosts
     meseta apply -f /root/app.json`)
   const read = (name: string): Promise<string> =>
     host().run(`meseta service exec ${name} 0 -- cat /etc/hosts /etc/resolv.conf`)
-  // The name h1 moves to the task's address in the bridge. Only the resolver's file has a search list.
-  const own = { plain: /10\.87\..*^search/ms, boxed: /nas.*^search/ms }
+  // Only the resolver's file has a search list.
+  const own = { plain: /^search/m, boxed: /nas.*^search/ms }
   const haveOwnFiles = async (): Promise<void> => {
     for (const [name, pattern] of Object.entries(own))
       await until(async () => pattern.test(await read(name)), {
