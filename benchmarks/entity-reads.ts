@@ -100,8 +100,9 @@ async function watchers(processes: Processes): Promise<void> {
     while (updates < WATCHERS) await pause(20)
     for (const [inFlight, rateAlone] of alone) {
       updates = 0
+      const startMs = performance.now()
       const per_second = await rateOf(put, 1, inFlight)
-      const updates_per_second = (1000 * updates) / WINDOW_MS
+      const updates_per_second = (1000 * updates) / (performance.now() - startMs)
       const ratio = per_second / rateAlone
       report(`${WATCHERS} watchers, ${name}, ${inFlight} in flight`, {
         per_second,
