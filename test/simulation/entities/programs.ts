@@ -216,6 +216,7 @@ export function typesOf(version: 1 | 2, outside: Outside, messageAttemptsMax: nu
   })
   const job = entity({
     label: 'job',
+    index: true,
     messages: [Start],
     version,
     answer: () => '',

@@ -197,6 +197,12 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
     ...checkJobs(requests.all, stored, world.tokens),
   )
 
+  for (const [state, count] of Object.entries(await entities.job.counts())) {
+    const { length } = [...jobs.values()].filter(({ value }) => value === state)
+    if (count !== length)
+      findings.push(['leftovers', `${count} jobs are listed as ${state}, not ${length}`])
+  }
+
   // A day later, the keys have expired, and so has what removed entities remember.
   clock.jump(25 * HOUR_MS)
   await world.sleep(8_000)
