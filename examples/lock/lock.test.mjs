@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { entities, entitiesOf } from 'meseta/entities'
 import { world } from 'meseta/testing'
-import { Lock, Take } from './lock.mjs'
+import { Lock } from './lock.mjs'
 
 test('a lock survives a crash, and frees itself after an hour', async () => {
   const w = world()
@@ -10,7 +10,7 @@ test('a lock survives a crash, and frees itself after an hour', async () => {
   const node = await start()
   const client = await w.probe(await w.start('client'))
   const door = (await client.turn((cx) => entitiesOf(cx, Lock))).get('door')
-  const take = async (holder) => (await w.run(door.ask(Take, { holder }))).holder
+  const take = async (holder) => (await w.run(door.send({ type: 'TAKE', holder }))).holder
 
   assert.equal(await take('ann'), 'ann')
   await w.crash(node)

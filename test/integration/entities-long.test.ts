@@ -3,6 +3,7 @@ import { execFile, spawn } from 'node:child_process'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { connectEntities } from '../../actors/entities/index.ts'
 import { copiedExamples, saveFilesOf } from '../support/examples.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
@@ -41,12 +42,12 @@ async function start(name: string): Promise<void> {
     `import { entities, entity } from 'meseta/entities'
     import { message } from 'meseta/protocol'
     import { nodeModule, Type } from 'meseta/runtime'
-    import { Order, Till } from '${join(project, 'shop.mjs')}'
+    import { Order } from '${join(project, 'shop.mjs')}'
     const init = () => ({ at: new Date(0), map: new Map([['a', new Set([1n])]]), pairs: new Map([[1, 2]]), bytes: Uint8Array.of(1) })
     const Note = entity({ label: 'note', messages: [message('WRITE', 'Keeps it.', Type.String())], init,
       handlers: { WRITE: (state, text) => { state.text = text } } })
     export default nodeModule({ name: 'shop', summary: 'Sells.', options: Type.Object({}),
-      children: () => [entities([Order, Till, Note], { path: ${JSON.stringify(join(project, name))} })] })`,
+      children: () => [entities([Order, Note], { path: ${JSON.stringify(join(project, name))} })] })`,
   )
   const node = new Running(['start', '--name', name, path], env())
   nodes.push(node)
@@ -62,18 +63,19 @@ test('it asks an entity, once for each key, and shows it with its timer', slow, 
   await refused('entity get order o-1', 1, /no node .* hosts entities/)
   saveFilesOf('develop/entities.md', project)
   await start('shop')
-  const place = 'entity ask order o-1 PLACE {"cents":5} --key first'
-  assert.equal([await done(place), await done(place)], ['"unpaid"\n', '"unpaid"\n'])
+  const place = 'entity create order o-1 {"cents":5} --key first'
+  for (const answer of [await done(place), await done(place)])
+    assert.equal(JSON.parse(answer), { status: 'unpaid', cents: 5 })
   assert.match(
     await done('entity get order o-1'),
     /node +shop\n[\s\S]*"unpaid"[\s\S]*900000.* at 2/,
   )
-  await refused('entity ask order o-1 PLACE {"cents":5}', 1, /NOT_ACCEPTED/)
-  await refused('entity ask order o-1 PLACE {"cents":"x"}', 2, /cents/)
-  await refused('entity ask order o-1 PLACE {', 2, /not JSON/)
-  await refused('entity ask order o-1 SHIP', 1, /only PLACE, PAY/)
+  await refused('entity create order o-1 {"cents":5}', 1, /ENTITY_EXISTS/)
+  await refused('entity create order o-1 {"cents":"x"}', 2, /cents/)
+  await refused('entity create order o-1 {', 2, /not JSON/)
+  await refused('entity ask order o-1 SHIP', 1, /only @create, PAY/)
   await refused('entity get order o-2', 3, /order\/o-2 does not exist/)
-  await refused('entity get odrer o-1', 3, /note, order, till/)
+  await refused('entity get odrer o-1', 3, /note, order/)
 })
 
 test('it shows any stored value as JSON, and as harmless text', slow, async () => {
@@ -89,7 +91,7 @@ test('it shows any stored value as JSON, and as harmless text', slow, async () =
 })
 
 test('it lists the entities that exist, and not a removed one', slow, async () => {
-  for (const id of ['o-0', 'o-2', 'p-1']) await done(`entity ask order ${id} PLACE {"cents":1}`)
+  for (const id of ['o-0', 'o-2', 'p-1']) await done(`entity create order ${id} {"cents":1}`)
   await done('entity rm order o-0')
   await refused('entity rm order o-0', 3, /does not exist/)
   assert.is(await done('entity ls order -o name'), 'o-1\no-2\np-1\n')
@@ -99,8 +101,17 @@ test('it lists the entities that exist, and not a removed one', slow, async () =
   const types = JSON.parse(await done('entity ls -o json'))
   assert.equal(
     types.map(({ type, count }) => `${type} ${count}`),
-    ['note 1', 'order 3', 'till 0'],
+    ['note 1', 'order 3'],
   )
+})
+
+test('it lists them by state in pages, and counts them', slow, async () => {
+  const { stdout, stderr } = await attempt('entity ls order --state unpaid --limit 2 -o name')
+  assert.is(stdout, 'o-1\no-2\n')
+  const [after] = /--after \S+/.exec(stderr)
+  assert.match(await done(`entity ls order --state unpaid ${after}`), /^ID +SINCE\np-1 +2\S+\n$/)
+  assert.match(await done('entity count order'), /unpaid +3\npaid +0/)
+  await refused('entity ls order --state payed', 2, /only: unpaid, paid, expired/)
 })
 
 test('a saved state continues in another service, with its keys and timers', slow, async () => {
@@ -120,7 +131,7 @@ test('a saved state continues in another service, with its keys and timers', slo
     return { state, timers }
   }
   assert.equal(await get('copy'), await get('shop'))
-  await done('entity ask order o-1 PLACE {"cents":5} --key first --service copy')
+  await done('entity create order o-1 {"cents":5} --key first --service copy')
   assert.is((await done('store get c --service copy')).length, 1_500_000)
   const piped = await new Running(['store', 'save', '-', '--service', 'copy'], env()).ended
   assert.ok(piped.stdout.startsWith('meseta-state 1 ') && piped.stdout.length > 4_500_000)
@@ -150,9 +161,13 @@ test('an interrupted restore stops entities and saves, until it is run again', s
   await refused(`store save ${file} --service copy`, 1, /restore has not ended/)
   assert.ok(before.equals(readFileSync(file)))
   assert.equal(readdirSync(join(file, '..')), ['shop.state'])
-  await refused('entity ask order o-1 PAY --service copy --timeout-ms 1000', 1, /in time|no node/)
+  await refused(
+    'entity ask order o-1 PAY {"card":"a"} --service copy --timeout-ms 1000',
+    1,
+    /in time|no node/,
+  )
   await done(`store restore ${file} --service copy`)
-  assert.is(await done('entity ask order o-2 PAY --service copy'), '"paid"\n')
+  assert.match(await done('entity ask order o-2 PAY {"card":"a"} --service copy'), '"paid"')
 })
 
 test("the manual's program asks an entity", slow, async () => {
@@ -165,6 +180,23 @@ test("the manual's program asks an entity", slow, async () => {
   const run = promisify(execFile)
   const { stdout } = await run(process.execPath, ['pay.mjs'], { cwd: project, env: variables })
   assert.is(stdout, 'paid\n')
+})
+
+test('a watcher in another process follows an entity through a kill', slow, async () => {
+  const orders = await connectEntities({ label: 'order' }, { servers: [broker().url] })
+  try {
+    const updates = orders.get('p-1').watch()
+    assert.is((await updates.next()).value.state.status, 'unpaid')
+    const next = updates.next()
+    nodes[0]?.child.kill('SIGKILL')
+    await nodes[0]?.ended
+    await start('shop')
+    await orders.get('p-1').send({ type: 'PAY', card: 'a' })
+    const { state, emitted } = (await next).value
+    assert.equal([state, emitted], [{ status: 'paid', cents: 1 }, [{ type: 'receipt' }]])
+  } finally {
+    await orders.close()
+  }
 })
 
 test('an older state lists its variables, and is too old to be saved', slow, async () => {
