@@ -9,8 +9,7 @@ import { nkeys } from '../../src/adapters/nats/nats-keys.ts'
 import { findNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { freePort } from '../../src/host/up/occupied.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
-import { newSeed } from '../../src/security/broker/accounts.ts'
-import { seedOf } from '../../src/security/broker/keys.ts'
+import { seedOf, systemNatsKeys } from '../../src/security/broker/keys.ts'
 import { roleNames } from '../../src/security/broker/roles.ts'
 import { type Ended, meseta } from './meseta.ts'
 import { assert } from './suite.ts'
@@ -49,9 +48,12 @@ export class Secured {
       ...{ cluster: 'meseta', masters: ['master'], brokers: [broker] },
       created: new Date().toISOString(),
       operator: seedOf(nkeys().createOperator()),
-      accounts: { nodes: newSeed(), users: newSeed() },
-      roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])),
-      runs: newSeed(),
+      accounts: {
+        nodes: systemNatsKeys.newSeed('Account'),
+        users: systemNatsKeys.newSeed('Account'),
+      },
+      roles: Object.fromEntries(roleNames.map((role) => [role, systemNatsKeys.newSeed('Account')])),
+      runs: systemNatsKeys.newSeed('Account'),
       issued: [],
     }
     writeFileSync(join(this.directory, 'authority.json'), JSON.stringify(state))

@@ -57,7 +57,7 @@ export async function storeChange<T>(
       await pause(Math.random() * retryMs)
     }
   })
-  await auditOnServer(host, changesBetween(stored.former, stored.shared))
+  await auditOnServer(host, changesBetween(stored.former, stored.shared, Date.now()))
   return stored
 }
 

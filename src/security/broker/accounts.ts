@@ -1,10 +1,9 @@
 /** The keys of a cluster, and the accounts and users that they sign. */
-
 import type { TaskLogin } from '../../../protocol/task-logins.ts'
-import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import { privateInboxTag } from '../../adapters/nats/user-token.ts'
 import type { Tokens } from './brokers.ts'
-import { keyOf, seedOf } from './keys.ts'
+import type { NatsKeys } from './keys.ts'
+import { systemNatsKeys } from './keys.ts'
 import {
   exportedSubjects,
   permissionsOf,
@@ -80,9 +79,6 @@ const earlierRevisionsMax = 10
 /** Brokers learn accounts only by a reload, so they get this many in advance. */
 const spareAccounts = 100
 
-export const newSeed = () => seedOf(nkeys().createAccount())
-const newAccount = () => keyOf(newSeed()).getPublicKey()
-
 export function isIsolated({ isolated = [] }: Keys, role: Role): boolean {
   return isolated.includes(role)
 }
@@ -92,9 +88,9 @@ export function rolesOf(keys: Keys): Role[] {
 }
 
 /** Gives a role a new signing key. Brokers must load it. */
-export function withNewKey<K extends Keys>(keys: K, role: Role): K {
+export function withNewKey<K extends Keys>(keys: K, role: Role, { newSeed }: NatsKeys): K {
   const isolated = [...new Set([...(keys.isolated ?? []), role])]
-  return { ...keys, roles: { ...keys.roles, [role]: newSeed() }, isolated }
+  return { ...keys, roles: { ...keys.roles, [role]: newSeed('Account') }, isolated }
 }
 
 /** Where the logins of a role are. */
@@ -104,7 +100,8 @@ export function accountOfRole(keys: Keys, role: Role): 'nodes' | 'users' | 'own'
 }
 
 /** Records a change that brokers must load. That is also the occasion to add spare accounts. */
-export function revised<K extends Keys>(keys: K, change: string): K {
+export function revised<K extends Keys>(keys: K, change: string, { newSeed, keyOf }: NatsKeys): K {
+  const newAccount = () => keyOf(newSeed('Account')).getPublicKey()
   const { spare = [], revision } = keys
   const wanted = roleNames.some((role) => accountOfRole(keys, role) === 'own') ? spareAccounts : 0
   const earlier = revision
@@ -115,7 +112,7 @@ export function revised<K extends Keys>(keys: K, change: string): K {
     spare: [...spare, ...Array.from({ length: wanted - spare.length }, newAccount)],
     revision: {
       account: revision?.account ?? newAccount(),
-      key: newSeed(),
+      key: newSeed('Account'),
       change,
       lastRevoked:
         keys.issued
@@ -132,10 +129,11 @@ export function loginOf(
   keys: Keys,
   { name, role, account, expires, tags = [] }: Omit<Issued, 'key'>,
   now: Date,
+  { newSeed, keyOf }: NatsKeys,
 ): { readonly key: string; readonly sections: readonly string[] } {
   const accountName = accountOfRole(keys, role)
   const isolation = accountName === 'own' ? 'own-account' : privateInboxTag
-  const key = keyOf(seedOf(nkeys().createUser()))
+  const key = keyOf(newSeed('User'))
   const user = {
     name,
     key,
@@ -152,8 +150,12 @@ export function loginOf(
 }
 
 /** Credentials that a broker accepts only if it has loaded this revision. They reach nothing. */
-export function revisionLogin({ account, key: signer }: Revision, now: Date): string {
-  const key = keyOf(seedOf(nkeys().createUser()))
+export function revisionLogin(
+  { account, key: signer }: Revision,
+  now: Date,
+  { newSeed, keyOf }: NatsKeys,
+): string {
+  const key = keyOf(newSeed('User'))
   const user = { name: 'revision', key, account, expiresMs: undefined }
   return userSections(keyOf(signer), user, now.getTime()).join('')
 }
@@ -162,8 +164,11 @@ export function revisionLogin({ account, key: signer }: Revision, now: Date): st
 export function tokensOf(keys: Keys, tasks: readonly TaskLogin[] = []): Tokens {
   // A fixed date, so that a reload leaves alone the accounts that have not changed.
   const createdMs = Date.parse(keys.created)
-  const operator = keyOf(keys.operator)
-  const accounts = [...accountsOf(keys), ...accountsOfTasks(keys.cluster, issuerOf(keys), tasks)]
+  const operator = systemNatsKeys.keyOf(keys.operator)
+  const accounts = [
+    ...accountsOf(keys, systemNatsKeys),
+    ...accountsOfTasks(keys.cluster, issuerOf(keys), tasks),
+  ]
   const tokens = accounts.map((account) => [
     account.key,
     accountToken(operator, account, createdMs),
@@ -175,11 +180,13 @@ export function tokensOf(keys: Keys, tasks: readonly TaskLogin[] = []): Tokens {
 }
 
 /** The public key of the account of the nodes. */
-export function issuerOf(keys: Keys): string {
+export function issuerOf(keys: Keys, { keyOf }: NatsKeys = systemNatsKeys): string {
   return keyOf(keys.accounts.nodes).getPublicKey()
 }
 
-function accountsOf(keys: Keys): Account[] {
+/** The accounts with their signing keys and revocations, which decide whom a broker admits. */
+export function accountsOf(keys: Keys, natsKeys: NatsKeys): Account[] {
+  const { keyOf } = natsKeys
   const { cluster, masters, replicas = [], issued, runs, revision, spare = [] } = keys
   const scopeOf = (role: Role, key: string) => {
     const inbox = isIsolated(keys, role) ? 'private' : 'shared'
@@ -213,7 +220,7 @@ function accountsOf(keys: Keys): Account[] {
     key: keyOf(seed).getPublicKey(),
     permissions: runPermissions(cluster),
   })
-  const nodes = issuerOf(keys)
+  const nodes = issuerOf(keys, natsKeys)
   const exported = exportedSubjects(cluster)
   const ofOwn = signersIn('own')
   const own = new Set([...issued.flatMap(({ account }) => account ?? []), ...spare])

@@ -10,11 +10,8 @@
  * | `credentials/NAME.creds` | secret: the login of one user |
  * | `credentials/NAME.toml` | configuration of the command for this user |
  */
-
-import { chmodSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
-import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import { hostPortText } from '../../input/address.ts'
 import {
   accountOfRole,
@@ -22,25 +19,22 @@ import {
   isIsolated,
   type Keys,
   loginOf,
-  newSeed,
   revised,
   revisionLogin,
   rolesOf,
-  tokensOf,
   withNewKey,
 } from './accounts.ts'
 import { accountsConf, type Broker, hasRoutes, natsConf } from './brokers.ts'
 import {
   isCertified,
   isForeign,
-  makeAuthority,
-  makeCertificate,
   renewAuthority,
   renewalReason,
   withAuthority,
 } from './certificates.ts'
 import { configurationOf, type Member, readConfiguration } from './configuration.ts'
-import { seedOf } from './keys.ts'
+import type { KeyPorts } from './ports.ts'
+import { systemKeyPorts } from './ports.ts'
 import { type Role, roleNames } from './roles.ts'
 import { changeState, type Files, readIn, readState } from './store.ts'
 import { agentLoginOf } from './unlisted.ts'
@@ -72,18 +66,27 @@ interface Holder extends NewUser {
 }
 
 export class Authority {
+  readonly ports: KeyPorts
   readonly #directory: string
+  readonly #isDraft: boolean
   #keys: State
 
-  private constructor(directory: string, keys: State) {
+  private constructor(directory: string, keys: State, ports: KeyPorts, isDraft = false) {
+    this.#isDraft = isDraft
+    this.ports = ports
     this.#directory = directory
     this.#keys = keys
   }
 
   /** Undefined if the directory has none. */
-  static open(directory: string): Authority | undefined {
-    const keys = readState<State>(directory)
-    return keys && new Authority(directory, keys)
+  static open(directory: string, ports: KeyPorts = systemKeyPorts): Authority | undefined {
+    const keys = readState<State>(directory, ports.files)
+    return keys && new Authority(directory, keys, ports)
+  }
+
+  /** Opens a temporary copy of a shared authority. It skips the files that each server makes for itself. */
+  static openDraft(directory: string, ports: KeyPorts): Authority {
+    return new Authority(directory, readState<State>(directory, ports.files)!, ports, true)
   }
 
   /** Creates the keys, the certificates, the files of the brokers, and the first credentials. */
@@ -92,20 +95,24 @@ export class Authority {
     given: NewAuthority,
     users: readonly NewUser[],
     now: Date,
+    ports: KeyPorts = systemKeyPorts,
   ): Authority {
-    mkdirSync(directory, { recursive: true, mode: 0o700 })
-    chmodSync(directory, 0o700)
+    const { files, natsKeys, certificates } = ports
+    const newSeed = () => natsKeys.newSeed('Account')
+    files.makeDirectory(directory, 0o700)
+    files.setMode(directory, 0o700)
     const keys: State = {
       ...given,
       created: now.toISOString(),
-      operator: seedOf(nkeys().createOperator()),
+      operator: natsKeys.newSeed('Operator'),
       accounts: { nodes: newSeed(), users: newSeed() },
       roles: Object.fromEntries(roleNames.map((role) => [role, newSeed()])),
       isolated: roleNames,
       issued: [],
     }
-    const authority = new Authority(directory, revised(keys, 'the creation of the authority'))
-    makeAuthority(authority.#certificates, `authority of ${given.cluster}`)
+    const authority = new Authority(directory, keys, ports)
+    authority.#revise(keys, 'the creation of the authority')
+    certificates.makeAuthority(authority.#certificates, `authority of ${given.cluster}`)
     for (const broker of given.brokers) authority.#certify(broker)
     authority.#change(() => users, now)
     return authority
@@ -145,7 +152,9 @@ export class Authority {
 
   /** The login with a public key: from the list, or else from its token if that is an agent's. */
   identify(key: string, token = ''): Issued | undefined {
-    const login = this.issued.find((each) => each.key === key) ?? agentLoginOf(this.#keys, token)
+    const login =
+      this.issued.find((each) => each.key === key) ??
+      agentLoginOf(this.#keys, token, this.ports.natsKeys)
     return login?.key === key ? login : undefined
   }
 
@@ -160,7 +169,12 @@ export class Authority {
    */
   revision(now: Date): { readonly change: string; readonly credentials: string } | undefined {
     const { revision } = this.#keys
-    return revision && { change: revision.change, credentials: revisionLogin(revision, now) }
+    return (
+      revision && {
+        change: revision.change,
+        credentials: revisionLogin(revision, now, this.ports.natsKeys),
+      }
+    )
   }
 
   /** The same credentials for the changes before it, newest first. */
@@ -170,7 +184,7 @@ export class Authority {
     const { revision } = this.#keys
     if (revision?.earlier === undefined) return []
     return revision.earlier.map(({ key, lastRevoked }) => ({
-      credentials: revisionLogin({ ...revision, key }, now),
+      credentials: revisionLogin({ ...revision, key }, now, this.ports.natsKeys),
       lastRevoked,
     }))
   }
@@ -211,10 +225,13 @@ export class Authority {
     this.#change(() => {
       before = this.#keys.revision
       if (this.#keys.roles[user.role] === undefined)
-        this.#keys = revised(withNewKey(this.#keys, user.role), `the new role ${user.role}`)
+        this.#revise(
+          withNewKey(this.#keys, user.role, this.ports.natsKeys),
+          `the new role ${user.role}`,
+        )
       // The files of version 0.2 let masters talk only to those in the list.
       if (before === undefined && user.role === 'master' && !this.masters.includes(user.name))
-        this.#keys = revised(this.#keys, `the new master ${user.name}`)
+        this.#revise(this.#keys, `the new master ${user.name}`)
       return [user]
     }, now)
     return this.#keys.revision !== before
@@ -227,7 +244,7 @@ export class Authority {
       const issued = this.issued.map((each) =>
         each.name === name && each.revoked === undefined ? { ...each, revoked } : each,
       )
-      this.#keys = revised({ ...this.#keys, issued }, `the revocation of ${name}`)
+      this.#revise({ ...this.#keys, issued }, `the revocation of ${name}`)
       return []
     }, now)
   }
@@ -260,11 +277,11 @@ export class Authority {
       for (const broker of this.brokers) {
         if (!isForeign(this.#certificatesOf(broker), this.#certificates)) this.#certify(broker)
       }
-      this.#keys = revised(this.#keys, 'the renewal of the certificates')
-      const authority = readFileSync(this.certificatePath, 'utf8')
+      this.#revise(this.#keys, 'the renewal of the certificates')
+      const authority = this.ports.files.read(this.certificatePath)
       for (const { name } of this.holders) {
         const path = `credentials/${name}.creds`
-        const present = readIn(this.#directory, path)
+        const present = this.#read(path)
         if (present !== '') files[path] = withAuthority(present, authority)
       }
       return []
@@ -276,13 +293,13 @@ export class Authority {
    * @returns the brokers that need a restart, because a reload cannot apply their new file
    */
   reshape({ masters, brokers }: Pick<NewAuthority, 'masters' | 'brokers'>, now: Date): Broker[] {
-    const confOf = ({ name }: Broker) => readIn(this.#directory, `brokers/${name}/nats.conf`)
+    const confOf = ({ name }: Broker) => this.#read(`brokers/${name}/nats.conf`)
     const single = brokers.filter((each) => confOf(each) !== '' && !hasRoutes(confOf(each)))
     for (const broker of brokers) {
       if (!isCertified(this.#certificatesOf(broker), broker.host, now)) this.#certify(broker)
     }
     this.#change((files) => {
-      this.#keys = revised({ ...this.#keys, masters, brokers }, 'the last "security init"')
+      this.#revise({ ...this.#keys, masters, brokers }, 'the last "security init"')
       for (const { name, role } of this.holders)
         Object.assign(files, this.#configuration(role, name))
       return []
@@ -296,7 +313,7 @@ export class Authority {
    */
   amend(change: string, edit: (keys: State) => State, now: Date): void {
     this.#change(() => {
-      this.#keys = revised(edit(this.#keys), change)
+      this.#revise(edit(this.#keys), change)
       return []
     }, now)
   }
@@ -307,12 +324,12 @@ export class Authority {
     this.#change(() => {
       const holders = this.holders.filter((each) => each.role === role)
       const rotated = {
-        ...withNewKey(this.#keys, role),
+        ...withNewKey(this.#keys, role, this.ports.natsKeys),
         // Part of the agents' credentials, so it leaks with them.
-        ...(role === 'agent' && { runs: newSeed() }),
+        ...(role === 'agent' && { runs: this.ports.natsKeys.newSeed('Account') }),
         issued: this.issued.filter((each) => each.role !== role || each.revoked !== undefined),
       }
-      this.#keys = revised(rotated, `the rotation of the role ${role}`)
+      this.#revise(rotated, `the rotation of the role ${role}`)
       names.push(...holders.map(({ name }) => name))
       return holders.map(({ name, account, expires, tags }) => ({
         role,
@@ -332,16 +349,30 @@ export class Authority {
    */
   #change(edit: (files: Record<string, string>) => readonly Holder[], now: Date): void {
     const created = this.#keys
-    this.#keys = changeState<State>(this.#directory, (state = created) => {
-      this.#keys = { runs: newSeed(), ...state }
-      const files = {}
-      for (const holder of edit(files)) Object.assign(files, this.#credentialsOf(holder, now))
-      return { state: this.#keys, files: { ...this.#brokerFiles(state.brokers), ...files } }
-    })
+    this.#keys = changeState<State>(
+      this.#directory,
+      (state = created) => {
+        this.#keys = { runs: this.ports.natsKeys.newSeed('Account'), ...state }
+        const files = {}
+        for (const holder of edit(files)) Object.assign(files, this.#credentialsOf(holder, now))
+        return { state: this.#keys, files: { ...this.#brokerFiles(state.brokers), ...files } }
+      },
+      this.ports.files,
+    )
+  }
+
+  /** Records a change that brokers must load. */
+  #revise(keys: State, change: string): void {
+    this.#keys = revised(keys, change, this.ports.natsKeys)
+  }
+
+  #read(path: string): string {
+    return readIn(this.#directory, path, this.ports.files)
   }
 
   #configuration(role: Role, name: string): Files {
-    const present = readConfiguration(this.configurationPath(name))
+    if (this.#isDraft) return {}
+    const present = readConfiguration(this.configurationPath(name), this.ports.files)
     const text = configurationOf(this.memberOf(role, name), this.credentialsPath(name), present)
     return { [`credentials/${name}.toml`]: text }
   }
@@ -349,7 +380,7 @@ export class Authority {
   /** The account of a name: the one that it has, or the oldest spare one. */
   #accountOf({ role, name, account = this.find(name)?.account }: Holder): string | undefined {
     if (account !== undefined || accountOfRole(this.#keys, role) !== 'own') return account
-    if (!this.#keys.spare?.length) this.#keys = revised(this.#keys, `the account of ${name}`)
+    if (!this.#keys.spare?.length) this.#revise(this.#keys, `the account of ${name}`)
     const [oldest, ...spare] = this.#keys.spare ?? []
     this.#keys = { ...this.#keys, spare }
     return oldest
@@ -364,9 +395,14 @@ export class Authority {
       issued: now.toISOString(),
       ...(expires && { expires: expires.toISOString() }),
     }
-    const { key, sections } = loginOf(this.#keys, { name, role, ...terms }, now)
+    const { key, sections } = loginOf(
+      this.#keys,
+      { name, role, ...terms },
+      now,
+      this.ports.natsKeys,
+    )
     this.#keys = { ...this.#keys, issued: [...this.issued, { name, role, key, ...terms }] }
-    const authority = readFileSync(this.#certificates.certificate, 'utf8')
+    const authority = this.ports.files.read(this.#certificates.certificate)
     return {
       [`credentials/${name}.creds`]: [...sections, authority].join('\n'),
       ...this.#configuration(role, name),
@@ -390,15 +426,16 @@ export class Authority {
   }
 
   #certify(broker: Broker): void {
-    mkdirSync(this.brokerDirectory(broker), { recursive: true })
+    this.ports.files.makeDirectory(this.brokerDirectory(broker))
     const hosts = [broker.host, 'localhost', '127.0.0.1']
-    makeCertificate(this.#certificates, this.#certificatesOf(broker), hosts)
+    this.ports.certificates.makeCertificate(this.#certificates, this.#certificatesOf(broker), hosts)
   }
 
   #brokerFiles(former: readonly Broker[]): Files {
     const { brokers } = this
-    const tokens = tokensOf(this.#keys)
-    const authority = readFileSync(this.certificatePath, 'utf8')
+    if (this.#isDraft || brokers.length === 0) return {}
+    const tokens = this.ports.tokensOf(this.#keys)
+    const authority = this.ports.files.read(this.certificatePath)
     const files = brokers.flatMap((broker) => {
       const topology = { brokers, former, directory: this.brokerDirectory(broker) }
       const edits = {
@@ -408,7 +445,7 @@ export class Authority {
       }
       return Object.entries(edits).map(([file, edit]) => {
         const path = `brokers/${broker.name}/${file}`
-        return [path, edit(readIn(this.#directory, path))] as const
+        return [path, edit(this.#read(path))] as const
       })
     })
     return Object.fromEntries(files)

@@ -4,7 +4,13 @@
  * keeps the name and the key, so old and new certificates of brokers and authority work together.
  */
 import { execFileSync } from 'node:child_process'
-import { X509Certificate } from 'node:crypto'
+import {
+  createHash,
+  type KeyObject,
+  sign as signData,
+  verify as verifyData,
+  X509Certificate,
+} from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -38,6 +44,50 @@ const ofBroker = [
 export interface CertificateFiles {
   readonly certificate: string
   readonly key: string
+}
+
+/** The port through which servers make and check certificates. All texts are PEM. */
+export interface Certificates {
+  readonly makeAuthority: typeof makeAuthority
+  readonly makeCertificate: typeof makeCertificate
+  /** Whether there is a certificate for this host that is valid now, and needs no renewal. */
+  isCurrent(files: CertificateFiles, host: string, now: Date): boolean
+  /** The first certificate in a text. @throws if it has none */
+  firstIn(text: string): string
+  /** The digest of its public key. A renewed certificate keeps it. */
+  pinOf(certificate: string): string
+  /** Returns the signature in Base64. */
+  sign(key: string, text: string): string
+  verify(certificate: string, text: string, signature: string): boolean
+}
+
+export const systemCertificates: Certificates = {
+  makeAuthority,
+  makeCertificate,
+  isCurrent: (files, host, now) =>
+    isCertified(files, host, now) && new Date(read(files)!.validFrom) <= now,
+  firstIn: (text) => new X509Certificate(text).toString(),
+  pinOf(certificate) {
+    const key = publicKeyOf(certificate).export({ type: 'spki', format: 'der' })
+    return createHash('sha256').update(key).digest('base64url')
+  },
+  sign: (key, text) => signData('sha256', Buffer.from(text), key).toString('base64'),
+  verify: (certificate, text, signature) =>
+    verifyData(
+      'sha256',
+      Buffer.from(text),
+      publicKeyOf(certificate),
+      Buffer.from(signature, 'base64'),
+    ),
+}
+
+/** A server checks signatures every few seconds, and parsing the certificate costs more than a check. */
+let lastParsed: { readonly certificate: string; readonly key: KeyObject } | undefined
+
+function publicKeyOf(certificate: string): KeyObject {
+  if (lastParsed?.certificate !== certificate)
+    lastParsed = { certificate, key: new X509Certificate(certificate).publicKey }
+  return lastParsed.key
 }
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {

@@ -1,8 +1,9 @@
 /** The configuration file of the command for one user of a secured cluster. */
-import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { parse, stringify } from 'smol-toml'
 import { MesetaError } from '../../../protocol/errors.ts'
+import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
+import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { decodeText } from '../../input/file-text.ts'
 
 export interface Member {
@@ -22,9 +23,9 @@ type Setting = readonly [section: string | undefined, key: string, value: string
  * The text of a configuration file; empty if there is none.
  * @throws MesetaError CONFLICT if it is not TOML, because its settings could not be kept
  */
-export function readConfiguration(path: string): string {
+export function readConfiguration(path: string, files: SyncFiles = systemFiles): string {
   try {
-    const text = decodeText(readFileSync(path))
+    const text = decodeText(files.readBytes(path))
     if (!text.ok) throw new Error(text.error)
     contentOf(text.value)
     return text.value

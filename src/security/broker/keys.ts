@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import type { KeyPair } from '../../adapters/nats/nats-client.ts'
+import { nkeys } from '../../adapters/nats/nats-keys.ts'
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
 /** What precedes the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410). */
@@ -63,4 +64,18 @@ function crc16(bytes: readonly number[]): number {
     for (let bit = 0; bit < 8; bit++) sum = (sum & 0x8000 ? (sum << 1) ^ 0x1021 : sum << 1) & 0xffff
   }
   return sum
+}
+
+/** The port through which an authority makes and uses NATS keys. */
+export interface NatsKeys {
+  newSeed(kind: 'Operator' | 'Account' | 'User'): string
+  keyOf(seed: string): KeyPair
+  verify(publicKey: string, input: Uint8Array, signature: Uint8Array): boolean
+}
+
+export const systemNatsKeys: NatsKeys = {
+  newSeed: (kind) => seedOf(nkeys()[`create${kind}`]()),
+  keyOf,
+  verify: (publicKey, input, signature) =>
+    signature.length === 64 && nkeys().fromPublic(publicKey).verify(input, signature),
 }

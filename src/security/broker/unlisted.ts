@@ -1,18 +1,21 @@
 /** Brokers accept the login of an agent that is newer than a restored backup, but no list has it. */
-import { nkeys } from '../../adapters/nats/nats-keys.ts'
 import { tokenIn } from '../../adapters/nats/user-token.ts'
 import type { Issued, Keys } from './accounts.ts'
-import { keyOf } from './keys.ts'
+import type { NatsKeys } from './keys.ts'
 import { claimsOf } from './tokens.ts'
 
 /** The login that a token describes. Undefined unless the present key of the agents has signed it. */
-export function agentLoginOf({ roles, issued }: Keys, text: string): Issued | undefined {
+export function agentLoginOf(
+  { roles, issued }: Keys,
+  text: string,
+  { keyOf, verify }: NatsKeys,
+): Issued | undefined {
   const token = tokenIn(text)
   const [head, body, tail = ''] = token.split('.')
   const signature = Buffer.from(tail, 'base64url')
-  if (roles.agent === undefined || signature.length !== 64) return undefined
-  const signer = nkeys().fromPublic(keyOf(roles.agent).getPublicKey())
-  if (!signer.verify(Buffer.from(`${head}.${body}`), signature)) return undefined
+  if (roles.agent === undefined) return undefined
+  const signer = keyOf(roles.agent).getPublicKey()
+  if (!verify(signer, Buffer.from(`${head}.${body}`), signature)) return undefined
   const { name, sub, iat, exp } = claimsOf(token) as {
     name: string
     sub: string

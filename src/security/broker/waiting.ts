@@ -4,21 +4,21 @@
  * accept the former one only in the accounts of confirmed logins.
  */
 import { type Issued, type Keys, rolesOf, withNewKey } from './accounts.ts'
-import { keyOf } from './keys.ts'
+import type { NatsKeys } from './keys.ts'
 import type { Role } from './roles.ts'
 
 export const isWaiting = ({ waiting, revoked }: Issued): boolean =>
   waiting !== undefined && revoked === undefined
 
 /** Agents do not wait: the scheduler must find their tasks before it launches any. */
-export function withWaitingLogins<K extends Keys>(keys: K, now: Date): K {
+export function withWaitingLogins<K extends Keys>(keys: K, now: Date, natsKeys: NatsKeys): K {
   const roles: Role[] = rolesOf(keys).filter((role) => role !== 'agent')
   const issued = keys.issued.map((each): Issued => {
     if (each.revoked !== undefined || !roles.includes(each.role)) return each
-    const signer = each.signer ?? keyOf(keys.roles[each.role]!).getPublicKey()
+    const signer = each.signer ?? natsKeys.keyOf(keys.roles[each.role]!).getPublicKey()
     return { ...each, signer, waiting: now.toISOString() }
   })
-  return { ...roles.reduce<K>(withNewKey, keys), issued }
+  return { ...roles.reduce<K>((all, role) => withNewKey(all, role, natsKeys), keys), issued }
 }
 
 export type Verdict = 'confirm' | 'revoke' | undefined

@@ -1,9 +1,8 @@
 /** The file with the digests of tokens for HTTP, beside an authority. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { lock } from '../../adapters/storage/lock-file.ts'
-import { rewrite } from '../../adapters/storage/whole-file.ts'
+import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
+import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { usage } from '../../base/command-error.ts'
 import { decodeText } from '../../input/file-text.ts'
 import { parseJsonText } from '../../input/json-text.ts'
@@ -20,8 +19,8 @@ export const newToken = (): string => randomBytes(32).toString('base64url')
  * None if there is no such file.
  * @throws CommandError USAGE
  */
-export function readTokens(path: string): Credential[] {
-  return existsSync(path) ? tokensIn(readFileSync(path), path) : []
+export function readTokens(path: string, files: SyncFiles = systemFiles): Credential[] {
+  return files.exists(path) ? tokensIn(files.readBytes(path), path) : []
 }
 
 /** @throws CommandError USAGE */
@@ -60,11 +59,15 @@ export function tagToken(path: string, name: string, tag: string): void {
 }
 
 /** Simultaneous commands take turns, or one could write back a token that another has revoked. */
-export function changeTokens(path: string, change: (present: Credential[]) => Credential[]): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  const unlock = lock(`${existsSync(path) ? realpathSync(path) : path}.lock`)
+export function changeTokens(
+  path: string,
+  change: (present: Credential[]) => Credential[],
+  files: SyncFiles = systemFiles,
+): void {
+  files.makeDirectory(dirname(path), 0o700)
+  const unlock = files.lock(`${files.exists(path) ? files.resolve(path) : path}.lock`)
   try {
-    rewrite(path, tokensText(change(readTokens(path))), 0o600)
+    files.rewrite(path, tokensText(change(readTokens(path, files))), 0o600)
   } finally {
     unlock()
   }

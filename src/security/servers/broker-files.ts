@@ -1,15 +1,13 @@
 /** The files of a server's broker. Each server makes its own from the shared authority. */
-
-import { X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { brokerName } from '../../../protocol/broker-names.ts'
 import type { TaskLogin } from '../../../protocol/task-logins.ts'
-import { rewrite } from '../../adapters/storage/whole-file.ts'
 import { hostPortText } from '../../input/address.ts'
-import { type Keys, tokensOf } from '../broker/accounts.ts'
+import type { Keys } from '../broker/accounts.ts'
 import { accountsConf } from '../broker/brokers.ts'
-import { isCertified, makeCertificate } from '../broker/certificates.ts'
+import type { KeyPorts } from '../broker/ports.ts'
+import { systemKeyPorts } from '../broker/ports.ts'
 import { readIn } from '../broker/store.ts'
 import { httpCredentialsFile } from '../http/token-file.ts'
 import {
@@ -41,18 +39,16 @@ export function writeBrokerFiles(
   now: Date,
   tasks: readonly TaskLogin[] = [],
   peers: readonly Address[] = [],
+  { files: disk, certificates, tokensOf }: KeyPorts = systemKeyPorts,
 ): boolean {
   const path = (name: string) => join(directory, name)
-  const read = (name: string) => readIn(directory, name)
+  const read = (name: string) => readIn(directory, name, disk)
   const own = { certificate: path('cert.pem'), key: path('key.pem') }
   const isDue =
-    read('ca.pem') !== certificateOf(shared) ||
-    !isCertified(own, server.address, now) ||
-    // The clock was wrong when it was made.
-    new Date(new X509Certificate(read('cert.pem')).validFrom) > now
+    read('ca.pem') !== certificateOf(shared) || !certificates.isCurrent(own, server.address, now)
   if (isDue) {
     const authority = { certificate: join(keys, 'ca.pem'), key: join(keys, 'ca-key.pem') }
-    makeCertificate(authority, own, [server.address, 'localhost', '127.0.0.1'])
+    certificates.makeCertificate(authority, own, [server.address, 'localhost', '127.0.0.1'])
   }
   const files = {
     'ca.pem': certificateOf(shared),
@@ -61,12 +57,16 @@ export function writeBrokerFiles(
     'nats.conf': read('nats.conf') || ownSettings,
   }
   const changed = Object.entries(files).filter(([name, text]) => read(name) !== text)
-  for (const [name, text] of changed) rewrite(path(name), text)
+  for (const [name, text] of changed) disk.rewrite(path(name), text)
   return isDue || changed.length > 0
 }
 
 /** Whether brokers and gateways admit the same logins and tokens under both versions. */
-export function admitSame(one: SharedAuthority, other: SharedAuthority): boolean {
+export function admitSame(
+  one: SharedAuthority,
+  other: SharedAuthority,
+  { tokensOf }: KeyPorts = systemKeyPorts,
+): boolean {
   const accessOf = (shared: SharedAuthority) => [
     tokensOf(keysOf(shared), []),
     shared.files[httpCredentialsFile],

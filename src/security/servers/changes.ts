@@ -17,7 +17,7 @@ interface Grant {
 interface Kind {
   readonly added: string
   readonly removed?: string
-  valid(shared: SharedAuthority): Grant[]
+  valid(shared: SharedAuthority, nowMs: number): Grant[]
 }
 
 const until = (expires: string | undefined) => expires && `until ${expires}`
@@ -60,9 +60,9 @@ const kinds: readonly Kind[] = [
     added: 'CREATE_JOIN_TOKEN',
     removed: 'REVOKE_JOIN_TOKEN',
     // Expired ones are removed along with other changes, which is not a revocation.
-    valid: ({ join_tokens }) =>
+    valid: ({ join_tokens }, nowMs) =>
       join_tokens
-        .filter(({ revoked, expires }) => !revoked && !(Date.parse(expires ?? '') <= Date.now()))
+        .filter(({ revoked, expires }) => !revoked && !(Date.parse(expires ?? '') <= nowMs))
         .map(({ id, role, expires }) => ({
           identity: id,
           name: id,
@@ -81,10 +81,14 @@ const kinds: readonly Kind[] = [
   },
 ]
 
-export function changesBetween(former: SharedAuthority, next: SharedAuthority): AuditEntry[] {
+export function changesBetween(
+  former: SharedAuthority,
+  next: SharedAuthority,
+  nowMs: number,
+): AuditEntry[] {
   const of = next.cluster
   const entries = [
-    ...kinds.flatMap((kind) => changesOf(kind, kind.valid(former), kind.valid(next))),
+    ...kinds.flatMap((kind) => changesOf(kind, kind.valid(former, nowMs), kind.valid(next, nowMs))),
     ...(certificateOf(former) === certificateOf(next) ? [] : [{ call: 'RENEW_AUTHORITY', of }]),
     ...(former.restoring && !next.restoring ? [{ call: 'RESTORE_BACKUP', of }] : []),
   ]

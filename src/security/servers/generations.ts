@@ -2,7 +2,6 @@
  * How servers of different generations recognize each other. A certificate would not do: a removed
  * server keeps it, and a generation that replaces its keys has none that the old servers accept.
  */
-import { sign, verify, X509Certificate } from 'node:crypto'
 import {
   type Generation,
   isLater,
@@ -10,6 +9,8 @@ import {
   noticesMax,
   type Revision,
 } from '../../../protocol/servers.ts'
+import type { KeyPorts } from '../broker/ports.ts'
+import { systemKeyPorts } from '../broker/ports.ts'
 import { type Address, placesOf } from './server.ts'
 import { certificateOf, type SharedAuthority, serverListOf } from './shared-authority.ts'
 
@@ -23,27 +24,28 @@ const oldServersMax = 32
 export const generationOf = ({ generation = 0 }: Revision): number => generation
 
 /** The key also signs certificates, which never begin like this. */
-const signed = (text: string) => Buffer.from(`meseta generation\n${text}`)
+const signed = (text: string) => `meseta generation\n${text}`
 
 /** One for each set of keys that this generation has had. */
-export function noticesOf(shared: SharedAuthority): Notice[] {
+export function noticesOf(shared: SharedAuthority, ports: KeyPorts = systemKeyPorts): Notice[] {
   const generation: Generation = {
     list: serverListOf(shared),
     old_servers: shared.old_servers ?? [],
   }
   const text = JSON.stringify(generation)
-  const signature = sign('sha256', signed(text), shared.files['ca-key.pem'] ?? '').toString(
-    'base64',
-  )
+  const signature = ports.certificates.sign(shared.files['ca-key.pem'] ?? '', signed(text))
   return [{ text, signature }, ...(shared.notices ?? [])].slice(0, noticesMax - 1)
 }
 
 /** Those that were signed with the keys of this authority, the latest first. */
-export function provenTo(shared: SharedAuthority, notices: readonly Notice[]): Proven[] {
-  const { publicKey } = new X509Certificate(certificateOf(shared))
+export function provenTo(
+  shared: SharedAuthority,
+  notices: readonly Notice[],
+  ports: KeyPorts = systemKeyPorts,
+): Proven[] {
   return notices
     .filter(({ text, signature }) =>
-      verify('sha256', signed(text), publicKey, Buffer.from(signature, 'base64')),
+      ports.certificates.verify(certificateOf(shared), signed(text), signature),
     )
     .map((notice) => ({ ...(JSON.parse(notice.text) as Generation), notice }))
     .sort((a, b) => Number(isLater(b.list, a.list)) - Number(isLater(a.list, b.list)))
@@ -53,8 +55,11 @@ export function provenTo(shared: SharedAuthority, notices: readonly Notice[]): P
 export function successorIn(
   shared: SharedAuthority,
   notices: readonly Notice[],
+  ports: KeyPorts = systemKeyPorts,
 ): Proven | undefined {
-  return provenTo(shared, notices).find(({ list }) => generationOf(list) > generationOf(shared))
+  return provenTo(shared, notices, ports).find(
+    ({ list }) => generationOf(list) > generationOf(shared),
+  )
 }
 
 export const namedBy = ({ list, old_servers }: Generation): Address[] => [

@@ -3,8 +3,11 @@
  * the authority's public key, so a host can check a server before it sends the secret. Servers keep
  * only a digest of the secret.
  */
-import { createHash, randomBytes, timingSafeEqual, X509Certificate } from 'node:crypto'
+import { timingSafeEqual } from 'node:crypto'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { systemCertificates } from '../broker/certificates.ts'
+import type { KeyPorts } from '../broker/ports.ts'
+import { systemKeyPorts } from '../broker/ports.ts'
 import { digestOf } from '../http/credentials.ts'
 
 export const hostRoles = ['server', 'agent'] as const
@@ -31,11 +34,7 @@ export interface JoinTokenRecord {
 
 export const joinTokenPrefix = 'meseta2.'
 
-/** The same for a renewed certificate, which keeps its key. */
-export function pinOf(certificate: string): string {
-  const key = new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'der' })
-  return createHash('sha256').update(key).digest('base64url')
-}
+export const { pinOf } = systemCertificates
 
 /** @param lifeMs undefined: valid until it is revoked */
 export function newJoinToken(
@@ -43,11 +42,12 @@ export function newJoinToken(
   certificate: string,
   lifeMs: number | undefined,
   now: Date,
+  { entropy, certificates }: KeyPorts = systemKeyPorts,
 ): { readonly text: string; readonly record: JoinTokenRecord } {
-  const id = randomBytes(4).toString('hex')
-  const secret = randomBytes(16).toString('hex')
+  const id = entropy.hex(4)
+  const secret = entropy.hex(16)
   return {
-    text: `${joinTokenPrefix}${role}.${pinOf(certificate)}.${id}.${secret}`,
+    text: `${joinTokenPrefix}${role}.${certificates.pinOf(certificate)}.${id}.${secret}`,
     record: {
       id,
       role,

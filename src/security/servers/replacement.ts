@@ -4,10 +4,13 @@
  */
 import { MesetaError } from '../../../protocol/errors.ts'
 import { hostAddressPattern, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
+import type { KeyPorts } from '../broker/ports.ts'
+import { systemKeyPorts } from '../broker/ports.ts'
 import { nameProblem } from '../broker/roles.ts'
 import { noticesOf } from './generations.ts'
-import { type JoinTokenRecord, pinOf } from './join-tokens.ts'
+import type { JoinTokenRecord } from './join-tokens.ts'
 import { agentName, loginsOf, type Server } from './server.ts'
+import type { Draft } from './shared-authority.ts'
 import {
   certificateOf,
   createShared,
@@ -30,10 +33,11 @@ export function replaceShared(
   { cluster, hasAgent, joinTokens }: Replacing,
   scratch: string,
   now: Date,
+  ports: KeyPorts = systemKeyPorts,
 ): SharedAuthority {
   const servers = checkedServers(old)
-  const fresh = createShared(cluster, scratch, now)
-  const { shared } = revise(fresh, scratch, (draft) => {
+  const fresh = createShared(cluster, scratch, now, ports)
+  const carryOver = (draft: Draft) => {
     setServers(draft, servers, now)
     for (const server of servers) {
       for (const login of loginsOf(server)) draft.authority.issue(login, now)
@@ -42,15 +46,25 @@ export function replaceShared(
     }
     draft.removed = old.removed
     draft.join_tokens = joinTokens(certificateOf(fresh))
-    draft.replacement = { at: now.toISOString(), former: pinsOf(old), pending: crypto.randomUUID() }
-  })
+    draft.replacement = {
+      at: now.toISOString(),
+      former: pinsOf(old, ports),
+      pending: ports.entropy.uuid(),
+    }
+  }
+  const { shared } = revise(fresh, scratch, carryOver, ports)
   const { generation, old_servers } = old
-  return generation ? { ...shared, generation, old_servers, notices: noticesOf(old) } : shared
+  return generation
+    ? { ...shared, generation, old_servers, notices: noticesOf(old, ports) }
+    : shared
 }
 
 /** Of its present keys, and of those that they have replaced. */
-export function pinsOf(shared: SharedAuthority): string[] {
-  return [pinOf(certificateOf(shared)), ...(shared.replacement?.former ?? [])].slice(0, pinsMax)
+export function pinsOf(shared: SharedAuthority, ports: KeyPorts = systemKeyPorts): string[] {
+  return [
+    ports.certificates.pinOf(certificateOf(shared)),
+    ...(shared.replacement?.former ?? []),
+  ].slice(0, pinsMax)
 }
 
 /** They must fit into a request to join. */

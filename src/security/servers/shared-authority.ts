@@ -3,15 +3,16 @@
  * the join tokens. A change turns one version into the next. docs/internals/servers.md says how
  * versions reach the servers.
  */
-
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { Moves } from '../../../protocol/hosts.ts'
 import type { Notice, Revision, ServerList } from '../../../protocol/servers.ts'
-import { rewrite } from '../../adapters/storage/whole-file.ts'
+import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
+import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { version } from '../../version.ts'
 import { Authority, type Issued } from '../broker/authority.ts'
+import type { KeyPorts } from '../broker/ports.ts'
+import { systemKeyPorts } from '../broker/ports.ts'
 import type { Files } from '../broker/store.ts'
 import { httpCredentialsFile, tokensIn, tokensText } from '../http/token-file.ts'
 import type { JoinTokenRecord } from './join-tokens.ts'
@@ -141,12 +142,17 @@ function knownFiles(files: Files): Files {
  * A new authority without servers.
  * @param scratch a directory that only this user can read
  */
-export function createShared(cluster: string, scratch: string, now: Date): SharedAuthority {
-  return inTemporary(scratch, (directory) => {
-    Authority.create(directory, { cluster, masters: [], brokers: [] }, [], now)
-    writeFiles(directory, { [httpCredentialsFile]: tokensText([]) })
+export function createShared(
+  cluster: string,
+  scratch: string,
+  now: Date,
+  ports: KeyPorts = systemKeyPorts,
+): SharedAuthority {
+  return inTemporary(scratch, ports.files, (directory) => {
+    Authority.create(directory, { cluster, masters: [], brokers: [] }, [], now, ports)
+    writeFiles(directory, { [httpCredentialsFile]: tokensText([]) }, ports.files)
     const lists = { servers: [], removed: [], join_tokens: [] }
-    const files = readFiles(directory, keyFiles)
+    const files = readFiles(directory, keyFiles, ports.files)
     return { format: 1, version: 0, change: '', cluster, keys_made_by: version, ...lists, files }
   })
 }
@@ -156,12 +162,13 @@ export function revise<T>(
   present: SharedAuthority,
   scratch: string,
   edit: (draft: Draft) => T,
+  ports: KeyPorts = systemKeyPorts,
 ): Revised<T> {
-  return inTemporary(scratch, (directory) => {
-    writeFiles(directory, present.files)
+  return inTemporary(scratch, ports.files, (directory) => {
+    writeFiles(directory, present.files, ports.files)
     const { servers, removed, join_tokens, replacement, old_servers } = present
     const draft: Draft = {
-      authority: Authority.open(directory)!,
+      authority: Authority.openDraft(directory, ports),
       servers,
       removed,
       join_tokens,
@@ -174,15 +181,16 @@ export function revise<T>(
     const logins = draft.servers.flatMap(loginsOf).map(({ name }) => `credentials/${name}.creds`)
     const agents = draft.servers
       .map(agentLoginFile)
-      .filter((path) => existsSync(join(directory, path)))
-    const files = readFiles(directory, [...keyFiles, ...logins, ...agents])
+      .filter((path) => ports.files.exists(join(directory, path)))
+    const files = readFiles(directory, [...keyFiles, ...logins, ...agents], ports.files)
     const folder = join(directory, 'credentials')
-    const credentials = (existsSync(folder) ? readdirSync(folder) : [])
+    const credentials = ports.files
+      .list(folder)
       .filter((file) => file.endsWith('.creds'))
       .filter((file) => !logins.includes(`credentials/${file}`))
-      .map((file) => [file.slice(0, -'.creds'.length), readFileSync(join(folder, file), 'utf8')])
+      .map((file) => [file.slice(0, -'.creds'.length), ports.files.read(join(folder, file))])
       .filter(([name, text]) => text !== present.files[`credentials/${name}.creds`])
-    const next = { version: present.version + 1, change: crypto.randomUUID() }
+    const next = { version: present.version + 1, change: ports.entropy.uuid() }
     return {
       shared: { ...present, ...next, ...lists, files },
       result,
@@ -234,25 +242,23 @@ export function setServers(draft: Draft, servers: readonly Server[], now: Date):
 }
 
 /** All of them are secret. */
-export function writeFiles(directory: string, files: Files): void {
+export function writeFiles(directory: string, files: Files, disk: SyncFiles = systemFiles): void {
   for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true, mode: 0o700 })
-    rewrite(join(directory, path), text, 0o600)
+    disk.makeDirectory(dirname(join(directory, path)), 0o700)
+    disk.rewrite(join(directory, path), text, 0o600)
   }
 }
 
-function readFiles(directory: string, paths: readonly string[]): Files {
-  return Object.fromEntries(
-    paths.map((path) => [path, readFileSync(join(directory, path), 'utf8')]),
-  )
+function readFiles(directory: string, paths: readonly string[], disk: SyncFiles): Files {
+  return Object.fromEntries(paths.map((path) => [path, disk.read(join(directory, path))]))
 }
 
-function inTemporary<T>(parent: string, use: (directory: string) => T): T {
-  mkdirSync(parent, { recursive: true, mode: 0o700 })
-  const directory = mkdtempSync(join(parent, 'draft-'))
+function inTemporary<T>(parent: string, disk: SyncFiles, use: (directory: string) => T): T {
+  disk.makeDirectory(parent, 0o700)
+  const directory = disk.makeTemporary(join(parent, 'draft-'))
   try {
     return use(directory)
   } finally {
-    rmSync(directory, { recursive: true, force: true })
+    disk.remove(directory)
   }
 }
