@@ -1,6 +1,7 @@
 /** Evaluates the workloads that have changed, and carries out their plans. */
 
 import { killOf, VACATE_MS } from './core/state.ts'
+import { setPlan } from './core/tables.ts'
 import type { TaskRecord } from './core/task-records.ts'
 import type { Plan, Workload } from './core/workload.ts'
 import { agentsToLeave } from './data/colocation.ts'
@@ -49,8 +50,7 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
       return withoutDeadlock(data, workload, workload.decide({ nowMs, leaving: toLeave }))
     }
     const plan = adoption?.plan(workload, decide) ?? withAdmitted(data, workload, decide())
-    state.plans.set(record, plan)
-    state.dirty.delete(record)
+    setPlan(state, record, plan)
     isNew ||= hasNewPlacements(plan, before)
     if (plan.kills.length > 0) workload.willKill?.(plan.kills)
     const namesMs = state.names.drainMs(record, plan.kills)

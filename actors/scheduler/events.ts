@@ -1,10 +1,19 @@
 /** What the master tells the scheduler, and which parts learn of it. */
+
 import type { InverseOffer, MasterInfo, Offer } from '../../protocol/v1/index.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import { isPartTaskId, roleOfName } from '../../protocol/work/names.ts'
 import type { Preemption, SchedulerCallbacks } from '../../src/framework/index.ts'
 import { askAgent } from './core/requests.ts'
 import { maintenanceMs, saveWorkload, scheduleEvaluation } from './core/state.ts'
+import {
+  clearMaintenance,
+  markDirty,
+  setContainer,
+  setMaintenance,
+  untrackTask,
+  updateMaster,
+} from './core/tables.ts'
 import { applyStatus } from './core/task-records.ts'
 import { noteStorageUse } from './data/named.ts'
 import { followRemovedTask } from './data/removed-tasks.ts'
@@ -21,7 +30,7 @@ export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
     subscribed: ({ masterInfo, preempts }) => onMaster(state(), masterInfo, preempts),
     disconnected() {
-      state().master.subscribedMs = undefined
+      updateMaster(state(), { subscribedMs: undefined })
     },
     offers(offers) {
       for (const offer of offers) addOffer(state().placement, offer)
@@ -50,7 +59,7 @@ function onMaster(
   isPreempting?: boolean,
 ): void {
   const region = info?.domain?.fault_domain?.region.name
-  Object.assign(state.master, { subscribedMs: state.cx.now(), isPreempting, region })
+  updateMaster(state, { subscribedMs: state.cx.now(), isPreempting, region })
   state.logins.isMasterReady = !/^0\.[0-3]\./.test(info?.version ?? '0.0.0')
   // It may have been cut off while another scheduler started.
   state.exclusive.check()
@@ -78,9 +87,9 @@ function vacateAgents(state: SchedulerState, offers: readonly InverseOffer[]): v
   for (const { agent_id, unavailability } of offers) {
     if (agent_id === undefined) continue
     ids.add(agent_id.value)
-    state.maintenance.set(agent_id.value, maintenanceMs({ unavailability }))
+    setMaintenance(state, agent_id.value, maintenanceMs({ unavailability }))
   }
-  for (const { workload } of tasksOn(state, ids)) state.dirty.add(workload.record)
+  for (const { workload } of tasksOn(state, ids)) markDirty(state, workload.record)
   scheduleEvaluation(state)
 }
 
@@ -88,12 +97,12 @@ function vacateAgents(state: SchedulerState, offers: readonly InverseOffer[]): v
 function keepAgents(state: SchedulerState, offers: readonly Offer[]): void {
   const ids = new Set<string>()
   for (const { agent_id, unavailability } of offers) {
-    if (unavailability === undefined && state.maintenance.delete(agent_id.value))
+    if (unavailability === undefined && clearMaintenance(state, agent_id.value))
       ids.add(agent_id.value)
   }
   for (const { workload, task } of tasksOn(state, ids)) {
     delete task.leaving
-    state.dirty.add(workload.record)
+    markDirty(state, workload.record)
   }
 }
 
@@ -129,7 +138,7 @@ export function onStatusUpdate(
   const { workload, task } = known
   noteStorageUse(state.data, known, status)
   const container = status.container_status?.container_id
-  if (container !== undefined) state.containers.set(task, container)
+  if (container !== undefined) setContainer(state, task, container)
   const [network] = status.container_status?.network_infos ?? []
   const address = network?.ip_addresses?.[0]?.ip_address
   const field = task.mapped ? 'inner_address' : 'address'
@@ -148,12 +157,12 @@ export function onStatusUpdate(
       })
     }
     if (applyStatus(task, status, nowMs) || isPlaced) {
-      if (task.leaving) state.maintenance.set(task.agent_id, nowMs)
+      if (task.leaving) setMaintenance(state, task.agent_id, nowMs)
       saveWorkload(state, workload)
     }
     return undefined
   }
-  state.tasks.delete(taskId)
+  untrackTask(state, taskId)
   workload.ended(task, status, nowMs)
   return new Promise((resolve) => saveWorkload(state, workload, resolve))
 }

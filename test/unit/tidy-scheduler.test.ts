@@ -49,6 +49,7 @@ test('at most 8 files see the whole state', () => {
 
 test('only its own part sets a field of a state, or changes one of its tables', () => {
   const states = {
+    core: /interface Core\b.*?^}/gms,
     data: /interface (?:DataState|StoredData)\b.*?^}/gms,
     files: /interface FilesState\b.*?^}/gms,
     secrets: /interface SecretsState\b.*?^}/gms,

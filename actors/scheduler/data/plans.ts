@@ -1,4 +1,5 @@
 /** What the claims on data mean for the plans of an evaluation. */
+import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Plan, Workload } from '../core/workload.ts'
 import { admit } from './admit.ts'
@@ -22,7 +23,7 @@ export function regroup(state: DataState, leaving: ReadonlySet<string>): void {
   for (const { record } of all) {
     const hasMoved =
       state.colocations.get(record)?.host?.agent_id !== former.get(record)?.host?.agent_id
-    if (hasMoved && state.workloads.has(record)) state.dirty.add(record)
+    if (hasMoved) markDirty(state, record)
   }
 }
 

@@ -10,6 +10,7 @@ import { secretsIn, sentAddresses } from '../../../src/workloads/uses.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
+import { markDirty } from '../core/tables.ts'
 import { causeOfFailure, isPreempted, type TaskRecord } from '../core/task-records.ts'
 import {
   type EvaluationContext,
@@ -221,7 +222,7 @@ export class JobWorkload implements Workload {
 
   /** Marks the jobs that run after this one for evaluation. */
   wakeChildren(): void {
-    for (const { record } of this.#children()) this.#state.dirty.add(record)
+    for (const { record } of this.#children()) markDirty(this.#state, record)
   }
 
   #children(): JobWorkload[] {

@@ -1,9 +1,11 @@
 /** The steps of placement in one evaluation, and the events that it follows. */
+
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { type Core, scheduleEvaluation } from '../core/state.ts'
+import { deletePlan } from '../core/tables.ts'
 import { stateDemand } from './demand.ts'
 import { FailingHosts } from './failing-hosts.ts'
 import { checkFeasibility } from './feasibility.ts'
@@ -90,7 +92,7 @@ export function forgetPlan(state: PlacementState, record: string): void {
     state.feasibility.reasons.delete(name)
     state.waits.delete(name)
   }
-  state.plans.delete(record)
+  deletePlan(state, record)
 }
 
 /** Returns how long until the next group may preempt tasks, ms. */

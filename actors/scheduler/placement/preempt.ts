@@ -10,6 +10,7 @@ import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
+import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
 import { barredAgents, tieOf } from '../data/ties.ts'
@@ -76,7 +77,7 @@ export function preempt(state: PlacementState, group: TaskGroup, rank: number): 
     task.outranked = true
     state.driver.kill(task.task_id, { agentId: task.agent_id })
     state.preemptedAgents.set(task.agent_id, { rank, team, untilMs: nowMs + AGAIN_MS })
-    state.dirty.add(workload.record)
+    markDirty(state, workload.record)
   }
   return AGAIN_MS
 }

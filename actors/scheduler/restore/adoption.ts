@@ -13,6 +13,7 @@ import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../prot
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { digestOf } from '../core/labels.ts'
 import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
+import { markDirty, trackTask } from '../core/tables.ts'
 import {
   type Change,
   jobPrefix,
@@ -161,7 +162,7 @@ export class Adoption {
   }
 
   #evaluateAll(): void {
-    for (const record of this.#state.workloads.keys()) this.#state.dirty.add(record)
+    for (const record of this.#state.workloads.keys()) markDirty(this.#state, record)
     scheduleEvaluation(this.#state)
   }
 
@@ -354,7 +355,7 @@ export class Adoption {
         service.ending = [...(service.ending ?? []), other.task_id]
     }
     service.members.push(task)
-    state.tasks.set(task.task_id, { workload, task })
+    trackTask(state, workload, task)
     this.#logins.add(task)
     if (binding !== undefined) {
       workload.bind(task.index, binding)

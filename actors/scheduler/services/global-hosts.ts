@@ -11,6 +11,7 @@ import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../core/roles.ts'
+import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type RemainingOffer, trialRequest } from '../placement/fit.ts'
 import { freeAgents } from '../placement/forecast.ts'
@@ -49,7 +50,7 @@ export function followHosts(state: ServicesState, service: Service, record: stri
   if (!surveyor.isFresh(pauseMs)) {
     surveyor.refresh(() => {
       // Nothing would ever evaluate a service that was removed meanwhile.
-      if (state.workloads.has(record)) state.dirty.add(record)
+      markDirty(state, record)
     })
   }
   const given = [survey, service.document, versionToLaunch(service)]

@@ -2,6 +2,7 @@
  * A transfer is a long sequence of requests, so it is written as a generator. Each step yields to
  * the scheduler's actor, and goes on in a later turn.
  */
+
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { Result } from '../../../protocol/result.ts'
@@ -10,6 +11,7 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Addressee, ask, askAgents } from '../core/requests.ts'
 import { scheduleEvaluation } from '../core/state.ts'
+import { markDirty } from '../core/tables.ts'
 import { usersOf } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import { partsOf, type Transfer, type TransferRecord, transferPrefix } from '../data/transfer.ts'
@@ -94,7 +96,7 @@ export function setHeld(state: DataState, transfer: Transfer, isHeld: boolean): 
   if (!isHeld && heldMs !== undefined && !isScaledToZero)
     record.stopped_seconds = (nowMs - heldMs) / 1000
   transfer.heldMs = isHeld ? (heldMs ?? nowMs) : undefined
-  for (const user of usersOf(state, partsOf(record))) state.dirty.add(user.record)
+  for (const user of usersOf(state, partsOf(record))) markDirty(state, user.record)
   scheduleEvaluation(state)
 }
 

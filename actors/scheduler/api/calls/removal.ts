@@ -1,4 +1,5 @@
 /** Removes services and jobs from all parts. */
+
 import { teamOfRole } from '../../../../src/security/acl/index.ts'
 import { notFound } from '../../core/reasons.ts'
 import { rolesOfName } from '../../core/roles.ts'
@@ -9,6 +10,7 @@ import {
   scheduleEvaluation,
   whenSaved,
 } from '../../core/state.ts'
+import { deleteWorkload, untrackTask } from '../../core/tables.ts'
 import type { Workload } from '../../core/workload.ts'
 import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
@@ -76,14 +78,13 @@ function removeWorkload(
   { whenRecorded, done }: PendingRemoval,
 ): void {
   const { record } = workload
-  state.workloads.delete(record)
-  state.dirty.delete(record)
+  deleteWorkload(state, record)
   forgetPlan(state.placement, record)
   state.names.remove(record)
   const end = () => {
     // Only now: until the removal is written, the next scheduler would go on with the service.
     for (const task of workload.members()) {
-      state.tasks.delete(task.task_id)
+      untrackTask(state, task.task_id)
       state.logins.end(task.task_id, STOPPING_MS)
       state.driver.kill(task.task_id, killOf(workload, task))
     }

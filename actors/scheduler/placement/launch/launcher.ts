@@ -1,4 +1,5 @@
 /** Records placed tasks, and launches them when their records are written. */
+
 import type { Offer, TaskInfo } from '../../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../../protocol/work/names.ts'
 import { networkOf } from '../../../../src/workloads/network.ts'
@@ -7,6 +8,7 @@ import { usesStorage } from '../../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../../core/groups.ts'
 import { labelsOf } from '../../core/labels.ts'
 import { afterEach, saveWorkload } from '../../core/state.ts'
+import { markDirty, trackTask } from '../../core/tables.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import type { Workload } from '../../core/workload.ts'
 import { bindNamed } from '../../data/named.ts'
@@ -76,7 +78,7 @@ export class Launcher {
     return launches.filter((launch, index) => {
       if (bytes <= limit) bytes += this.#bytesOf(launch, index)
       if (index === 0 || launch.group.together || bytes <= limit) return true
-      this.#state.dirty.add(launch.group.record)
+      markDirty(this.#state, launch.group.record)
       return false
     })
   }
@@ -111,7 +113,7 @@ export class Launcher {
     const workload = state.workloads.get(group.record) as Workload
     group.members.push(task)
     if (placed.binding !== undefined) workload.bind?.(index, placed.binding)
-    state.tasks.set(taskId, { workload, task })
+    trackTask(state, workload, task)
     if (!this.#peers.has(group)) this.#peers.set(group, group.newPeers?.())
     const variables = Object.assign(this.#peers.get(group)?.(task) ?? {}, peers)
     const { labels = [] } = labelsOf(group, pendingTask, state.restoredMs)

@@ -2,6 +2,7 @@
  * Scales a service by the demand of an engine. Its commands `demand` and `retire` run inside an
  * instance, with the rights of the login that applied them, and never on the host of the scheduler.
  */
+
 import { err, type Result } from '../../../../protocol/result.ts'
 import { type Acls, isWithin, mayDo } from '../../../../src/security/acl/index.ts'
 import { type ScaleDocument, serviceToRunIn, timesOf } from '../../../../src/workloads/scale.ts'
@@ -9,6 +10,7 @@ import { commandOf } from '../../../../src/workloads/task-info.ts'
 import { publishEvent } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import { saveWorkload, scheduleEvaluation } from '../../core/state.ts'
+import { markDirty } from '../../core/tables.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { excerptOf, exec } from '../exec.ts'
 import { preemptInstance, preemptionOf } from '../preemption.ts'
@@ -140,7 +142,7 @@ function shrink(
         removeRetired(present, retired)
         setCount(present, Math.max(present.count, scale.min))
       })
-    state.dirty.add(workload.record)
+    markDirty(state, workload.record)
     scheduleEvaluation(state)
     done(problem)
   })
