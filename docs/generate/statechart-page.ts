@@ -1,13 +1,15 @@
 /** Generates the page of statecharts from the machines that the components run. */
-import type { AnyStateMachine, AnyStateNode } from 'xstate'
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate'
 import { agentMachine } from '../../actors/agent/machine.ts'
 import { lifecycle as allocator } from '../../actors/allocator/machine.ts'
 import { lifecycle as election } from '../../actors/election/machine.ts'
 import { commandMachine } from '../../actors/executor/command-machine.ts'
 import { customMachine } from '../../actors/executor/custom-machine.ts'
+import { hostMachine } from '../../actors/host/machine.ts'
 import { lifecycle as replica } from '../../actors/log/replica/machine.ts'
 import { lifecycle as master } from '../../actors/master/machine.ts'
 import { lifecycle as registrar } from '../../actors/registrar/machine.ts'
+import { serverMachine } from '../../actors/server/machine.ts'
 import { lifecycle as updates } from '../../actors/updates/machine.ts'
 import { lifecycle as framework } from '../../src/framework/scheduler.ts'
 
@@ -24,6 +26,8 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
   ['Status-update manager', 'actors/updates/machine.ts', updates],
   ['Command executor', 'actors/executor/command-machine.ts', commandMachine(noActions)],
   ['Custom executor', 'actors/executor/custom-machine.ts', customMachine(noActions)],
+  ['Daemon of a host', 'actors/host/machine.ts', hostMachine],
+  ['Server', 'actors/server/machine.ts', serverMachine],
   ['Scheduler of the SDK', 'src/framework/scheduler.ts', framework],
 ]
 
@@ -43,28 +47,70 @@ event when the life cycle must move on. An actor that crashes has no state for t
   return [head, ...sections].join('\n')
 }
 
-/** A Mermaid diagram of a machine without nested states. */
 function diagram(root: AnyStateNode): string {
-  const states = Object.values(root.states)
-  const everywhere = arrows(root, 'any')
+  const everywhere = arrows(root, 'any').map(({ line }) => line)
   const lines = [
-    `[*] --> ${root.initial.target[0]?.key}`,
-    ...states.flatMap((state) => arrows(state, state.key)),
+    ...inside(
+      root,
+      descendantsOf(root).flatMap((state) => arrows(state, nameOf(state))),
+    ),
     ...(everywhere.length > 0 ? ['state "any state" as any', ...everywhere] : []),
-    ...states.filter(({ type }) => type === 'final').map(({ key }) => `${key} --> [*]`),
+    ...Object.values(root.states)
+      .filter(({ type }) => type === 'final')
+      .map(({ key }) => `${key} --> [*]`),
   ]
-  return ['stateDiagram-v2', ...lines.map((line) => `  ${line}`)].join('\n')
+  return ['stateDiagram-v2', ...indented(lines)].join('\n')
+}
+
+interface Arrow {
+  /** Mermaid draws a state in the block that names it, so an arrow that leaves a block stands outside of all. */
+  readonly block: AnyStateNode | undefined
+  readonly line: string
+}
+
+/** The lines between the braces of a state. */
+function inside(parent: AnyStateNode, all: readonly Arrow[]): string[] {
+  const declare = (state: AnyStateNode) => {
+    const name = nameOf(state)
+    const title = name === state.key ? [] : [`state "${state.key}" as ${name}`]
+    if (Object.keys(state.states).length === 0) return title
+    return [...title, `state ${name} {`, ...indented(inside(state, all)), '}']
+  }
+  const states = Object.values(parent.states)
+  if (parent.type === 'parallel')
+    return states.flatMap((region) => ['--', ...declare(region)]).slice(1)
+  return [
+    `[*] --> ${nameOf(parent.initial.target[0]!)}`,
+    ...states.flatMap(declare),
+    ...all.filter(({ block }) => block === parent).map(({ line }) => line),
+  ]
 }
 
 /** One arrow for each target, with all events that lead there. */
-function arrows(state: AnyStateNode, from: string): string[] {
-  const labels = new Map<string, string[]>()
+function arrows(state: AnyStateNode, from: string): Arrow[] {
+  const labels = new Map<AnyStateNode, string[]>()
   for (const transition of [...[...state.transitions.values()].flat(), ...(state.always ?? [])]) {
-    const target = transition.target?.[0]?.key
-    if (target === undefined) continue
-    const delay = state.after.find(({ eventType }) => eventType === transition.eventType)?.delay
-    const label = delay === undefined ? transition.eventType || 'at once' : `after ${delay}`
-    labels.set(target, [...(labels.get(target) ?? []), label])
+    const target = transition.target?.[0]
+    if (target !== undefined)
+      labels.set(target, [...(labels.get(target) ?? []), labelOf(state, transition)])
   }
-  return [...labels].map(([target, events]) => `${from} --> ${target}: ${events.join(', ')}`)
+  return [...labels].map(([target, events]) => ({
+    block: target.parent === state.parent ? state.parent : state.machine.root,
+    line: `${from} --> ${nameOf(target)}: ${events.join(', ')}`,
+  }))
+}
+
+function labelOf(state: AnyStateNode, { eventType, guard }: AnyTransitionDefinition): string {
+  const delay = state.after.find((each) => each.eventType === eventType)?.delay
+  const outcome = /^xstate\.(done|error)\.actor/.exec(eventType)?.[1]
+  const event = delay === undefined ? (outcome ?? eventType) : `after ${delay}`
+  const condition = typeof guard === 'object' ? guard.type : guard
+  return typeof condition === 'string' ? `${event} if ${condition}`.trim() : event || 'at once'
+}
+
+const nameOf = ({ path }: AnyStateNode) => path.join('_')
+const indented = (lines: readonly string[]) => lines.map((line) => `  ${line}`)
+
+function descendantsOf({ states }: AnyStateNode): AnyStateNode[] {
+  return Object.values(states).flatMap((state) => [state, ...descendantsOf(state)])
 }

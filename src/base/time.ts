@@ -9,6 +9,24 @@ export function sleep(clock: Pick<Timers<unknown>, 'setTimeout'>, ms: number): P
   return new Promise((resolve) => clock.setTimeout(resolve, ms))
 }
 
+/** Resolves with true after the time, or with false as soon as the signal aborts. */
+export function sleepUnless<Handle>(
+  signal: AbortSignal,
+  clock: Timers<Handle>,
+  ms: number,
+): Promise<boolean> {
+  if (signal.aborted) return Promise.resolve(false)
+  return new Promise((resolve) => {
+    const end = () => {
+      clock.clearTimeout(timer)
+      signal.removeEventListener('abort', end)
+      resolve(!signal.aborted)
+    }
+    const timer = clock.setTimeout(end, ms)
+    signal.addEventListener('abort', end)
+  })
+}
+
 /** Undefined if it takes too long. The work goes on. */
 export function withTimeout<T, Handle>(
   work: Promise<T>,

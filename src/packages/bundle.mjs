@@ -21,8 +21,10 @@ export async function bundleCommand(esbuild, options) {
   // V8 compares only the length of the source, so it might accept a stale cache.
   rmSync(directory, { recursive: true, force: true })
   const bundles = [
-    { name: 'commands' },
-    ...['up', 'daemon', 'status'].map((command) => ({ name: `command-${command}`, command })),
+    // `init` and `join` run the daemon themselves with --foreground.
+    { name: 'commands', hosted: ['actors/host/index'] },
+    { name: 'command-daemon', command: 'daemon', hosted: ['actors/host/index'] },
+    ...['up', 'status'].map((command) => ({ name: `command-${command}`, command })),
     { name: 'command-entity', command: 'entity', hosted: ['actors/entities/operator'] },
     ...components.map((component) => ({
       name: `module-${basename(dirname(component))}`,
@@ -161,7 +163,7 @@ const writeCatalog = `
 
 /** V8 compiles a function at its first call, so the cache is taken after the code has been used. */
 const writeCache = `
-  for (const load of components.values()) await load()
+  if (name !== 'commands') for (const load of components.values()) await load()
   const run = (...args) => program.runCommandLine([command, ...args], readCatalog(directory))
   await run('--help')
   // It reads its options, and refuses this one before it connects.

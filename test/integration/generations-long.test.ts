@@ -28,13 +28,16 @@ test('an old server retires only for a restore of its own cluster, and can join 
   await old.run(`backup save ${join(scratch, 'b')} --unencrypted`)
 
   const stranger = { ...createShared('meseta', scratch, new Date()), generation: 1 }
-  assert.ok(await exchangeNotices(place, noticesOf(stranger)))
-  assert.is((await listOf(place, trust))?.generation, undefined)
+  assert.ok(await exchangeNotices(next.host, place, noticesOf(stranger)))
+  assert.is((await listOf(next.host, place, trust))?.generation, undefined)
 
   const restored = await next.start(`init --no-agent --yes --from-backup ${join(scratch, 'b')}`)
   await until(() => old.host.server === undefined, { what: 'the retirement', ...patiently })
   assert.match((await old.try('server ls')).stderr, /old was retired.*\n.*join-token create server/)
-  const list = await until(() => listOf(place, trust), { what: 'its list', ...patiently })
+  const list = await until(() => listOf(next.host, place, trust), {
+    what: 'its list',
+    ...patiently,
+  })
   assert.match((await old.try('status')).stderr, /old was retired/)
   assert.match((await old.try('doctor')).stdout, /bad +the server old was retired/)
   assert.equal(
@@ -42,7 +45,7 @@ test('an old server retires only for a restore of its own cluster, and can join 
     [next.host.shared.generation, ['next']],
   )
   const call = { path: serverPaths.authority }
-  assert.is(await callServer(place, trust, call).catch(({ code }) => code), 'NOT_FOUND')
+  assert.is(await callServer(next.host, place, trust, call).catch(({ code }) => code), 'NOT_FOUND')
 
   const line = /meseta (join \S+\.server\..*)/.exec(restored)?.[1]
   assert.match(await old.run(`${line}`), /joined the cluster meseta as a server/)

@@ -2,16 +2,19 @@
 import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
+import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { notFound, resolveId } from '../../cluster/ids.ts'
 import { asNode, nodesOf } from '../../cluster/nodes.ts'
+import { askDaemon } from '../../host/daemon/control.ts'
+import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
 import { nameOf, type Pid } from '../../runtime/index.ts'
 import { outputSettings } from '../../settings/shared-settings.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
 import { age } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
-import { noun } from '../options/command.ts'
+import { command, noun } from '../options/command.ts'
 import { bodyOf } from '../options/request-body.ts'
 
 const tree = viewCommand({
@@ -67,10 +70,37 @@ const ask = clusterCommand({
   },
 })
 
+const daemonTimeoutMs = 10_000
+
+const daemon = command({
+  name: 'daemon',
+  summary: "List the actors of this host's daemon, also while no broker runs.",
+  about:
+    'Run it on a host of "meseta init" or "meseta join". "meseta actor tree" shows only the daemons of servers.',
+  examples: [['meseta actor daemon', 'what this host is doing, and what has restarted']],
+  shared: outputSettings,
+  own: hostDirectorySetting,
+  async run({ options, terminal }) {
+    const host = new Host(options.dir, terminal.env)
+    const status = await askDaemon(host, 'actors', daemonTimeoutMs)
+    if (status === undefined)
+      throw new CommandError(
+        'NOT_FOUND',
+        `no daemon answers in ${host.directory}`,
+        'Run the command as the user who set up the host, with the same --dir. Then see: systemctl status meseta',
+      )
+    if (status.node === undefined)
+      throw new CommandError('CONFLICT', 'the daemon runs an older release', 'Restart it.')
+    if (options.output === 'json') return terminal.out(renderJson([status.node]))
+    terminal.out(renderListing(listing, rowsOf(status.node), options.output, terminal))
+  },
+})
+
 export const actorCommand = noun('actor', 'Inspect the actors that the nodes consist of.', [
   tree,
   info,
   ask,
+  daemon,
 ])
 
 /** Those that a name may mean. If there are none, all, so that the error can suggest one. */
@@ -101,7 +131,7 @@ const listing: Listing<Row> = {
     { title: 'NODE', value: ({ node, depth }) => (depth === 0 ? node.node : '') },
     { title: 'ACTOR', value: ({ actor, depth }) => `${'  '.repeat(depth)}${actor.id}` },
     { title: 'KIND', value: ({ actor }) => actor.label },
-    { title: 'STATE', value: ({ actor }) => actor.state ?? actor.phase },
+    { title: 'STATE', value: ({ actor }) => briefState(actor) },
     { title: 'MAILBOX', value: ({ actor }) => String(actor.mailbox), right: true },
     { title: 'MSG/S', value: ({ actor }) => actor.rate.toFixed(1), right: true },
     { title: 'BUSY', value: ({ actor }) => percent(actor.busy), right: true },
@@ -145,6 +175,11 @@ function factsOf(actor: ActorInfo, node: NodeInfo): Array<readonly [string, stri
     ['node lost', `${node.gaps} gaps, ${node.breaks} breaks, ${node.malformed} malformed frames`],
     ['dead letters', [String(node.dead_letters.count), ...last].join('\n')],
   ]
+}
+
+/** The many regions of a server would widen every row. `actor info` shows them. */
+function briefState({ id, state, phase }: ActorInfo): string {
+  return (id === 'daemon-server' ? state?.split('.(')[0] : state) ?? phase
 }
 
 function percent(share: number): string {

@@ -17,7 +17,6 @@ import { resolveSettings, section } from '../../settings/settings.ts'
 import { ownCommand } from '../processes/command-lines.ts'
 import { type BackupFile, BackupFiles, failuresIn } from './backup-files.ts'
 import type { Host } from './host.ts'
-import { pauseUnless } from './service.ts'
 
 const hourMs = 3_600_000
 
@@ -90,11 +89,6 @@ export class RegularBackups {
     const newest = { dir, ...(age_ms !== undefined && { age_ms }) }
     if (this.#gaps === undefined) return { ...newest, overdue: isLate && hasTried, ...failure }
     return { ...newest, overdue: true, ...(failure ?? { incomplete: true, failure: this.#gaps }) }
-  }
-
-  /** @param isReady whether all nodes of the server run */
-  async run(isReady: () => boolean, signal: AbortSignal): Promise<void> {
-    while (await pauseUnless(signal, settingsMs)) await this.look(isReady, signal)
   }
 
   /**

@@ -2,15 +2,11 @@
  * Changes the shared authority. A version counts once the replicated state has stored it in place
  * of the one before. Only then do servers get it, so their copies may be old but never differ.
  */
-import { setTimeout as pause } from 'node:timers/promises'
-import { authorityState, authorityVariable, serverPaths } from '../../../protocol/servers.ts'
-import { FetchVariable, StoreVariable } from '../../../protocol/state.ts'
+import { serverPaths } from '../../../protocol/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { asNode } from '../../cluster/nodes.ts'
-import type { Ask } from '../../framework/asking.ts'
-import { pid } from '../../runtime/index.ts'
+import { sleep } from '../../base/time.ts'
 import { changesBetween } from '../../security/servers/changes.ts'
-import { nodeName, type Server } from '../../security/servers/server.ts'
+import type { Server } from '../../security/servers/server.ts'
 import {
   type Draft,
   hasKeysOf,
@@ -19,13 +15,13 @@ import {
   revise,
   type SharedAuthority,
 } from '../../security/servers/shared-authority.ts'
+import type { StoredAuthority } from '../ports/cluster.ts'
 import { auditOnServer } from './audit.ts'
 import { type Host, locally } from './host.ts'
 import { callServer, trustOfServer } from './requests.ts'
 
 /** Enough for an election, and for many hosts that join at once. */
 const changeTimeoutMs = 45_000
-const askTimeoutMs = 8000
 const retryMs = 500
 
 /**
@@ -41,23 +37,29 @@ export async function storeChange<T>(
   const own = host.requireServer()
   const others = host.shared.servers.filter(({ id }) => id !== own.id)
   const replicas = [own, ...others].filter(({ id }) => id !== without)
-  const stored = await asNode(host.connection, async (ask) => {
-    const endMs = performance.now() + changeTimeoutMs
+  const stored = await host.ports.cluster.withAuthority(host.connection, async (state) => {
+    const endMs = host.ports.clock.monotonic() + changeTimeoutMs
     const sent: Array<Attempt<T>> = []
     for (let failures = 0; ; ) {
-      const outcome = await tryChange(host, ask, replicas[failures % replicas.length]!, edit, sent)
+      const outcome = await tryChange(
+        host,
+        state,
+        replicas[failures % replicas.length]!,
+        edit,
+        sent,
+      )
       if (outcome !== undefined && !(outcome instanceof Error)) return outcome
       if (outcome !== undefined) failures++
-      if (performance.now() > endMs)
+      if (host.ports.clock.monotonic() > endMs)
         throw new CommandError(
           'NO_LEADER',
           `the servers could not agree on the change: ${outcome?.message ?? 'they are too busy'}`,
           'A majority of the servers must be up: see "meseta server ls". Then repeat the command.',
         )
-      await pause(Math.random() * retryMs)
+      await sleep(host.ports.clock, host.ports.random.next() * retryMs)
     }
   })
-  await auditOnServer(host, changesBetween(stored.former, stored.shared, Date.now()))
+  await auditOnServer(host, changesBetween(stored.former, stored.shared, host.ports.clock.now()))
   return stored
 }
 
@@ -71,27 +73,23 @@ interface Attempt<T> extends Revised<T> {
  */
 async function tryChange<T>(
   host: Host,
-  ask: Ask,
+  state: StoredAuthority,
   replica: Server,
   edit: (draft: Draft) => T,
   sent: Array<Attempt<T>>,
 ): Promise<Attempt<T> | Error | undefined> {
-  const state = pid(authorityState, nodeName('authority', replica))
-  const name = authorityVariable
-  const found = await ask(state, FetchVariable, { name }, askTimeoutMs).catch(asError)
+  const found = await state.fetch(replica).catch(asError)
   if (found instanceof Error) return found
-  const text = new TextDecoder().decode(found.value)
+  const { text, version } = found
   // The keys of a new cluster, and those that replace others, are stored with their first change.
   const present = hasKeysOf(host.shared, text) ? parseShared(text) : host.shared
   const stored = sent.find(({ shared }) => shared.change === present.change)
   if (stored !== undefined) return stored
-  const revised = { ...revise(present, host.keys, edit), former: present }
+  const revised = { ...revise(present, host.keys, edit, host.ports), former: present }
   sent.push(revised)
-  const value = new TextEncoder().encode(JSON.stringify(revised.shared))
-  const variable = { name, value, version: found.version }
-  const answer = await ask(state, StoreVariable, variable, askTimeoutMs).catch(asError)
+  const answer = await state.store(replica, JSON.stringify(revised.shared), version).catch(asError)
   if (answer instanceof Error) return answer
-  return answer.changed ? revised : undefined
+  return answer ? revised : undefined
 }
 
 const asError = (error: unknown) => error as Error
@@ -110,7 +108,7 @@ export async function distribute(
   const call = { method: 'PUT', path: serverPaths.authority, body: shared } as const
   const give = async (server: Server) => {
     try {
-      await callServer(server.id === id ? locally(server) : server, trust, call)
+      await callServer(host, server.id === id ? locally(server) : server, trust, call)
       return []
     } catch (error) {
       return [`The server ${server.name} has not applied this yet: ${(error as Error).message}`]

@@ -1,21 +1,23 @@
 /** The socket of a running daemon. Commands on its host ask it there, and no second one can start. */
 import { once } from 'node:events'
 import { chmodSync, rmSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
-import { text } from 'node:stream/consumers'
+import { createServer } from 'node:net'
+import type { NodeInfo } from '../../../protocol/node.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import type { Restarts } from '../processes/liveness.ts'
 import type { Host } from './host.ts'
-import type { Waiting } from './service.ts'
+import type { Waiting } from './waiting.ts'
 
 /** `reload` restarts the agent, and the server unless it works and has no new keys to take. */
-export type Order = 'status' | 'reload'
+export type Order = 'status' | 'reload' | 'actors'
 
 export interface DaemonStatus {
   readonly pid: number
   readonly waiting?: Waiting | undefined
   /** The processes that it has restarted within the last hour. Absent before 0.5.0. */
   readonly restarts?: readonly Restarts[]
+  /** The answer to `actors`. Absent up to 0.5.0. */
+  readonly node?: NodeInfo | undefined
 }
 
 /** Linux cuts longer paths of sockets. */
@@ -34,12 +36,8 @@ export async function askDaemon(
   order: Order,
   timeoutMs = 0,
 ): Promise<DaemonStatus | undefined> {
-  const socket = connect(socketOf(host))
-  socket.setTimeout(timeoutMs, () => socket.destroy())
-  socket.write(order)
-  return text(socket)
-    .then((answer) => JSON.parse(answer) as DaemonStatus)
-    .catch(() => undefined)
+  const answer = await host.ports.machine.askSocket(socketOf(host), order, timeoutMs)
+  return answer as DaemonStatus | undefined
 }
 
 /**
@@ -48,7 +46,7 @@ export async function askDaemon(
  */
 export async function serveControl(
   host: Host,
-  answer: (order: Order) => DaemonStatus,
+  answer: (order: Order) => DaemonStatus | Promise<DaemonStatus>,
 ): Promise<() => void> {
   const other = await askDaemon(host, 'status')
   if (other !== undefined)
@@ -60,7 +58,9 @@ export async function serveControl(
   rmSync(path, { force: true })
   const server = createServer((socket) => {
     socket.on('error', () => undefined)
-    socket.once('data', (order) => socket.end(JSON.stringify(answer(String(order) as Order))))
+    socket.once('data', async (order) =>
+      socket.end(JSON.stringify(await answer(String(order) as Order))),
+    )
   })
   await once(server.listen(path), 'listening')
   chmodSync(path, 0o600)

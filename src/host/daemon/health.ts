@@ -5,97 +5,22 @@ import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { diskSpace } from '../../../protocol/disk-space.ts'
-import type { Reply } from '../../../protocol/message.ts'
-import {
-  type AgedReport,
-  type HealthReport,
-  ReportHealth,
-  type ServerView,
-} from '../../../protocol/operator/index.ts'
+import type { AgedReport, HealthReport, ServerView } from '../../../protocol/operator/index.ts'
 import { authorityLog } from '../../../protocol/servers.ts'
 import { detectAddress } from '../../adapters/system/own-addresses.ts'
 import { afterInput } from '../../adapters/system/timers.ts'
-import { clockOffset } from '../../base/clock-offset.ts'
-import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
 import { asNode } from '../../cluster/nodes.ts'
 import { lookAtReplicas } from '../../cluster/replica-health.ts'
 import { daemonName } from '../../health/picture.ts'
 import { clientPort, nodeName, routePort, type Server } from '../../security/servers/server.ts'
-import type { RegularBackups } from './backups.ts'
 import type { Host } from './host.ts'
 import { hasLostAddress } from './new-address.ts'
-import { pauseUnless } from './service.ts'
 import { hasUnit } from './unit.ts'
 
-const intervalMs = 4000
 const timeoutMs = 3000
-const retryMs = 500
-/** A broker logs each connection to its route port, so that is tried this rarely unless it is suspect. */
-const routeRounds = 150
-/** A gateway may take this long to start. */
-const startMs = 60_000
 
-/** Reports to the leading master until the signal. */
-export async function reportHealth(
-  host: Host,
-  signal: AbortSignal,
-  backups?: RegularBackups,
-): Promise<void> {
-  const startedMs = performance.now()
-  let client: ClusterClient | undefined
-  let before: ServerView | undefined
-  let clock: Pick<HealthReport, 'clock_ms'> = {}
-  let hasStarted = false
-  let nextMs = 0
-  const setup = setupOf(host)
-  const round = async (client: ClusterClient, number: number) => {
-    const isSuspect = ({ id }: Server) =>
-      number % routeRounds === routeRounds - 1 ||
-      (before?.closed.some(({ server }) => server === id) ?? false)
-    const { server: seen, ...rest } = await observe(host, client, isSuspect)
-    const up_ms = performance.now() - startedMs
-    hasStarted ||= seen.silent.length === 0 || up_ms > startMs
-    // Only what has failed twice in a row.
-    const closed = seen.closed.filter(({ server, port }) =>
-      before?.closed.some((each) => each.server === server && each.port === port),
-    )
-    const silent = seen.silent.filter((node) => hasStarted && before?.silent.includes(node))
-    before = seen
-    const saved = backups?.view && { backups: backups.view }
-    const report = {
-      ...rest,
-      ...clock,
-      server: { ...seen, ...setup, ...saved, up_ms, closed, silent },
-    }
-    // A new leader knows nothing of the servers until it has one report.
-    const isDue = () => performance.now() + retryMs > nextMs
-    while (!(await send(client, report).then(() => true, isDue)))
-      if (!(await pauseUnless(signal, retryMs))) return
-  }
-  const send = async (client: ClusterClient, report: HealthReport) => {
-    const sentMs = performance.now()
-    const call = { type: ReportHealth.name, report_health: { report } }
-    const answer = await client.request(client.subjects.masterCall, call, timeoutMs)
-    const { time_ms } = answer as Reply<typeof ReportHealth>
-    clock = { clock_ms: 0 - clockOffset(time_ms, Date.now(), performance.now() - sentMs) }
-  }
-  // With the broker of another host, it would hide that its own is cut off.
-  const connection = { ...host.connection, nats_discovery: false }
-  signal.addEventListener('abort', () => void client?.close())
-  for (
-    let number = 0;
-    await pauseUnless(signal, Math.max(0, nextMs - performance.now()));
-    number++
-  ) {
-    nextMs = performance.now() + intervalMs
-    client ??= await connectCluster(connection).catch(() => undefined)
-    // No master may lead, or the server may have been removed.
-    if (client !== undefined) await round(client, number).catch(() => undefined)
-  }
-  await client?.close()
-}
-
-/** The same at this moment, with the replicas of all servers, for a command on a server. */
+/** What this server sees now, with the replicas of all servers, for a command on a server. */
 export async function lookFromServer(host: Host, client: ClusterClient): Promise<AgedReport[]> {
   const places = host.shared.servers.flatMap((server) =>
     logsOfServers.map(([kind, log]) => ({ node: nodeName(kind, server), kind, log })),
@@ -109,7 +34,7 @@ export async function lookFromServer(host: Host, client: ClusterClient): Promise
   return [{ ...own, server: { ...own.server, ...setupOf(host) }, node, age_ms: 0 }, ...replicas]
 }
 
-function setupOf(host: Host): Pick<ServerView, 'without_unit'> {
+export function setupOf(host: Host): Pick<ServerView, 'without_unit'> {
   const { directory, config, isDefault } = host
   return hasUnit(host) ? {} : { without_unit: { directory, ...(!isDefault && { config }) } }
 }
@@ -121,9 +46,10 @@ const logsOfServers = [
   ['authority', authorityLog],
 ] as const
 
-async function observe(
+/** @param isSuspect whether to try the route port of a server even if its node answers */
+export async function observe(
   host: Host,
-  { request, subjects }: ClusterClient,
+  { request, subjects }: Pick<ClusterClient, 'request' | 'subjects'>,
   isSuspect: (server: Server) => boolean,
 ): Promise<HealthReport & { server: ServerView }> {
   const own = host.requireServer()

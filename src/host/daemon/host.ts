@@ -2,14 +2,13 @@
  * The directory of a host that `meseta init` or `meseta join` has set up. docs/reference/hosts.md lists
  * its contents.
  */
-import { mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
 import type { ServerList } from '../../../protocol/servers.ts'
-import { rewrite, syncToDisk, writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ConnectionOptions } from '../../cluster/connection.ts'
+import { Authority } from '../../security/broker/authority.ts'
 import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
 import {
   type Address,
@@ -30,6 +29,10 @@ import {
   systemConfigDirectory,
   userConfigDirectory,
 } from '../../settings/config-file.ts'
+import type { MachineRecord } from '../machine/record.ts'
+import { bindToMachine, readRecord } from '../machine/record.ts'
+import type { HostPorts } from '../ports/index.ts'
+import { systemHostPorts } from '../ports/index.ts'
 import { retiredError, retirementOf } from './retirement.ts'
 
 export const systemHostDirectory = '/var/lib/meseta'
@@ -70,9 +73,11 @@ export class Host {
   readonly config: string
   /** Whether commands find it without `--dir`. */
   readonly isDefault: boolean
+  readonly ports: HostPorts
 
   /** @param given the value of `--dir` */
-  constructor(given: string, env: Environment) {
+  constructor(given: string, env: Environment, ports: HostPorts = systemHostPorts()) {
+    this.ports = ports
     const state = env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state')
     const usual = isRoot() ? systemHostDirectory : join(state, 'meseta')
     const settings = isRoot() ? systemConfigDirectory : userConfigDirectory(env)
@@ -83,6 +88,29 @@ export class Host {
 
   path(...parts: string[]): string {
     return join(this.directory, ...parts)
+  }
+
+  now(): Date {
+    return new Date(this.ports.clock.now())
+  }
+
+  /** Empty if it has no configuration file. */
+  get configText(): string {
+    return readConfiguration(this.config, this.ports.files)
+  }
+
+  /** Says which machine the directory belongs to. Undefined before release 0.4.0. */
+  get record(): MachineRecord | undefined {
+    return readRecord(this.directory, this.ports)
+  }
+
+  bindToMachine(changes: Partial<MachineRecord>): void {
+    bindToMachine(this.directory, changes, this.ports)
+  }
+
+  /** The logins in the server's copy; undefined until its daemon has written them. */
+  get authority(): Authority | undefined {
+    return Authority.open(this.keys, this.ports)
   }
 
   /** The server's copy of the authority. */
@@ -121,23 +149,26 @@ export class Host {
 
   /** Undefined if the host has not joined a cluster. */
   get file(): HostFile | undefined {
-    return readJson(this.path('host.json'))
+    return this.#readJson(this.path('host.json'))
   }
 
   /** Undefined if the host is not a server. */
   get server(): ServerFile | undefined {
-    return readJson(this.path('server', 'server.json'), this.#serverRepair)
+    return this.#readJson(this.path('server', 'server.json'), this.#serverRepair)
   }
 
   /** The servers that its agent knows. */
   get list(): ServerList | undefined {
-    return readJson(this.path('servers.json'), 'Delete the file, and run "meseta join" again.')
+    return this.#readJson(
+      this.path('servers.json'),
+      'Delete the file, and run "meseta join" again.',
+    )
   }
 
   get shared(): SharedAuthority {
     const path = join(this.keys, 'shared.json')
     try {
-      return parseShared(readFileSync(path, 'utf8'))
+      return parseShared(this.ports.files.read(path))
     } catch (error) {
       throw error instanceof SyntaxError ? unreadable(path, error, this.#serverRepair) : error
     }
@@ -149,40 +180,41 @@ export class Host {
 
   /** An authority with new keys, which the daemon has not taken yet. */
   get next(): SharedAuthority | undefined {
-    return readJson(join(this.keys, 'next.json'))
+    return this.#readJson(join(this.keys, 'next.json'))
   }
 
   saveNext(next: SharedAuthority): void {
-    writeJson(join(this.keys, 'next.json'), next)
+    this.#writeJson(join(this.keys, 'next.json'), next)
   }
 
   adoptNext(): void {
-    renameSync(join(this.keys, 'next.json'), join(this.keys, 'shared.json'))
-    syncToDisk(this.keys)
+    this.ports.files.rename(join(this.keys, 'next.json'), join(this.keys, 'shared.json'))
+    this.ports.files.sync(this.keys)
   }
 
   /** Does nothing unless this server has an agent, and the authority has its login. */
   saveAgentLogin({ files }: SharedAuthority): void {
     const login = files[agentLoginFile(this.requireServer())]
-    if (login !== undefined && this.file?.agent) rewrite(this.agentCredentials, login, 0o600)
+    if (login !== undefined && this.file?.agent)
+      this.ports.files.rewrite(this.agentCredentials, login, 0o600)
   }
 
   saveFile(file: HostFile): void {
-    writeJson(this.path('host.json'), file)
+    this.#writeJson(this.path('host.json'), file)
   }
 
   saveServer(server: ServerFile): void {
-    writeJson(this.path('server', 'server.json'), server)
+    this.#writeJson(this.path('server', 'server.json'), server)
   }
 
   saveList(list: ServerList): void {
-    writeJson(this.path('servers.json'), list)
+    this.#writeJson(this.path('servers.json'), list)
   }
 
   saveShared(shared: SharedAuthority): void {
-    mkdirSync(dirname(this.keys), { recursive: true })
-    mkdirSync(this.keys, { recursive: true, mode: 0o700 })
-    writeJson(join(this.keys, 'shared.json'), shared)
+    this.ports.files.makeDirectory(dirname(this.keys))
+    this.ports.files.makeDirectory(this.keys, 0o700)
+    this.#writeJson(join(this.keys, 'shared.json'), shared)
   }
 
   /** @throws CommandError NOT_FOUND */
@@ -200,7 +232,11 @@ export class Host {
 
   /** A server's commands use its own broker and its admin; others use the login of the agent. */
   get connection(): ConnectionOptions {
-    const { server, file, list } = this
+    return this.#connectionAs(this.server, this.list)
+  }
+
+  #connectionAs(server: Server | undefined, list: ServerList | undefined): ConnectionOptions {
+    const { file } = this
     const common = { cluster: file?.cluster ?? '', request_timeout_ms: 5000 }
     if (server === undefined) {
       const nats_url = (list?.servers ?? []).map(brokerUrl).join(',')
@@ -210,20 +246,40 @@ export class Host {
     return { ...common, nats_url: brokerUrl(locally(server)), nats_credentials }
   }
 
-  /** Lets the commands on this host find the cluster. Other settings stay. */
-  writeConfig(): void {
-    const { nats_url, nats_credentials, cluster } = this.connection
-    const present = readConfiguration(this.config)
-    mkdirSync(dirname(this.config), { recursive: true })
-    rewrite(this.config, withSettings(present, { cluster, nats_credentials, nats_url }))
+  /**
+   * Lets the commands on this host find the cluster. Other settings stay.
+   * A change passes the server or the list that it is about to save.
+   */
+  writeConfig(server: Server | undefined = this.server, list = this.list): void {
+    const { nats_url, nats_credentials, cluster } = this.#connectionAs(server, list)
+    const present = this.configText
+    this.ports.files.makeDirectory(dirname(this.config))
+    this.ports.files.rewrite(
+      this.config,
+      withSettings(present, { cluster, nats_credentials, nats_url }),
+    )
   }
 
   /** Stores options of its master. Returns whether that has changed any. */
   configureMaster(settings: Readonly<Record<string, string | number>>): boolean {
-    const present = readConfiguration(this.config)
+    const present = this.configText
     const next = withSettings(present, settings, 'master')
-    if (next !== present) rewrite(this.config, next)
+    if (next !== present) this.ports.files.rewrite(this.config, next)
     return next !== present
+  }
+
+  #readJson<T>(path: string, repair = ''): T | undefined {
+    try {
+      return JSON.parse(this.ports.files.read(path)) as T
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+      throw unreadable(path, error as Error, error instanceof SyntaxError ? repair : '')
+    }
+  }
+
+  #writeJson(path: string, content: object): void {
+    this.ports.files.makeDirectory(dirname(path))
+    this.ports.files.write(path, `${JSON.stringify(content, undefined, 2)}\n`, 0o600)
   }
 }
 
@@ -236,20 +292,6 @@ export function locally(server: Server): Server {
   return isLoopback(server.address) ? server : { ...server, address: '127.0.0.1' }
 }
 
-function readJson<T>(path: string, repair = ''): T | undefined {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8')) as T
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw unreadable(path, error as Error, error instanceof SyntaxError ? repair : '')
-  }
-}
-
 function unreadable(path: string, { message }: Error, repair: string): CommandError {
   return new CommandError('NEEDS_OPERATOR', `cannot read ${path}: ${message}`, repair)
-}
-
-function writeJson(path: string, content: object): void {
-  mkdirSync(dirname(path), { recursive: true })
-  writeWhole(path, `${JSON.stringify(content, undefined, 2)}\n`, 0o600)
 }

@@ -4,25 +4,23 @@
  */
 import { isAbsolute, join } from 'node:path'
 import type { ServerList } from '../../../protocol/servers.ts'
-import { unlessFull } from '../../adapters/storage/full-disk.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { namesFiles } from '../../names/directory.ts'
-import type { Log } from '../../runtime/ports.ts'
 import type { Address } from '../../security/servers/server.ts'
-import { bindToMachine, isCopy, readRecord, refreshRecord } from '../machine/record.ts'
+import { placesOf } from '../../security/servers/server.ts'
+import { isCopy, refreshRecord } from '../machine/record.ts'
 import { dirFlag, type Host } from './host.ts'
-import { sendNotice } from './notices.ts'
 import { configured } from './programs.ts'
 import { listOf } from './requests.ts'
-import { pauseUnless, type Service } from './service.ts'
+import { retirementOf, unerasedOf } from './retirement.ts'
 
 export type Standing = 'host' | 'copy' | 'former'
 
 /** A host without a record comes from an earlier release, and has to be trusted. */
 export function standingOf(host: Host): Standing {
-  const record = host.file && readRecord(host.directory)
+  const record = host.file && host.record
   if (record === undefined) return 'host'
-  if (isCopy(record)) return 'copy'
+  if (isCopy(record, host.ports)) return 'copy'
   return record.stage === 'left' ? 'former' : 'host'
 }
 
@@ -44,6 +42,28 @@ export function requireOriginal(host: Host): void {
   )
 }
 
+/**
+ * The first step of a daemon.
+ * @throws CommandError NEEDS_OPERATOR if the host has nothing to run, or this machine is a copy
+ */
+export function claimHost(host: Host): void {
+  // A removed server gets further if it still has keys to delete.
+  if (host.login === undefined && unerasedOf(host).length === 0) requireWork(host)
+  // The former machine of a host gets further, because it may still have tasks to end.
+  if (standingOf(host) === 'copy') requireOriginal(host)
+  refreshRecord(host.directory, host.ports)
+}
+
+/** @throws CommandError NEEDS_OPERATOR */
+export function requireWork(host: Host): void {
+  if (retirementOf(host) !== undefined || host.login !== undefined) return
+  throw new CommandError(
+    'NEEDS_OPERATOR',
+    `this host is neither a server nor an agent of a cluster, according to ${host.directory}`,
+    'Set it up with "meseta init" or "meseta join".',
+  )
+}
+
 /** The work directory of the host's agent. */
 export function agentDirectory(host: Host): string {
   const given = configured(host, 'agent', 'work_dir')
@@ -56,90 +76,27 @@ export function resolverFiles(host: Host): ReturnType<typeof namesFiles> {
   return namesFiles(String(given || join(agentDirectory(host), 'names')))
 }
 
+/** Where to ask for moves. The new machine of a server may have its address, and be the only server. */
+export function witnessesOf({ servers, server }: Host): Address[] {
+  return placesOf([...servers, ...(server ? [server] : [])])
+}
+
 /** Asks all servers. Resolves with the first list, or with undefined if none answers. */
 export async function askForMoves(host: Host): Promise<ServerList | undefined> {
   const ca = host.file?.certificate ?? ''
-  const ask = async (server: Address) => (await listOf(server, { ca })) ?? Promise.reject()
-  const list = await Promise.any(host.servers.map(ask)).catch(() => undefined)
+  const ask = async (server: Address) => (await listOf(host, server, { ca })) ?? Promise.reject()
+  const list = await Promise.any(witnessesOf(host).map(ask)).catch(() => undefined)
   if (list !== undefined && hasLeft(host, list)) recordLeaving(host)
   return list
 }
 
 export function recordLeaving(host: Host): void {
-  bindToMachine(host.directory, { stage: 'left' })
+  host.bindToMachine({ stage: 'left' })
 }
 
 /** Whether the host has left this machine. */
-function hasLeft(host: Host, list: ServerList): boolean {
-  const record = readRecord(host.directory)
+export function hasLeft(host: Host, list: ServerList): boolean {
+  const record = host.record
   const moves = list.moves?.[host.login?.name ?? ''] ?? 0
   return record?.stage !== 'arriving' && moves > (record?.moves ?? 0)
-}
-
-const retryMs = 2000
-/** Moves are rare, so hosts ask for them this many times less often than for the servers. */
-const askFactor = 3
-
-/**
- * Announces the move of a host to this machine, and then watches for its next one.
- * @param onLeft called when the host has moved on
- */
-export function watchMoves(host: Host, log: Log, onLeft: () => void): Service {
-  const stopping = new AbortController()
-  let isArriving = readRecord(host.directory)?.stage === 'arriving'
-  let problem = ''
-  let turn = Math.floor(Math.random() * 100)
-
-  async function announce(): Promise<void> {
-    const before = readRecord(host.directory)?.moves ?? 0
-    const notice = { event: 'moved', moves: before } as const
-    const { moves } = await sendNotice(host, host.login!.file, notice)
-    if (stopping.signal.aborted) return
-    bindToMachine(host.directory, { moves, stage: undefined })
-    isArriving = false
-  }
-
-  /** Returns the time until the next look. */
-  async function look(): Promise<number> {
-    const { servers, file } = host
-    const trust = { ca: file?.certificate ?? '' }
-    const list = await listOf(servers[turn++ % servers.length]!, trust, { isRepeated: true })
-    if (stopping.signal.aborted) return 0
-    // A network card may be added while the host runs, and be the only one after the reboot.
-    refreshRecord(host.directory)
-    if (list === undefined) return retryMs
-    if (hasLeft(host, list)) {
-      // It must give way even if it cannot record why.
-      unlessFull(() => recordLeaving(host))
-      onLeft()
-    }
-    return askFactor * list.again_ms
-  }
-
-  async function watch(): Promise<void> {
-    for (let waitMs = 0; await pauseUnless(stopping.signal, waitMs); ) {
-      waitMs = retryMs
-      try {
-        if (isArriving) await announce()
-        else waitMs = await look()
-      } catch (error) {
-        const { message } = error as Error
-        if (message !== problem)
-          log.write('warn', `cannot compare moves with the servers: ${message}`)
-        problem = message
-      }
-    }
-  }
-  void watch()
-
-  return {
-    get waiting() {
-      const reason = `the servers do not know of the move yet${problem && `: ${problem}`}`
-      return isArriving ? { reason } : undefined
-    },
-    async stop() {
-      stopping.abort()
-      refreshRecord(host.directory)
-    },
-  }
 }

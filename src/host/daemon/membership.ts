@@ -1,56 +1,13 @@
-/** Makes a server a member of the replicated logs, and ends its membership. */
-
-import type { NodeInfo } from '../../../protocol/node.ts'
-import { authorityLog } from '../../../protocol/servers.ts'
+/** Ends the membership of a server. */
 import { quorumFaultOf } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
-import { addMember, removeMember } from '../../cluster/members.ts'
-import { asNode } from '../../cluster/nodes.ts'
 import { restoreServers } from '../../health/logs.ts'
 import { dismissProxy } from '../../security/servers/proxies.ts'
-import { nodeName, type Part, type Server } from '../../security/servers/server.ts'
+import type { Server } from '../../security/servers/server.ts'
 import { removeServer } from '../../security/servers/shared-authority.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { distribute, storeChange } from './changes.ts'
 import type { Host } from './host.ts'
-
-/** Ids of the logs of which each part has a replica. */
-const logsOfParts: Readonly<Record<Part, readonly string[]>> = {
-  master: ['log'],
-  scheduler: ['scheduler-election', 'scheduler-log'],
-  authority: [authorityLog],
-  gateway: [],
-}
-const parts = Object.keys(logsOfParts) as Part[]
-const replicatedParts = parts.filter((part) => logsOfParts[part].length > 0)
-
-const changeTimeoutMs = 120_000
-
-/** Both changes can be repeated after an interruption. */
-function changeLogs(
-  host: Host,
-  server: Server,
-  change: typeof addMember,
-  progress: (line: string) => void,
-): Promise<void> {
-  const { connection } = host
-  return withCluster(connection, (client) =>
-    asNode(connection, async (ask) => {
-      const results = await Promise.allSettled(
-        replicatedParts.map((part) => {
-          const [node, logs] = [nodeName(part, server), logsOfParts[part]]
-          return change(client, ask, { node, logs, progress, timeoutMs: changeTimeoutMs })
-        }),
-      )
-      for (const result of results) if (result.status === 'rejected') throw result.reason
-    }),
-  )
-}
-
-export function joinLogs(host: Host, progress: (line: string) => void): Promise<void> {
-  return changeLogs(host, host.requireServer(), addMember, progress)
-}
 
 /**
  * Removes a server from the logs, then from the authority, which revokes its logins.
@@ -68,14 +25,16 @@ export async function dismiss(
       `${server.name} is the only server`,
       'Add another one first: meseta join-token create server',
     )
-  await changeLogs(host, server, removeMember, progress).catch((error: CommandError) => {
-    throw inTermsOfServers(error, server)
-  })
+  await host.ports.cluster
+    .leaveLogs(host.connection, server, progress)
+    .catch((error: CommandError) => {
+      throw inTermsOfServers(error, server)
+    })
   const { shared } = await storeChange(
     host,
     (draft) => {
-      removeServer(draft, server.id, new Date())
-      dismissProxy(draft, server.name, isLost, new Date())
+      removeServer(draft, server.id, host.now())
+      dismissProxy(draft, server.name, isLost, host.now())
     },
     server.id,
   )
@@ -99,21 +58,6 @@ function inTermsOfServers(error: CommandError, { name }: Server): Error {
     `without ${name}, the servers would lose their quorum: ${reason}`,
     'See "meseta server ls". First start the servers that are down, or remove those that are lost.',
   )
-}
-
-/** Why a server that joins is not a member yet; nothing once all its replicas vote. */
-export async function awaitedReplicas(client: ClusterClient, server: Server): Promise<string[]> {
-  const look = async (part: Part) => {
-    const node = nodeName(part, server)
-    const answer = await client.request(client.subjects.nodeActors(node), {}).catch(() => undefined)
-    if (answer === undefined) return [`${node} does not answer`]
-    const { actors } = answer as NodeInfo
-    return logsOfParts[part].flatMap((log) => {
-      const state = actors.find(({ id }) => id === log)?.state ?? 'starting'
-      return state === 'voting' ? [] : [`${log} of ${node} is ${state}`]
-    })
-  }
-  return (await Promise.all(replicatedParts.map(look))).flat()
 }
 
 export function noteEvenCount(count: number, { note }: Pick<Terminal, 'note'>): void {

@@ -2,19 +2,8 @@
  * How a server changes its address. It first uses the new one by itself, because the others may be
  * unable to agree on anything until then. Once a majority is connected, it stores it in the authority.
  */
-
-import { lookup } from 'node:dns/promises'
-import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
-import {
-  canListenOn,
-  detectAddress,
-  hasAddress,
-  lastingAddresses,
-} from '../../adapters/system/own-addresses.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
-import type { Log } from '../../runtime/ports.ts'
 import {
   type Address,
   addressText,
@@ -22,12 +11,10 @@ import {
   isSamePlace,
   placesOf,
 } from '../../security/servers/server.ts'
-import { certificateOf, serverListOf, setServers } from '../../security/servers/shared-authority.ts'
+import { certificateOf, serverListOf } from '../../security/servers/shared-authority.ts'
 import { confirmed } from '../../settings/shared-settings.ts'
-import { changeShared } from './changes.ts'
 import type { Host } from './host.ts'
 import { listOf } from './requests.ts'
-import { pauseUnless } from './service.ts'
 
 /** The content of `server/addresses.json`. */
 interface AddressFile {
@@ -37,15 +24,13 @@ interface AddressFile {
   readonly peers?: readonly Address[]
 }
 
-const retryMs = 1000
-
 function readFile(host: Host): AddressFile {
   const path = host.path('server', 'addresses.json')
-  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : {}
+  return host.ports.files.exists(path) ? JSON.parse(host.ports.files.read(path)) : {}
 }
 
 function amendFile(host: Host, changed: AddressFile): void {
-  writeWhole(
+  host.ports.files.write(
     host.path('server', 'addresses.json'),
     JSON.stringify({ ...readFile(host), ...changed }),
     0o600,
@@ -67,15 +52,14 @@ export function isAddressListed(host: Host): boolean {
 /** Whether the host has lost the address of its server. A host behind NAT has never had it. */
 export async function hasLostAddress(host: Host): Promise<boolean> {
   const { address } = host.requireServer()
-  const found = await lookup(address, { all: true }).catch(() => [])
-  const isHeld = (await Promise.all(found.map((each) => canListenOn(each.address)))).includes(true)
+  const isHeld = await host.ports.machine.holds(address)
   const wasHeld = readFile(host).held === address
   try {
     if (isHeld && !wasHeld) amendFile(host, { held: address })
   } catch {
     // The disk may be full. The next call tries again.
   }
-  return wasHeld && !isHeld && found.length > 0
+  return wasHeld && isHeld === false
 }
 
 /** What is wrong with the address of this host's server, and the command that mends it. */
@@ -94,7 +78,7 @@ export async function addressProblem(
   if (await hasLostAddress(host))
     return {
       cause: `the host of the server ${name} no longer has its address ${address}`,
-      next: `Give it that address again, or run "${init(detectAddress() ?? 'NEW')}" on it.${ifAll}`,
+      next: `Give it that address again, or run "${init(host.ports.machine.detectAddress() ?? 'NEW')}" on it.${ifAll}`,
     }
   if (isAddressListed(host)) return undefined
   return {
@@ -119,11 +103,12 @@ export async function changeAddress(host: Host, change: AddressChange): Promise<
   if (moved.address !== host.requireServer().address) await checkChange(host, moved, change)
   const peers = placesOf(change.peers).filter((each) => !isSamePlace(each, moved))
   if (peers.length > 0) amendFile(host, { peers })
-  host.saveServer(moved)
   // Its agent may reach no other server.
   const servers = shared.servers.map((each) => (each.id === moved.id ? moved : each))
   host.saveList(serverListOf({ ...shared, servers }))
-  host.writeConfig()
+  host.writeConfig(moved)
+  // This write comes last, because a repeated command then finds nothing to change.
+  host.saveServer(moved)
 }
 
 async function checkChange(
@@ -137,13 +122,11 @@ async function checkChange(
   if (isLoopback(address) && remote !== undefined)
     throw usage(`--address: the server at ${remote.address} cannot reach ${address}`)
   // Servers may swap their addresses, so a listed one can be free.
-  if (hasAddress(address)) return
+  if (host.ports.machine.hasAddress(address)) return
   const holder = others.find((each) => isSamePlace(each, moved))
-  if (holder !== undefined && (await listOf(holder, { ca: certificateOf(host.shared) })))
+  if (holder !== undefined && (await listOf(host, holder, { ca: certificateOf(host.shared) })))
     throw new CommandError('CONFLICT', `--address: the server ${holder.name} has ${address}`)
-  const own = lastingAddresses()
-    .map((each) => each.address)
-    .join(', ')
+  const own = host.ports.machine.addresses().join(', ')
   if (isIP(address) !== 0)
     confirmed(
       change,
@@ -154,7 +137,9 @@ async function checkChange(
 /** The peers at which no server of this cluster answers. */
 export async function silentPeers(host: Host, peers: readonly Address[]): Promise<Address[]> {
   const trust = { ca: certificateOf(host.shared) }
-  const answers = await Promise.all(peers.map((each) => listOf(each, trust, { isByName: true })))
+  const answers = await Promise.all(
+    peers.map((each) => listOf(host, each, trust, { isByName: true })),
+  )
   return peers.filter((_, index) => answers[index] === undefined)
 }
 
@@ -168,34 +153,7 @@ export async function lacksServersForAddress(host: Host): Promise<boolean> {
   const answers = await Promise.all(
     places
       .filter((each) => !isSamePlace(each, own))
-      .map((each) => listOf(each, trust, { isByName: true })),
+      .map((each) => listOf(host, each, trust, { isByName: true })),
   )
   return 1 + answers.filter(Boolean).length <= shared.servers.length / 2
-}
-
-/** Stores the server's address in the authority, as soon as it reaches a majority. */
-export async function storeAddress(host: Host, log: Log, signal: AbortSignal): Promise<void> {
-  const { id, address } = host.requireServer()
-  let reported = ''
-  while (await pauseUnless(signal, retryMs)) {
-    try {
-      if (isAddressListed(host)) return
-      await changeShared(
-        host,
-        (draft) => {
-          signal.throwIfAborted()
-          const servers = draft.servers.map((each) =>
-            each.id === id ? { ...each, address } : each,
-          )
-          setServers(draft, servers, new Date())
-        },
-        (problem) => log.write('info', problem),
-      )
-    } catch (error) {
-      const { message } = error as Error
-      if (message !== reported && !signal.aborted)
-        log.write('info', `storing the address ${address}: ${message}`)
-      reported = message
-    }
-  }
 }

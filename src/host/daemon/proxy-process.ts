@@ -1,23 +1,20 @@
 /** How the proxy of a host is started and ended. It outlives the daemon, as `node/hot-restart.ts` describes. */
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
 import { unlessFull } from '../../adapters/storage/full-disk.ts'
+import type { FileOwner } from '../../adapters/storage/sync-files.ts'
 import { version } from '../../version.ts'
-import { endOrphans, findOrphan } from '../processes/adoption.ts'
+import { findOrphan } from '../processes/adoption.ts'
 import { hotRestartVariable, type Launch, tell } from '../processes/channel.ts'
-import { type FollowingNode, stopMs } from './following.ts'
 import type { Host } from './host.ts'
-import { asUser, giveDirectory, type NodeCommand, nodeCommand, type User } from './programs.ts'
+import type { NodeLaunch } from './programs.ts'
+import { asUser, type NodeCommand, nodeCommand, nodeStopMs } from './programs.ts'
 
 const socketsOf = (host: Host) => host.path('daemon.run')
 
-export function proxyLaunch(
-  host: Host,
-  user: User | undefined,
-): NonNullable<FollowingNode['launch']> {
+export function proxyLaunch(host: Host, user: FileOwner | undefined): NodeLaunch {
   const directory = socketsOf(host)
-  unlessFull(() => giveDirectory(directory, user))
+  unlessFull(() => host.ports.files.giveDirectory(directory, user))
   return (node) => ({
     command() {
       const { digest, command } = launchOf(host, node())
@@ -33,10 +30,8 @@ export function proxyLaunch(
 }
 
 /** Ends a proxy that no daemon supervises. */
-export async function endProxy(host: Host): Promise<void> {
-  await endOrphans(socketsOf(host), stopMs)
-  // A directory that stays does no harm.
-  await rm(socketsOf(host), { recursive: true }).catch(() => {})
+export function endProxy(host: Host): Promise<void> {
+  return host.ports.machine.endOrphans(socketsOf(host), nodeStopMs)
 }
 
 function launchOf(host: Host, node: NodeCommand): Launch {

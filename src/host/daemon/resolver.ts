@@ -1,56 +1,53 @@
-/** Kills the resolver of names when it hangs. It belongs to the agent, which then starts another. */
+/** How the daemon finds and probes the resolver of names. The agent starts it, so it is not a child. */
 import { Resolver } from 'node:dns/promises'
+import { existsSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { namesZone } from '../../../protocol/domains.ts'
-import { documentOf, type ResolverStatus, textOf } from '../../names/directory.ts'
+import type { ResolverStatus } from '../../names/directory.ts'
+import { documentOf, textOf } from '../../names/directory.ts'
 import { resolverIn } from '../../names/range.ts'
-import type { Log } from '../../runtime/ports.ts'
-import type { Liveness } from '../processes/liveness.ts'
 import type { Host } from './host.ts'
 import { resolverFiles } from './identity.ts'
-import { pauseUnless } from './service.ts'
 
-const lookEveryMs = 4000
-const disk = { readFile: (path: string) => readFile(path) }
-
-export async function watchResolver(
-  host: Host,
-  log: Log,
-  liveness: Liveness,
-  signal: AbortSignal,
-): Promise<void> {
-  const files = resolverFiles(host)
-  const running = async () => {
-    const status = await documentOf<ResolverStatus>(files.status, disk)
-    const command = status && (await textOf(`/proc/${status.pid}/cmdline`, disk))
-    return command?.includes(JSON.stringify(status?.job)) ? status : undefined
-  }
-  while (await pauseUnless(signal, lookEveryMs)) {
-    const { pid } = (await running()) ?? {}
-    if (pid === undefined) continue
-    const gone = new AbortController()
-    const probe = async () => {
-      const status = await running()
-      if (status?.pid !== pid) gone.abort()
-      // It knows why it cannot serve, and another would fare no better.
-      else if (status.problem === undefined) await ask(status)
-    }
-    const watching = AbortSignal.any([signal, gone.signal])
-    const reason = await liveness.watch('resolver', pid, probe, watching)
-    if (reason === undefined || (await running())?.pid !== pid) continue
-    try {
-      process.kill(pid, 'SIGKILL')
-      log.write('warn', `resolver ${reason}, so it is killed`)
-    } catch {
-      // It has just ended.
-    }
-  }
+export interface ResolverPort {
+  /** The last status, and whether its writer still runs. */
+  status(): Promise<(ResolverStatus & { readonly isRunning: boolean }) | undefined>
+  /** The pid of the resolver that holds the lock. It takes the lock before it runs any code. */
+  lockHolder(): Promise<number | undefined>
+  /** Resolves if it answers on the path that the queries of tasks take. */
+  ask(range: string): Promise<unknown>
 }
 
-/** On the path that the queries of tasks take. The resolver answers this one by itself. */
-async function ask({ range, holdsRange }: ResolverStatus): Promise<void> {
-  if (range === undefined || !holdsRange) throw new Error('it has no address yet')
-  const client = new Resolver({ timeout: 5000, tries: 1 })
-  client.setServers([resolverIn(range)])
-  await client.resolveSoa(namesZone)
+const disk = { readFile: (path: string) => readFile(path) }
+
+export function systemResolver(host: Host): ResolverPort {
+  const files = resolverFiles(host)
+  const commandOf = (pid: number) => textOf(`/proc/${pid}/cmdline`, disk)
+  return {
+    async status() {
+      const status = await documentOf<ResolverStatus>(files.status, disk)
+      if (status === undefined) return undefined
+      return {
+        ...status,
+        isRunning: (await commandOf(status.pid)).includes(JSON.stringify(status.job)),
+      }
+    },
+    async lockHolder() {
+      // Without a table, no service has a name and no resolver starts.
+      if (!existsSync(files.table)) return undefined
+      const inode = statSync(files.lock, { bigint: true, throwIfNoEntry: false })?.ino
+      const ofLock = new RegExp(String.raw`^\d+: FLOCK +\w+ +WRITE +(\d+) \w+:\w+:${inode} `, 'gm')
+      // A file on another disk may have the same inode, so the command must name the directory.
+      const directory = JSON.stringify(dirname(files.lock))
+      for (const [, pid] of (await textOf('/proc/locks', disk)).matchAll(ofLock))
+        if ((await commandOf(Number(pid))).includes(directory)) return Number(pid)
+      return undefined
+    },
+    ask(range) {
+      const client = new Resolver({ timeout: 5000, tries: 1 })
+      client.setServers([resolverIn(range)])
+      return client.resolveSoa(namesZone)
+    },
+  }
 }

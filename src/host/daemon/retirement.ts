@@ -2,15 +2,18 @@
  * The files of a server that a restore has replaced. First it saves the notice of its successors,
  * and never starts again. Then its directory gets another name, so the host is no longer a server.
  */
-import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Generation, Notice } from '../../../protocol/servers.ts'
-import { syncToDisk, writeWhole } from '../../adapters/storage/whole-file.ts'
+import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { addressText, type Server } from '../../security/servers/server.ts'
 
+/** The part of a `Host` that this file needs. That class imports this file. */
 interface Directory {
+  readonly ports: { readonly files: SyncFiles }
+  readonly login: object | undefined
   path(...parts: string[]): string
+  writeConfig(): void
 }
 
 export interface Retirement {
@@ -23,20 +26,23 @@ const successorFile = 'successor.json'
 
 export const retiredDirectory = (host: Directory): string => host.path('retired-server')
 
-export function saveSuccessor(directory: string, notice: Notice): void {
-  writeWhole(join(directory, successorFile), JSON.stringify(notice), 0o600)
+export function saveSuccessor(host: Directory, directory: string, notice: Notice): void {
+  host.ports.files.write(join(directory, successorFile), JSON.stringify(notice), 0o600)
 }
 
 /** Whether the host's server must not run, but is not set aside yet. */
 export const mustRetire = (host: Directory): boolean =>
-  existsSync(host.path('server', successorFile))
+  host.ports.files.exists(host.path('server', successorFile))
 
 /** Undefined unless the host's last server was retired. */
 export function retirementOf(host: Directory): Retirement | undefined {
   const directory = retiredDirectory(host)
-  if (existsSync(host.path('server', 'server.json')) || !existsSync(join(directory, successorFile)))
+  if (
+    host.ports.files.exists(host.path('server', 'server.json')) ||
+    !host.ports.files.exists(join(directory, successorFile))
+  )
     return undefined
-  const read = (name: string) => JSON.parse(readFileSync(join(directory, name), 'utf8'))
+  const read = (name: string) => JSON.parse(host.ports.files.read(join(directory, name)))
   return { directory, server: read('server.json'), successor: read(successorFile) }
 }
 
@@ -49,28 +55,50 @@ export function retiredError({ server, successor }: Omit<Retirement, 'directory'
   )
 }
 
-/** Deletes the keys of a former server, and keeps its logs. Returns their directory. */
-export function eraseServer(host: Directory, directory: string, { id }: Server): string {
-  // Renamed first, so that it is not a server even if the rest is interrupted.
-  const kept = host.path(`removed-server-${id}`)
-  rmSync(kept, { recursive: true, force: true })
-  renameSync(directory, kept)
-  const keys = ['security', 'authority', 'broker', 'credentials', 'scheduler/keys']
-  for (const name of [...keys, 'server.json'])
-    rmSync(join(kept, name), { recursive: true, force: true })
+const removedPrefix = 'removed-server-'
+const keysOfServer = ['security', 'authority', 'broker', 'credentials', 'scheduler/keys']
+
+/** Ends a server with one rename. Returns the directory in which its logs stay. */
+export function moveToRemoved(host: Directory, directory: string, { id }: Server): string {
+  const kept = host.path(removedPrefix + id)
+  host.ports.files.remove(kept)
+  host.ports.files.rename(directory, kept)
   return kept
+}
+
+/** The directories of former servers that may still hold keys. `server.json` marks them. */
+export function unerasedOf(host: Directory): string[] {
+  const { files } = host.ports
+  return files
+    .list(host.path())
+    .filter(
+      (name) => name.startsWith(removedPrefix) && files.exists(host.path(name, 'server.json')),
+    )
+    .map((name) => host.path(name))
+}
+
+/** Deletes the keys of former servers, and gives commands the login that is left. It can be repeated. */
+export function eraseRemoved(host: Directory): void {
+  const { files } = host.ports
+  for (const directory of unerasedOf(host)) {
+    for (const name of keysOfServer) files.remove(join(directory, name))
+    files.sync(directory)
+    if (host.login !== undefined) host.writeConfig()
+    files.remove(join(directory, 'server.json'))
+  }
 }
 
 /** For a host that has another server by now. */
 export function eraseRetired(host: Directory): void {
   const file = join(retiredDirectory(host), 'server.json')
-  if (existsSync(file))
-    eraseServer(host, retiredDirectory(host), JSON.parse(readFileSync(file, 'utf8')))
+  if (host.ports.files.exists(file))
+    moveToRemoved(host, retiredDirectory(host), JSON.parse(host.ports.files.read(file)))
+  eraseRemoved(host)
 }
 
 /** Call this while the server is stopped. */
 export function moveToRetired(host: Directory): void {
-  rmSync(retiredDirectory(host), { recursive: true, force: true })
-  renameSync(host.path('server'), retiredDirectory(host))
-  syncToDisk(host.path())
+  host.ports.files.remove(retiredDirectory(host))
+  host.ports.files.rename(host.path('server'), retiredDirectory(host))
+  host.ports.files.sync(host.path())
 }

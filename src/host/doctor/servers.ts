@@ -1,8 +1,6 @@
 /** What only a server can tell about the keys and logins of its cluster. */
-
 import { codeOf } from '../../base/command-error.ts'
 import type { Authority } from '../../security/broker/authority.ts'
-import { pinOf } from '../../security/servers/join-tokens.ts'
 import { waitingLogins } from '../../security/servers/restore.ts'
 import { certificateOf } from '../../security/servers/shared-authority.ts'
 import { type Host, locally } from '../daemon/host.ts'
@@ -29,9 +27,12 @@ export async function surveyServers(host: Host): Promise<Survey> {
   await Promise.all(
     shared.servers.map(async (each) => {
       const server = each.id === own?.id ? locally(each) : each
-      const refusal = await meetServer(server, pinOf(ca)).then(() => undefined, codeOf)
+      const refusal = await meetServer(host, server, host.ports.certificates.pinOf(ca)).then(
+        () => undefined,
+        codeOf,
+      )
       if (refusal === 'DENIED') survey.withOtherKeys.push(each.name)
-      const list = refusal === undefined ? await listOf(server, { ca }) : undefined
+      const list = refusal === undefined ? await listOf(host, server, { ca }) : undefined
       if (list !== undefined && list.release === undefined) survey.outdated.push(each.name)
       if (list !== undefined && list.version > shared.version) survey.ahead.push(each.name)
     }),

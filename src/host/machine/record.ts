@@ -2,11 +2,11 @@
  * The record that binds a directory or a login to its machine. A copy of the disk has the record
  * too, and finds itself on other hardware.
  */
-import { chmodSync, readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
+import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
+import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { Environment } from '../../settings/config-file.ts'
 import { type Hardware, isSameMachine, readHardware } from './hardware.ts'
@@ -22,6 +22,22 @@ export interface MachineRecord extends Hardware {
   readonly stage?: 'arriving' | 'left' | undefined
 }
 
+export interface MachineIdentity {
+  readonly env: Environment
+  hostname(): string
+  hardware(): Hardware
+}
+
+export interface RecordPorts {
+  readonly files: SyncFiles
+  readonly machine: MachineIdentity
+}
+
+export const systemRecordPorts: RecordPorts = {
+  files: systemFiles,
+  machine: { env: process.env, hostname, hardware: readHardware },
+}
+
 export const recordName = 'machine.json'
 const hostnamesMax = 5
 
@@ -29,18 +45,20 @@ const hostnamesMax = 5
 const schedulerVariables = ['MESOS_TASK_ID', 'KUBERNETES_SERVICE_HOST', 'NOMAD_ALLOC_ID']
 
 /** @param path a directory, or the file of a login */
-export function recordPath(path: string): string {
-  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile()
-  return isFile ? `${path}.${recordName}` : join(path, recordName)
+export function recordPath(path: string, ports: RecordPorts = systemRecordPorts): string {
+  return ports.files.isFile(path) ? `${path}.${recordName}` : join(path, recordName)
 }
 
 /**
  * Undefined for new data, and for data from a release before 0.4.0.
  * @throws CommandError NEEDS_OPERATOR if it is damaged
  */
-export function readRecord(path: string): MachineRecord | undefined {
+export function readRecord(
+  path: string,
+  ports: RecordPorts = systemRecordPorts,
+): MachineRecord | undefined {
   try {
-    const record = JSON.parse(readFileSync(recordPath(path), 'utf8')) as MachineRecord
+    const record = JSON.parse(ports.files.read(recordPath(path, ports))) as MachineRecord
     if ([record.firmware, record.cards, record.hostnames].every(Array.isArray)) return record
     throw new Error('a field is missing')
   } catch (error) {
@@ -48,22 +66,26 @@ export function readRecord(path: string): MachineRecord | undefined {
     if (code === 'ENOENT') return undefined
     throw new CommandError(
       'NEEDS_OPERATOR',
-      `cannot read ${recordPath(path)}: ${message}`,
+      `cannot read ${recordPath(path, ports)}: ${message}`,
       'It says which machine this data belongs to. If this machine is the original, delete the file.',
     )
   }
 }
 
 /** Whether the record was made on another machine. */
-export function isCopy(record: MachineRecord, env: Environment = process.env): boolean {
-  if (record.any_machine || schedulerVariables.some((name) => env[name])) return false
-  return !isSameMachine(record, readHardware())
+export function isCopy(record: MachineRecord, ports: RecordPorts = systemRecordPorts): boolean {
+  if (record.any_machine || schedulerVariables.some((name) => ports.machine.env[name])) return false
+  return !isSameMachine(record, ports.machine.hardware())
 }
 
 /** Makes this machine the owner of a directory or a login. */
-export function bindToMachine(path: string, changes: Partial<MachineRecord> = {}): void {
-  const known = readRecord(path)
-  const now = readHardware()
+export function bindToMachine(
+  path: string,
+  changes: Partial<MachineRecord> = {},
+  ports: RecordPorts = systemRecordPorts,
+): void {
+  const known = readRecord(path, ports)
+  const now = ports.machine.hardware()
   const isSame = known !== undefined && isSameMachine(known, now)
   // Another user may have seen more, and a driver may not be loaded yet.
   const latest = (key: 'firmware' | 'cards') =>
@@ -71,19 +93,22 @@ export function bindToMachine(path: string, changes: Partial<MachineRecord> = {}
   const record: MachineRecord = {
     ...known,
     ...{ boot: now.boot, firmware: latest('firmware'), cards: latest('cards') },
-    hostnames: [...new Set([hostname(), ...(known?.hostnames ?? [])])].slice(0, hostnamesMax),
+    hostnames: [...new Set([ports.machine.hostname(), ...(known?.hostnames ?? [])])].slice(
+      0,
+      hostnamesMax,
+    ),
     ...changes,
   }
   if (isDeepStrictEqual(record, known)) return
-  writeWhole(recordPath(path), `${JSON.stringify(record, undefined, 2)}\n`, 0o644)
+  ports.files.write(recordPath(path, ports), `${JSON.stringify(record, undefined, 2)}\n`, 0o644)
   // Whatever the umask: root and the users of nodes all read it.
-  chmodSync(recordPath(path), 0o644)
+  ports.files.setMode(recordPath(path, ports), 0o644)
 }
 
 /** The same, for data that has passed the check. A full or read-only disk must not prevent a start. */
-export function refreshRecord(path: string): void {
+export function refreshRecord(path: string, ports: RecordPorts = systemRecordPorts): void {
   try {
-    bindToMachine(path)
+    bindToMachine(path, {}, ports)
   } catch {
     // The next start tries again.
   }

@@ -6,7 +6,8 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { codeOf } from '../../base/command-error.ts'
 import { SocketChannel } from './channel.ts'
-import { type Process, probeOf, terminate } from './child.ts'
+import { probeOf, terminate } from './child.ts'
+import type { Process } from './ports.ts'
 
 /** A process that this one has not started. Its socket closes when it ends. */
 class Adopted extends SocketChannel implements Process {

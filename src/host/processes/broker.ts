@@ -1,10 +1,11 @@
 /** A supervised nats-server, which loads new files without a restart. */
-import { EventEmitter, once } from 'node:events'
-import { connect } from 'node:net'
-import { connect as connectTls } from 'node:tls'
-import { findNatsServer } from '../../adapters/nats/nats-server.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { withTimeout } from '../../base/time.ts'
+import { withResolvers } from '../../base/with-resolvers.ts'
+import type { Clock } from '../../runtime/ports.ts'
 import { type ChildOptions, SupervisedChild } from './child.ts'
+import type { ProcessPorts } from './ports.ts'
+import { systemProcessPorts } from './ports.ts'
 
 export interface BrokerOptions extends Omit<ChildOptions, 'command' | 'stopMs'> {
   readonly configPath: string
@@ -19,18 +20,24 @@ const unknownAccount = /^[^"]*\[ERR\] \S+ - rid:\d+ - Unknown account "(\w+)" fo
 
 export class Broker {
   readonly child: SupervisedChild
-  readonly #reloads = new EventEmitter()
+  readonly #clock: Clock
+  /** The reloads that wait for the line with their outcome. */
+  readonly #reloads = new Set<(line: string) => void>()
   /** The accounts whose remote subscriptions the running process has dropped. */
   readonly #unknownAccounts = new Set<string>()
   #unfinishedLine = ''
 
-  constructor({ configPath, wrapper, onOutput, ...options }: BrokerOptions) {
-    this.child = new SupervisedChild({
+  constructor(
+    { configPath, wrapper, onOutput, ...options }: BrokerOptions,
+    ports: ProcessPorts = systemProcessPorts,
+  ) {
+    this.#clock = ports.clock
+    const child: ChildOptions = {
       saysReady: (output) => output.includes('Server is ready'),
       ...options,
       command: () => {
         this.#unknownAccounts.clear()
-        return [...wrapper, findNatsServer() ?? 'nats-server', '-c', configPath]
+        return [...wrapper, ports.programs.findBroker() ?? 'nats-server', '-c', configPath]
       },
       stopMs,
       onOutput: (text) => {
@@ -39,12 +46,13 @@ export class Broker {
         this.#unfinishedLine = lines.pop() ?? ''
         for (const line of lines) this.#read(line)
       },
-    })
+    }
+    this.child = new SupervisedChild(child, ports)
   }
 
   #read(line: string): void {
     const [outcome] = /(?:Reloaded server|Failed to reload).*/.exec(line) ?? []
-    if (outcome !== undefined) this.#reloads.emit('line', outcome)
+    if (outcome !== undefined) for (const answer of this.#reloads) answer(outcome)
     const [, account] = unknownAccount.exec(line) ?? []
     if (account !== undefined) this.#unknownAccounts.add(account)
   }
@@ -62,23 +70,13 @@ export class Broker {
     const { child } = this
     // One that is starting may have read the old files, and reads the new ones when it restarts.
     if (!child.isReady) return child.signal('SIGKILL')
-    const answer = once(this.#reloads, 'line', { signal: AbortSignal.timeout(reloadTimeoutMs) })
+    const { promise, resolve } = withResolvers<string>()
+    this.#reloads.add(resolve)
     child.signal('SIGHUP')
-    const [line] = await answer.catch(() => ['it did not confirm the reload'])
+    const line =
+      (await withTimeout(promise, this.#clock, reloadTimeoutMs)) ?? 'it did not confirm the reload'
+    this.#reloads.delete(resolve)
     if (!line.startsWith('Reloaded'))
       throw new CommandError('NEEDS_OPERATOR', `the broker has not loaded its new files: ${line}`)
   }
-}
-
-/**
- * Does what each client does first: it waits for the greeting, and shakes hands. It does not log in,
- * because an expired login or a wrong clock is not the fault of the broker.
- */
-export async function probeBroker(host: string, port: number, signal: AbortSignal): Promise<void> {
-  const socket = connect({ host, port, signal }).on('error', () => {})
-  await once(socket, 'data', { signal })
-  const secure = connectTls({ socket, rejectUnauthorized: false }).on('error', () => {})
-  // A refusal is an answer too.
-  await once(secure, 'secureConnect', { signal }).catch(() => signal.throwIfAborted())
-  secure.end().resume()
 }

@@ -2,20 +2,13 @@
  * One part of `meseta up` or `meseta daemon`: a child process that is restarted with back-off when it dies or hangs.
  * A channel connects the two processes: when this one ends for any reason, the node notices and stops.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { on } from 'node:events'
-import { appendFileSync, closeSync, openSync, readFileSync } from 'node:fs'
-import { unlessFull } from '../../adapters/storage/full-disk.ts'
+import { readFileSync } from 'node:fs'
 import { backoff } from '../../base/time.ts'
-import { type Channel, type FromNode, tell } from './channel.ts'
+import type { TimerHandle } from '../../runtime/ports.ts'
+import { type FromNode, tell } from './channel.ts'
 import { type Liveness, type Probe, untilHung, whileStopping } from './liveness.ts'
-
-/** A child, or an adopted process that behaves like one. It also emits `exit`. */
-export interface Process extends Channel {
-  readonly pid?: number | undefined
-  kill(signal: NodeJS.Signals): unknown
-  disconnect(): void
-}
+import type { Process, ProcessPorts } from './ports.ts'
+import { systemProcessPorts } from './ports.ts'
 
 export interface ChildOptions {
   readonly name: string
@@ -53,6 +46,7 @@ const tailKept = 2000
 export class SupervisedChild {
   readonly name: string
   readonly #options: ChildOptions
+  readonly #ports: ProcessPorts
   #process: Process | undefined
   /** Ends the probes of that process. */
   #probing = new AbortController()
@@ -60,11 +54,12 @@ export class SupervisedChild {
   #isReady = false
   #lastEnd: string | undefined
   #backoffMs = backoffMinMs
-  #restart: NodeJS.Timeout | undefined
+  #restart: TimerHandle
   #firstReady: (() => void) | undefined
   #firstFailed: ((error: Error) => void) | undefined
 
-  constructor(options: ChildOptions) {
+  constructor(options: ChildOptions, ports: ProcessPorts = systemProcessPorts) {
+    this.#ports = ports
     this.name = options.name
     this.#options = options
   }
@@ -107,7 +102,7 @@ export class SupervisedChild {
   async #start(): Promise<void> {
     const { mustWait, adopt } = this.#options
     if (mustWait?.()) {
-      this.#restart = setTimeout(() => this.#start(), backoffMinMs)
+      this.#restart = this.#ports.clock.setTimeout(() => this.#start(), backoffMinMs)
       return
     }
     const adopted = adopt && (await adopt())
@@ -115,37 +110,23 @@ export class SupervisedChild {
     else this.#supervise(adopted ?? this.#spawn())
   }
 
-  #spawn(): ChildProcess {
+  #spawn(): Process {
     const { command, logPath, onOutput, saysReady } = this.#options
-    const [program = '', ...args] = command()
-    const log =
-      logPath === undefined ? 'inherit' : (unlessFull(() => openSync(logPath, 'a')) ?? 'ignore')
-    // In a session of its own, because Ctrl-C at the terminal is for this process, which stops all
-    // nodes in order.
-    const child = spawn(program, args, {
-      stdio: ['ignore', onOutput ? 'pipe' : log, onOutput ? 'pipe' : log, 'ipc'],
-      detached: true,
-    })
-    if (typeof log === 'number') closeSync(log)
-    if (onOutput) {
-      let output = ''
-      const tee = (chunk: Buffer) => {
-        if (logPath !== undefined) unlessFull(() => appendFileSync(logPath, chunk))
-        if (saysReady !== undefined && !this.#isReady && this.#process === child) {
-          output += chunk
-          if (saysReady(output)) this.#settle()
-        }
-        onOutput(chunk.toString())
+    let output = ''
+    const read = (text: string) => {
+      if (saysReady !== undefined && !this.#isReady && this.#process === child) {
+        output += text
+        if (saysReady(output)) this.#settle()
       }
-      child.stdout?.on('data', tee)
-      child.stderr?.on('data', tee)
+      onOutput?.(text)
     }
+    const child = this.#ports.programs.spawn(command(), { logPath, onOutput: onOutput && read })
     return child
   }
 
   #supervise(child: Process): void {
     const { liveness, onChange, probe = probeOf(child) } = this.#options
-    const startedMs = performance.now()
+    const startedMs = this.#ports.clock.monotonic()
     let isHung = false
     const ended = (how: string) => {
       if (this.#process !== child) return
@@ -199,11 +180,11 @@ export class SupervisedChild {
       this.#firstReady = this.#firstFailed = undefined
       return
     }
-    if (performance.now() - startedMs > settledMs) this.#backoffMs = backoffMinMs
+    if (this.#ports.clock.monotonic() - startedMs > settledMs) this.#backoffMs = backoffMinMs
     const waitMs = this.#backoffMs
     this.#backoffMs = backoff(this.#backoffMs, backoffMaxMs)
     this.#options.onChange(`${this.name} ended (${how}); restarting in ${waitMs} ms`)
-    this.#restart = setTimeout(() => this.#start(), waitMs)
+    this.#restart = this.#ports.clock.setTimeout(() => this.#start(), waitMs)
   }
 
   /** The end of its log. */
@@ -220,19 +201,19 @@ export class SupervisedChild {
   /** The process is gone when this resolves. */
   async stop(): Promise<void> {
     this.#stopping = true
-    clearTimeout(this.#restart)
+    this.#ports.clock.clearTimeout(this.#restart)
     this.#probing.abort()
     const child = this.#process
     if (child === undefined) return
     const { stopMs, liveness, probe = probeOf(child) } = this.#options
-    await terminate(child, stopMs, liveness && probe)
+    await terminate(child, stopMs, liveness && probe, this.#ports)
   }
 
   /** Ends the supervision, and closes the channel. The process decides whether it goes on. */
   release(): void {
     const child = this.#process
     this.#stopping = true
-    clearTimeout(this.#restart)
+    this.#ports.clock.clearTimeout(this.#restart)
     this.#forget()
     // An error says only that the channel is closed already.
     child?.on('error', () => {}).disconnect()
@@ -241,30 +222,40 @@ export class SupervisedChild {
   /** Kills it at once. */
   kill(): void {
     this.#stopping = true
-    clearTimeout(this.#restart)
+    this.#ports.clock.clearTimeout(this.#restart)
     this.#process?.kill('SIGKILL')
   }
 }
 
 /** Stops a process in order. It is killed after `stopMs`, or sooner if it does not answer the probe. */
-export async function terminate(child: Process, stopMs: number, probe?: Probe): Promise<void> {
+export async function terminate(
+  child: Process,
+  stopMs: number,
+  probe?: Probe,
+  ports: ProcessPorts = systemProcessPorts,
+): Promise<void> {
   const gone = new Promise((resolve) => child.once('exit', resolve))
   const kill = () => child.kill('SIGKILL')
   const probing = new AbortController()
   child.kill('SIGTERM')
   // A stopped process handles no signal.
   child.kill('SIGCONT')
-  const timer = setTimeout(kill, stopMs)
+  const timer = ports.clock.setTimeout(kill, stopMs)
   if (probe !== undefined && child.pid !== undefined)
-    void untilHung(child.pid, probe, whileStopping, probing.signal).then((hung) => hung && kill())
+    void untilHung(child.pid, probe, whileStopping, probing.signal, ports).then(
+      (hung) => hung && kill(),
+    )
   await gone
-  clearTimeout(timer)
+  ports.clock.clearTimeout(timer)
   probing.abort()
 }
 
 export function probeOf(child: Process): Probe {
-  return async (signal) => {
-    tell(child, { type: 'probe' })
-    for await (const [{ type }] of on(child, 'message', { signal })) if (type === 'alive') return
-  }
+  return (signal) =>
+    new Promise<void>((resolve) => {
+      const hear = ({ type }: FromNode) => type === 'alive' && resolve()
+      child.on('message', hear)
+      signal.addEventListener('abort', () => child.off('message', hear))
+      tell(child, { type: 'probe' })
+    })
 }

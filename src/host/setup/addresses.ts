@@ -1,14 +1,11 @@
 /** The addresses of servers as people type them. */
 import { isIP, isIPv6 } from 'node:net'
 import { hostAddressPattern, serverPortMax } from '../../../protocol/servers.ts'
-import {
-  detectAddress,
-  isLinkLocal,
-  lastingAddresses,
-} from '../../adapters/system/own-addresses.ts'
+import { isLinkLocal } from '../../adapters/system/own-addresses.ts'
 import { usage } from '../../base/command-error.ts'
 import { parseHostPort } from '../../input/address.ts'
 import { type Address, defaultPort } from '../../security/servers/server.ts'
+import type { Machine } from '../ports/machine.ts'
 
 /** One spelling for each address; undefined if no server can have it. */
 function normalized(text: string): string | undefined {
@@ -58,10 +55,10 @@ export function parseServers(text: string, advice: string, usualPort = defaultPo
 }
 
 /** @throws CommandError USAGE */
-export function ownAddress(): string {
-  const found = detectAddress()
+export function ownAddress(machine: Machine): string {
+  const found = machine.detectAddress()
   if (found !== undefined) return found
-  const all = lastingAddresses().map(({ address }) => address)
+  const all = machine.addresses()
   throw usage(
     `--address: is required, because this host has ${all.length === 0 ? 'no address in a network' : `the addresses ${all.join(', ')}`}`,
     'Give the address by which the other hosts reach this one.',

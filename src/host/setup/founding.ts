@@ -1,25 +1,25 @@
 /** Makes a host the first server of a new cluster, or of one that a backup restores. */
-import { setTimeout as pause } from 'node:timers/promises'
 import type { Generation } from '../../../protocol/servers.ts'
 import { usage } from '../../base/command-error.ts'
+import { sleep } from '../../base/time.ts'
 import { checkCluster } from '../../cluster/connection.ts'
-import { Authority } from '../../security/broker/authority.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
+import { issueAgent } from '../../security/servers/agents.ts'
 import { generationOf, provenTo } from '../../security/servers/generations.ts'
-import { pinOf } from '../../security/servers/join-tokens.ts'
 import { restoreShared, waitingLogins } from '../../security/servers/restore.ts'
 import { addressText, agentName } from '../../security/servers/server.ts'
+import type { Draft } from '../../security/servers/shared-authority.ts'
 import {
   addServer,
   certificateOf,
   createShared,
+  removeDrafts,
   revise,
   type SharedAuthority,
   serverListOf,
 } from '../../security/servers/shared-authority.ts'
 import { confirmed } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { issueAgent } from '../daemon/admission.ts'
 import { collectNotices } from '../daemon/generations.ts'
 import type { Host, ServerFile } from '../daemon/host.ts'
 import { moveToRetired, retiredError, retirementOf } from '../daemon/retirement.ts'
@@ -56,23 +56,25 @@ export async function found(
   if (reservedClusterNames.includes(cluster))
     throw usage(`--cluster: ${cluster} is reserved for the subjects of answers`)
   const name = nameOf(host, options.name)
-  const address = checkAddress(options.address || ownAddress())
-  checkHost(host, saved && pinOf(certificateOf(saved)), options)
+  const address = checkAddress(options.address || ownAddress(host.ports.machine))
+  checkHost(host, saved && host.ports.certificates.pinOf(certificateOf(saved)), options)
   if (former !== undefined) {
     confirmed(options, `the backup replaces the data of ${name}, and all other servers retire`)
     terminal.note(`stopping the server ${name}; the new one keeps its port and its agent ...`)
     await stopDaemon(host)
   }
   await checkServerNeeds(host, options)
-  const met = saved && (await meetOldServers(saved, options, terminal))
-  const now = new Date()
+  const met = saved && (await meetOldServers(host, saved, options, terminal))
+  removeDrafts(host.directory, host.ports.files)
+  const now = host.now()
   const first = saved
-    ? restoreShared(saved, host.directory, now, met)
-    : createShared(cluster, host.directory, now)
-  const { shared, result, credentials } = revise(first, host.directory, (draft) => {
+    ? restoreShared(saved, host.directory, now, met, host.ports)
+    : createShared(cluster, host.directory, now, host.ports)
+  const addHost = (draft: Draft) => {
     if (agent) issueAgent(draft, name, now)
     return addServer(draft, { name, address, port }, now)
-  })
+  }
+  const { shared, result, credentials } = revise(first, host.directory, addHost, host.ports)
   const admission = {
     cluster: shared.cluster,
     list: serverListOf(shared),
@@ -93,13 +95,15 @@ function inPlaceOf(former: ServerFile, host: Host, given: Founding): Founding {
 const warningMs = 10_000
 
 async function meetOldServers(
+  host: Host,
   saved: SharedAuthority,
   { yes }: Founding,
   { note }: Terminal,
 ): Promise<Generation[]> {
   const met = provenTo(
     saved,
-    await collectNotices([...saved.servers, ...(saved.old_servers ?? [])]),
+    await collectNotices(host, [...saved.servers, ...(saved.old_servers ?? [])]),
+    host.ports,
   )
   const [latest] = met
   if (latest === undefined || yes || generationOf(latest.list) < generationOf(saved)) return met
@@ -107,13 +111,13 @@ async function meetOldServers(
     `warning: at least one server of this cluster answers, or a retired one that knows them. The restore retires all of them for good, also those that are off: ${latest.list.servers.map(addressText).join(', ')}. ` +
       `If this is only a test, press Ctrl-C within ${warningMs / 1000} s, and use a host that cannot reach them.`,
   )
-  await pause(warningMs)
+  await sleep(host.ports.clock, warningMs)
   return met
 }
 
 export function afterRestore(host: Host, { servers }: SharedAuthority): string {
   const logins =
-    waitingLogins(Authority.open(host.keys)!).length > 0
+    waitingLogins(host.authority!).length > 0
       ? `Logins and HTTP tokens are refused until you confirm them, also those of proxies and frameworks: meseta security confirm${dirFlag(host)}`
       : 'Agents that were revoked after the backup work again. Revoke them again; "meseta security ls" lists them.'
   return `

@@ -23,8 +23,10 @@ export async function createJoinLines(
   { proxy = false } = {},
 ): Promise<string[]> {
   host.requireServer()
-  const now = new Date()
-  const tokens = roles.map((role) => newJoinToken(role, certificateOf(host.shared), lifeMs, now))
+  const now = host.now()
+  const tokens = roles.map((role) =>
+    newJoinToken(role, certificateOf(host.shared), lifeMs, now, host.ports),
+  )
   const { shared } = await changeShared(
     host,
     (draft) => {

@@ -7,6 +7,7 @@ import type { NodeInfo } from '../../../protocol/node.ts'
 import { syncToDisk } from '../../adapters/storage/whole-file.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { sleep } from '../../base/time.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { agentName } from '../../security/servers/server.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -19,9 +20,9 @@ import { lacksServersForAddress } from '../daemon/new-address.ts'
 import { dropProxyLogin } from '../daemon/proxy.ts'
 import { endProxy } from '../daemon/proxy-process.ts'
 import { lacksServersWithKeys, waitingForKeys } from '../daemon/replacement.ts'
-import type { Waiting } from '../daemon/service.ts'
 import { hangTimeoutOf } from '../daemon/settings.ts'
 import { hasUnit, systemctl, unit } from '../daemon/unit.ts'
+import type { Waiting } from '../daemon/waiting.ts'
 import { ownCommand } from '../processes/command-lines.ts'
 import { findObstacle } from './obstacles.ts'
 
@@ -122,8 +123,9 @@ export async function stopDaemon(host: Host, { forGood = false } = {}): Promise<
   // Not daemon.pid, which may come from another boot or machine.
   const { pid } = (await askDaemon(host, 'status')) ?? {}
   if (pid !== undefined) {
-    process.kill(pid, 'SIGTERM')
-    while ((await askDaemon(host, 'status'))?.pid === pid) await pause(lookEveryMs)
+    host.ports.programs.kill(pid, 'SIGTERM')
+    while ((await askDaemon(host, 'status'))?.pid === pid)
+      await sleep(host.ports.clock, lookEveryMs)
   }
   await endProxy(host)
 }

@@ -1,17 +1,15 @@
 /** Why a host that has just joined does not become ready, if the network or a clock is the cause. */
-import { connect } from 'node:net'
-import { afterInput } from '../../adapters/system/timers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Address, clientPort, isSamePlace, routePort } from '../../security/servers/server.ts'
 import type { Host } from '../daemon/host.ts'
-import { clockAdvice, clocksText, listOf, timeOf } from '../daemon/requests.ts'
+import { listOf } from '../daemon/requests.ts'
+import { accepts, clockAdvice, clocksText, timeOf } from '../ports/https-client.ts'
 
 export interface Obstacle {
   readonly cause: string
   readonly next: string
 }
 
-const connectTimeoutMs = 3000
 /** Certificates are valid from a day before they are made. */
 const skewMsMax = 23 * 3_600_000
 
@@ -30,10 +28,12 @@ export async function findObstacle(host: Host): Promise<Obstacle | undefined> {
  * A host reaches its servers at the addresses that they announce, whichever it has joined with.
  * @throws CommandError CONFLICT if only another address of a server answers
  */
-export async function requireAnnounced(met: Address, ca: string): Promise<void> {
-  const { servers = [] } = (await listOf(met, { ca })) ?? {}
+export async function requireAnnounced(host: Host, met: Address, ca: string): Promise<void> {
+  const { servers = [] } = (await listOf(host, met, { ca })) ?? {}
   if (servers.length === 0 || servers.some((each) => isSamePlace(each, met))) return
-  const answers = await Promise.all(servers.map((each) => accepts(each.address, each.port)))
+  const answers = await Promise.all(
+    servers.map((each) => host.ports.https.accepts(each.address, each.port)),
+  )
   if (answers.includes(true)) return
   throw new CommandError(
     'CONFLICT',
@@ -58,17 +58,4 @@ async function obstacleAt(server: Address, isServer: boolean): Promise<Obstacle 
   // An agent presents no certificate.
   const skewMs = isServer ? Math.abs(serverMs - nowMs) : serverMs - nowMs
   return skewMs > skewMsMax ? { cause: clocksText(server, serverMs), next: clockAdvice } : 'none'
-}
-
-function accepts(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port })
-    const end = (isOpen: boolean) => {
-      clearTimeout(timer)
-      socket.destroy()
-      resolve(isOpen)
-    }
-    const timer = afterInput(connectTimeoutMs, () => end(false))
-    socket.once('connect', () => end(true)).once('error', () => end(false))
-  })
 }

@@ -1,8 +1,4 @@
 /** What `meseta init` and `meseta join` check before they change anything, and what they write. */
-import { spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { dirname, sep } from 'node:path'
 import Type from 'typebox'
 import {
@@ -11,12 +7,9 @@ import {
   preemptionOverrides,
 } from '../../../protocol/preemption.ts'
 import { type Admission, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
-import { findNatsServer } from '../../adapters/nats/nats-server.ts'
-import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { hostPortText, parseHostPort } from '../../input/address.ts'
-import { readConfiguration, settingIn } from '../../security/broker/configuration.ts'
-import { pinOf } from '../../security/servers/join-tokens.ts'
+import { settingIn } from '../../security/broker/configuration.ts'
 import {
   adminName,
   agentName,
@@ -35,9 +28,6 @@ import { requireOriginal } from '../daemon/identity.ts'
 import { configured } from '../daemon/programs.ts'
 import { proxySettings, saveProxyLogin } from '../daemon/proxy.ts'
 import { retirementOf } from '../daemon/retirement.ts'
-import { bindToMachine, readRecord } from '../machine/record.ts'
-import { makeWritable } from '../node/host.ts'
-import { portTaken } from '../up/occupied.ts'
 
 /** So that the output of one task cannot fill the disk of a new agent. */
 const taskOutputMb = 50
@@ -83,15 +73,17 @@ export function savePreemption(
 
 /** @throws CommandError USAGE */
 export function nameOf(host: Host, given: string): string {
-  const [label = ''] = hostname().split('.')
-  const taken = existsSync(host.takenName) ? readFileSync(host.takenName, 'utf8').trim() : undefined
+  const [label = ''] = host.ports.machine.hostname().split('.')
+  const taken = host.ports.files.exists(host.takenName)
+    ? host.ports.files.read(host.takenName).trim()
+    : undefined
   if (given === taken)
     throw usage(
       `--name: this machine was a copy of ${given}, and must not take its name`,
       `Choose another. If the original has left the cluster, delete ${host.takenName}.`,
     )
   const usual = label.replaceAll(/[^\w-]/g, '-').slice(0, 50)
-  const free = usual === taken ? `${usual.slice(0, 45)}-${randomBytes(2).toString('hex')}` : usual
+  const free = usual === taken ? `${usual.slice(0, 45)}-${host.ports.entropy.hex(2)}` : usual
   const name = given || host.file?.name || free
   if (new RegExp(hostNamePattern).test(name)) return name
   throw usage(
@@ -115,7 +107,7 @@ export function checkHost(
   process.umask(0o022)
   for (const directory of [host.directory, dirname(host.config)]) {
     try {
-      makeWritable(directory)
+      host.ports.machine.makeWritable(directory)
     } catch (error) {
       throw usage(
         `cannot write to ${directory}: ${(error as Error).message}`,
@@ -124,7 +116,7 @@ export function checkHost(
     }
   }
   const { file, server } = host
-  const isOfAnother = file !== undefined && pinOf(file.certificate) !== pin
+  const isOfAnother = file !== undefined && host.ports.certificates.pinOf(file.certificate) !== pin
   if (isOfAnother && server !== undefined) throw ofAnotherCluster(host)
   if (server === undefined && file?.agent && !options.agent)
     throw new CommandError(
@@ -137,7 +129,7 @@ export function checkHost(
       options,
       `this host's agent leaves the cluster ${file.cluster} for one with other keys, and takes its tasks and volumes along`,
     )
-  const config = readConfiguration(host.config)
+  const config = host.configText
   const [url, login] = ['nats_url', 'nats_credentials'].map((key) =>
     settingIn(config, undefined, key),
   )
@@ -158,11 +150,11 @@ export async function checkServerNeeds(
   host: Host,
   { port, start }: { readonly port: number; readonly start: boolean },
 ): Promise<void> {
-  const runs = (program: string) => spawnSync(program, ['--help']).error === undefined
+  const { machine, programs } = host.ports
   const missing = [
-    ...(findNatsServer() === undefined ? ['nats-server'] : []),
-    ...(runs('openssl') ? [] : ['openssl']),
-    ...(runs('setpriv') ? [] : ['util-linux']),
+    ...(programs.findBroker() === undefined ? ['nats-server'] : []),
+    ...(machine.isInstalled('openssl') ? [] : ['openssl']),
+    ...(machine.isInstalled('setpriv') ? [] : ['util-linux']),
   ]
   if (missing.length > 0)
     throw new CommandError(
@@ -174,7 +166,7 @@ export async function checkServerNeeds(
   for (const each of [port, clientPort(place), routePort(place)]) {
     // The daemon gives up the port of a retired server.
     if (each === retirementOf(host)?.server.port && (await askDaemon(host, 'status'))) continue
-    const taken = await portTaken(each)
+    const taken = await host.ports.machine.portTaken(each)
     if (taken !== undefined)
       throw new CommandError('CONFLICT', taken, 'Free it, or choose other ports with --port.')
   }
@@ -187,7 +179,7 @@ async function checkGatewayPort(host: Host): Promise<void> {
   const listen = parseHostPort(String(configured(host, 'gateway', 'listen') ?? '127.0.0.1:5050'))
   // The port is tried on 127.0.0.1, which says nothing about another address.
   if (listen === undefined || !['127.0.0.1', '0.0.0.0', '::'].includes(listen.host)) return
-  const taken = await portTaken(listen.port)
+  const taken = await host.ports.machine.portTaken(listen.port)
   if (taken !== undefined)
     throw new CommandError(
       'CONFLICT',
@@ -209,14 +201,14 @@ export function saveHost(
   { cluster, list, agent_credentials: agent, proxy_credentials: proxy, server }: Admission,
   stage: ServerFile['stage'],
 ): void {
-  mkdirSync(host.directory, { recursive: true })
+  host.ports.files.makeDirectory(host.directory)
   // Earlier hosts of this name may have moved.
   const logins = [agentName(name), proxyName(name), ...(server ? [adminName(server)] : [])]
   const moves = logins.map((login) => list.moves?.[login] ?? 0)
-  const own = readRecord(host.directory)?.moves ?? 0
-  bindToMachine(host.directory, { moves: Math.max(own, ...moves), stage: undefined })
+  const own = host.record?.moves ?? 0
+  host.bindToMachine({ moves: Math.max(own, ...moves), stage: undefined })
   if (proxy !== undefined) saveProxyLogin(host, proxy)
-  if (agent !== undefined) writeWhole(host.agentCredentials, agent, 0o600)
+  if (agent !== undefined) host.ports.files.write(host.agentCredentials, agent, 0o600)
   host.saveList(list)
   const isNewAgent = agent !== undefined && !host.file?.agent
   host.saveFile({
@@ -230,7 +222,10 @@ export function saveHost(
   if (server !== undefined) {
     const shared = parseShared(server.authority)
     host.saveShared(shared)
-    host.saveServer({ ...shared.servers.find(({ id }) => id === server.id)!, stage })
+    const own = shared.servers.find(({ id }) => id === server.id)!
+    // A repeated command leaves a server alone, so the settings must be there first.
+    host.writeConfig(own)
+    host.saveServer({ ...own, stage })
   }
   host.writeConfig()
 }

@@ -34,7 +34,8 @@ export interface JoinTokenRecord {
 
 export const joinTokenPrefix = 'meseta2.'
 
-export const { pinOf } = systemCertificates
+/** The same for a renewed certificate, which keeps its key. */
+export const pinOf = (certificate: string): string => systemCertificates.pinOf(certificate)
 
 /** @param lifeMs undefined: valid until it is revoked */
 export function newJoinToken(

@@ -253,9 +253,17 @@ function readFiles(directory: string, paths: readonly string[], disk: SyncFiles)
   return Object.fromEntries(paths.map((path) => [path, disk.read(join(directory, path))]))
 }
 
+const draftPrefix = 'draft-'
+
+/** Removes the keys that interrupted commands have left in a scratch directory. */
+export function removeDrafts(scratch: string, disk: SyncFiles): void {
+  for (const name of disk.list(scratch))
+    if (name.startsWith(draftPrefix)) disk.remove(join(scratch, name))
+}
+
 function inTemporary<T>(parent: string, disk: SyncFiles, use: (directory: string) => T): T {
   disk.makeDirectory(parent, 0o700)
-  const directory = disk.makeTemporary(join(parent, 'draft-'))
+  const directory = disk.makeTemporary(join(parent, draftPrefix))
   try {
     return use(directory)
   } finally {

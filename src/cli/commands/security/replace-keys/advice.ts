@@ -20,7 +20,7 @@ export function formerLogins(old: Authority, servers: readonly Server[], now: Da
 }
 
 export function formerTokens(old: Authority): Credential[] {
-  return readTokens(tokenFileOf(old)).filter(
+  return readTokens(tokenFileOf(old), old.ports.files).filter(
     ({ principal, expires }) =>
       nameProblem(principal) === undefined &&
       (expires === undefined || new Date(expires) > new Date()),

@@ -1,8 +1,5 @@
 /** Replaces the keys on one server. The other hosts fetch theirs with new join tokens. */
-
-import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeWhole } from '../../../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../../../base/command-error.ts'
 import { reportedRecords } from '../../../../cluster/audit.ts'
 import { auditLater } from '../../../../host/daemon/audit.ts'
@@ -11,7 +8,7 @@ import { surveyServers } from '../../../../host/doctor/servers.ts'
 import { defaultLifeMs } from '../../../../host/setup/join-lines.ts'
 import { commandOn, dirFlag, launch } from '../../../../host/setup/launch.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
-import { hostRoles, newJoinToken, pinOf } from '../../../../security/servers/join-tokens.ts'
+import { hostRoles, newJoinToken } from '../../../../security/servers/join-tokens.ts'
 import { checkedServers, replaceShared } from '../../../../security/servers/replacement.ts'
 import {
   addressText,
@@ -45,14 +42,7 @@ export async function replaceOnServer(
   options: { readonly yes: boolean; readonly timeout_ms: number },
   terminal: Terminal,
 ): Promise<void> {
-  let begun = unfinished(host)
-  if (begun !== undefined) terminal.note('Going on with the replacement that has begun here.')
-  else {
-    await refuseUnfit(host)
-    if (!options.yes) terminal.out(preview(host, old, terminal))
-    confirmed(options, 'all logins and tokens end, and every other host must join again')
-    begun = begin(host, old)
-  }
+  const begun = await beginReplacement(host, old, options, terminal)
   const { name } = host.requireServer()
   await launch(host, { ...options, start: true, foreground: false }, terminal, async () => {
     const state =
@@ -64,18 +54,38 @@ export async function replaceOnServer(
   })
 }
 
+/** Makes the new keys, unless an interrupted command has. */
+export async function beginReplacement(
+  host: Host,
+  old: Authority,
+  options: { readonly yes: boolean },
+  terminal: Terminal,
+): Promise<Begun> {
+  const begun = unfinished(host)
+  if (begun !== undefined) {
+    terminal.note('Going on with the replacement that has begun here.')
+    return begun
+  }
+  await refuseUnfit(host)
+  if (!options.yes) terminal.out(preview(host, old, terminal))
+  confirmed(options, 'all logins and tokens end, and every other host must join again')
+  return begin(host, old)
+}
+
 const pathOf = (host: Host) => join(host.keys, 'replacement.json')
 
 function save(host: Host, begun: Begun): void {
-  writeWhole(pathOf(host), JSON.stringify(begun), 0o600)
+  host.ports.files.write(pathOf(host), JSON.stringify(begun), 0o600)
 }
 
 function unfinished(host: Host): Begun | undefined {
-  if (!existsSync(pathOf(host))) return undefined
-  const begun = JSON.parse(readFileSync(pathOf(host), 'utf8')) as Begun
+  if (!host.ports.files.exists(pathOf(host))) return undefined
+  const begun = JSON.parse(host.ports.files.read(pathOf(host))) as Begun
   const shared = host.next ?? host.shared
   const isOpen = !begun.isPrinted || shared.replacement?.pending !== undefined
-  const isValid = begun.pin === pinOf(certificateOf(shared)) && begun.untilMs > Date.now()
+  const isValid =
+    begun.pin === host.ports.certificates.pinOf(certificateOf(shared)) &&
+    begun.untilMs > host.ports.clock.now()
   return isOpen && isValid ? begun : undefined
 }
 
@@ -100,7 +110,7 @@ async function refuseUnfit(host: Host): Promise<void> {
 function preview(host: Host, old: Authority, terminal: Terminal): string {
   const servers = checkedServers(host.shared)
   const tokens = formerTokens(old).map(({ principal: name }) => ({ name, role: 'token' }) as const)
-  const ending = loginFacts([...formerLogins(old, servers, new Date()), ...tokens])
+  const ending = loginFacts([...formerLogins(old, servers, host.now()), ...tokens])
   return `These servers stay. First remove each that is stolen, lost or not yours: meseta server rm NAME --yes
 ${renderFacts(
   servers.map((each) => [each.name, addressText(each)]),
@@ -111,7 +121,7 @@ ${ending.length === 0 ? '' : `These logins end:\n${renderFacts(ending, terminal)
 
 /** The daemon takes the new keys when it next starts or reloads. */
 function begin(host: Host, old: Authority): Begun {
-  const now = new Date()
+  const now = host.now()
   const { shared, file } = host
   const own = host.requireServer()
   const tokens: string[] = []
@@ -123,16 +133,17 @@ function begin(host: Host, old: Authority): Begun {
         id === own.id ? file?.agent === true : old.find(agentName(name))?.role === 'agent',
       joinTokens: (certificate) =>
         hostRoles.map((role) => {
-          const { text, record } = newJoinToken(role, certificate, defaultLifeMs, now)
+          const { text, record } = newJoinToken(role, certificate, defaultLifeMs, now, host.ports)
           tokens.push(text)
           return record
         }),
     },
     host.keys,
     now,
+    host.ports,
   )
   const begun = {
-    pin: pinOf(certificateOf(next)),
+    pin: host.ports.certificates.pinOf(certificateOf(next)),
     untilMs: now.getTime() + defaultLifeMs,
     steps: stepsFor(host, old, next.servers, tokens, now),
     isPrinted: false,

@@ -1,13 +1,5 @@
-/** What `meseta daemon` runs: the server of a host, or its agent. */
-import { setTimeout as pause } from 'node:timers/promises'
+/** Why a part of a host is not ready. */
 import type { SupervisedChild } from '../processes/child.ts'
-
-export interface Service {
-  /** What it is not ready for yet; undefined if it is ready. */
-  readonly waiting: Waiting | undefined
-  /** No process is left when this resolves. */
-  stop(): Promise<void>
-}
 
 export interface Waiting {
   readonly reason: string
@@ -24,9 +16,4 @@ export function waitingFor(children: readonly SupervisedChild[]): Waiting | unde
   if (name === undefined) return undefined
   if (lastEnd === undefined) return { reason: `${name} is starting` }
   return { reason: `${name} ended (${lastEnd})`, isLasting: lastingEnds.includes(lastEnd) }
-}
-
-/** Resolves with whether to go on. */
-export function pauseUnless(signal: AbortSignal, ms: number): Promise<boolean> {
-  return pause(ms, true, { signal }).catch(() => false)
 }

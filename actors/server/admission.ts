@@ -1,33 +1,36 @@
 /** A server admits a host that presents a join token. */
-import type { Admission, JoinRequest } from '../../../protocol/servers.ts'
-import { CommandError } from '../../base/command-error.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { withOldServers } from '../../security/servers/generations.ts'
+import type { Admission, JoinRequest } from '../../protocol/servers.ts'
+import { serverPaths } from '../../protocol/servers.ts'
+import { CommandError, codeOf } from '../../src/base/command-error.ts'
+import { auditOnServer } from '../../src/host/daemon/audit.ts'
+import { distribute, storeChange } from '../../src/host/daemon/changes.ts'
+import type { Host } from '../../src/host/daemon/host.ts'
+import { dismiss } from '../../src/host/daemon/membership.ts'
+import { callServer, listOf, trustOfServer } from '../../src/host/daemon/requests.ts'
+import { issueAgent, otherName } from '../../src/security/servers/agents.ts'
+import { withOldServers } from '../../src/security/servers/generations.ts'
 import {
   type JoinToken,
   type JoinTokenRecord,
   parseJoinToken,
   refusalOf,
-} from '../../security/servers/join-tokens.ts'
-import { admitProxy } from '../../security/servers/proxies.ts'
-import { addressText, agentName, proxyName } from '../../security/servers/server.ts'
-import { addServer, type Draft, serverListOf } from '../../security/servers/shared-authority.ts'
-import { auditOnServer } from './audit.ts'
-import { distribute, storeChange } from './changes.ts'
-import type { Host } from './host.ts'
-import { dismiss } from './membership.ts'
-import { listOf, trustOfServer } from './requests.ts'
+} from '../../src/security/servers/join-tokens.ts'
+import { admitProxy } from '../../src/security/servers/proxies.ts'
+import type { Server } from '../../src/security/servers/server.ts'
+import { addressText, agentName, proxyName } from '../../src/security/servers/server.ts'
+import { addServer, serverListOf } from '../../src/security/servers/shared-authority.ts'
 
 /** @throws CommandError DENIED */
 export function checkToken(
   { token: text, server, returning }: JoinRequest,
   records: readonly JoinTokenRecord[],
+  now: Date,
 ): JoinToken {
   const token = parseJoinToken(text)
   const denied = (problem: string) =>
     new CommandError('DENIED', problem, 'Create a new one on a server: meseta join-token create')
   if (!token.ok) throw denied(token.error)
-  const refusal = refusalOf(token.value, records, new Date())
+  const refusal = refusalOf(token.value, records, now)
   if (refusal !== undefined) throw denied(refusal)
   if ((server ?? returning) !== undefined && token.value.role !== 'server')
     throw denied('the token admits only agents')
@@ -53,8 +56,8 @@ export async function admit(
   if (wanted?.replace !== undefined) await removeLost(host, wanted.replace, log)
   const { shared, result, credentials } = await storeChange(host, (draft) => {
     // The copy on this server may lack a revocation.
-    const token = checkToken(request, draft.join_tokens)
-    const now = new Date()
+    const token = checkToken(request, draft.join_tokens, host.now())
+    const now = host.now()
     // The lost disk has a login of this name, which could not be revoked later without the new one.
     if (wanted?.replace === name && agent !== 'again') draft.authority.revoke(agentName(name), now)
     if (wanted !== undefined && request.release === undefined) draft.keys_made_by = undefined
@@ -92,8 +95,10 @@ async function readmit(
   let { shared } = host
   // Nothing can be stored until a majority of the servers has come here.
   if (shared.replacement?.pending === undefined)
-    ({ shared } = await storeChange(host, (draft) => checkToken(request, draft.join_tokens)))
-  const token = checkToken(request, shared.join_tokens)
+    ({ shared } = await storeChange(host, (draft) =>
+      checkToken(request, draft.join_tokens, host.now()),
+    ))
+  const token = checkToken(request, shared.join_tokens, host.now())
   const isOfCluster = shared.replacement?.former.some((pin) => pins.includes(pin))
   const isListed = shared.servers.some((each) => each.id === id && each.name === request.name)
   const answer = { cluster: shared.cluster, list: serverListOf(shared) }
@@ -104,23 +109,9 @@ async function readmit(
   return { ...answer, server: { id, authority: JSON.stringify(shared) } }
 }
 
-/** @throws CommandError CONFLICT if a login of another role has its name */
-export function issueAgent({ authority }: Draft, host: string, now: Date): void {
-  const name = agentName(host)
-  const { role = 'agent' } = authority.find(name) ?? {}
-  if (role !== 'agent')
-    throw new CommandError('CONFLICT', `${name} is a login of the role ${role}`, otherName)
-  authority.issue({ role, name }, now)
-}
-
-const otherName = 'Choose another name with --name.'
-
 /** Copies of one machine often have the same host name. */
 async function refuseRunningAgent(host: Host, name: string): Promise<void> {
-  const answer = await withCluster(host.connection, (client) =>
-    client.request(client.subjects.nodeActors(name), {}, 5000).catch(() => undefined),
-  )
-  if (answer !== undefined)
+  if (await host.ports.cluster.isRunning(host.connection, name))
     throw new CommandError('CONFLICT', `another host already runs ${name}`, otherName)
 }
 
@@ -133,11 +124,22 @@ async function removeLost(host: Host, name: string, log: (line: string) => void)
     const names = servers.map((each) => each.name).join(', ')
     throw new CommandError('NOT_FOUND', `--replace: there is no server ${name}, only ${names}`)
   }
-  if ((await listOf(lost, trustOfServer(host))) !== undefined)
+  if (await isRunning(host, lost))
     throw new CommandError(
       'CONFLICT',
       `--replace: the server ${name} is still running`,
       `Join without --replace, then remove it: meseta server rm ${name} --yes`,
     )
   await dismiss(host, lost, log, { isLost: true })
+}
+
+/** A retired host whose join was interrupted answers at that address too, but has no route for the keys. */
+async function isRunning(host: Host, server: Server): Promise<boolean> {
+  const trust = trustOfServer(host)
+  if ((await listOf(host, server, trust)) === undefined) return false
+  const refusal = await callServer(host, server, trust, { path: serverPaths.authority }).then(
+    () => undefined,
+    codeOf,
+  )
+  return refusal !== 'NOT_FOUND'
 }

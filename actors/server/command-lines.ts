@@ -1,10 +1,19 @@
 /** The command lines of a server's nodes. */
-import { installedFile } from '../../installed.ts'
-import { httpCredentialsFile } from '../../security/http/token-file.ts'
-import { clientPort, nodeName, type Part, routePort } from '../../security/servers/server.ts'
-import { type SharedAuthority, untaggedMembers } from '../../security/servers/shared-authority.ts'
-import type { Host, ServerFile } from './host.ts'
-import { asUser, configured, type NodeCommand, nodeCommand, type User } from './programs.ts'
+import type { FileOwner } from '../../src/adapters/storage/sync-files.ts'
+import type { Host, ServerFile } from '../../src/host/daemon/host.ts'
+import {
+  asUser,
+  configured,
+  type NodeCommand,
+  nodeCommand,
+} from '../../src/host/daemon/programs.ts'
+import { installedFile } from '../../src/installed.ts'
+import { httpCredentialsFile } from '../../src/security/http/token-file.ts'
+import { clientPort, nodeName, type Part, routePort } from '../../src/security/servers/server.ts'
+import {
+  type SharedAuthority,
+  untaggedMembers,
+} from '../../src/security/servers/shared-authority.ts'
 
 /**
  * How long a new leader waits for agents. The former leader's host often has one, whose tasks should
@@ -14,15 +23,15 @@ const agentReturnMs = 90_000
 /** The same after the keys were replaced, when someone has to run a command on each agent. */
 export const agentRejoinMs = 1_800_000
 
-export function isRejoining({ replacement }: SharedAuthority): boolean {
-  return Date.now() < Date.parse(replacement?.at ?? '') + agentRejoinMs
+export function isRejoining(host: Host, { replacement }: SharedAuthority): boolean {
+  return host.ports.clock.now() < Date.parse(replacement?.at ?? '') + agentRejoinMs
 }
 
 export function partCommand(
   host: Host,
   server: ServerFile,
   shared: SharedAuthority,
-  user: User | undefined,
+  user: FileOwner | undefined,
   part: Part,
 ): string[] {
   const name = nodeName(part, server)
@@ -35,7 +44,7 @@ export function partCommand(
   const credentials = host.path('server', 'credentials', `${name}.creds`)
   // Agents may have to join it by hand, so they get the usual time.
   const isRestoring = server.stage === 'founding' && shared.removed.length > 0
-  const returnMs = isRejoining(shared) ? agentRejoinMs : agentReturnMs
+  const returnMs = isRejoining(host, shared) ? agentRejoinMs : agentReturnMs
   const members = untaggedMembers(shared).map((login) => `--member-logins=${login}`)
   const parts: Record<Part, Partial<NodeCommand>> = {
     authority: { module: installedFile('actors/authority/index'), credentials: admin },

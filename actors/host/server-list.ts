@@ -1,0 +1,66 @@
+/** Keeps the host's list of servers up to date: for the next start of a node, for executors, and for commands. */
+import type { ServerList } from '../../protocol/servers.ts'
+import { isLater } from '../../protocol/servers.ts'
+import type { Daemon } from '../../src/host/daemon/context.ts'
+import type { HostFile } from '../../src/host/daemon/host.ts'
+import { periodic } from '../../src/host/daemon/periodic.ts'
+import { ProblemLog } from '../../src/host/daemon/problem-log.ts'
+import { listOf } from '../../src/host/daemon/requests.ts'
+import type { ChildSpec } from '../../src/runtime/index.ts'
+import { addressText } from '../../src/security/servers/server.ts'
+import type { NodeProcess } from './node-process.ts'
+
+const retryMs = 2000
+
+export function followServers(
+  { host, log }: Daemon,
+  name: string,
+  { certificate: ca }: HostFile,
+  node: NodeProcess,
+): ChildSpec {
+  return periodic(`${name}-servers`, 0, (cx) => {
+    const problems = new ProblemLog(log, 'warn', 'cannot save the list of servers: ')
+    // Hosts begin with different servers.
+    let turn = cx.random.int(100)
+    let told = host.list!
+
+    function adopt(list: ServerList): void {
+      if (replaces(list, told)) {
+        node.tellServers(list)
+        told = list
+      }
+      // The follower of another node may have saved the list.
+      if (!replaces(list, host.list!)) return
+      // The list comes last, so that a crash or a full disk makes the next round repeat both writes.
+      host.writeConfig(host.server, list)
+      host.saveList(list)
+      log.write('info', `the servers are now ${summaryOf(list)}`)
+    }
+
+    return async (signal) => {
+      let list: ServerList | undefined
+      try {
+        const { servers } = host.list!
+        const server = servers[turn++ % servers.length]!
+        list = await listOf(host, server, { ca }, { isRepeated: true })
+        if (list === undefined || signal.aborted) return retryMs
+        adopt(list)
+        node.restartUnlessKnown(server)
+        problems.note('')
+      } catch (error) {
+        problems.report(error)
+      }
+      return list?.again_ms ?? retryMs
+    }
+  })
+}
+
+function replaces(list: ServerList, known: ServerList): boolean {
+  return isLater(list, known) && summaryOf(list) !== summaryOf(known)
+}
+
+/** Leaves out the version, which also changes with each login. */
+function summaryOf({ generation, servers }: ServerList): string {
+  const all = servers.map((server) => `${server.id} (${addressText(server)})`).join(', ')
+  return generation ? `${all}, of generation ${generation}` : all
+}
