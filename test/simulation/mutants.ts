@@ -33,6 +33,7 @@ const root = join(import.meta.dirname, '..', '..')
 const lists = [
   { folder: '.', prefix: '' },
   { folder: 'offers', prefix: 'offers:' },
+  { folder: 'servers', prefix: 'servers:' },
   { folder: 'workloads', prefix: '' },
   { folder: 'entities', prefix: 'entities:' },
 ].map(({ folder, prefix }) => ({ path: join(import.meta.dirname, folder, 'mutants.json'), prefix }))

@@ -21,10 +21,11 @@ export const releaseRuns: readonly ReleaseRun[] = [
   campaign('members', '--seeds', '300'),
   campaign('preemption', '--seeds', '300'),
   campaign('log', '--seeds', '2000'),
+  campaign('servers', '--seeds', '1000'),
   campaign('work', '--seeds', '50'),
   campaign('data', '--seeds', '50'),
   campaign('entities', '--minutes', '15'),
-  ...['cluster', 'offers', 'work', 'entities'].map(hunt),
+  ...['cluster', 'offers', 'servers', 'work', 'entities'].map(hunt),
   // One process, so that memory which it keeps of each run adds up.
   { name: 'simulate memory', args: ['--seeds', '1000', '--until', '15', '--jobs', '1'] },
   campaign('storm', '--seeds', '280'),
