@@ -21,13 +21,15 @@ import { Violation } from '../history.ts'
 import type { Computer } from './computer.ts'
 import { Faults } from './faults.ts'
 import type { EndedLogin, Roster } from './rules.ts'
-import { Rules, strayKeyOn, unfinishedIn } from './rules.ts'
+import { Rules, strayKeyOn, undistributed, unfinishedIn } from './rules.ts'
 import type { World } from './world.ts'
 
 const retryMs = 3000
 /** Of the attempts that begin while no fault lasts. */
 const failuresMax = 10
 const settleMsMax = 120_000
+/** If a command ends before it has distributed its version, the servers find that at their next read. */
+const readStateMs = 600_000
 const quiet = { out() {}, note() {} } as unknown as Terminal
 const usualOptions = {
   name: '',
@@ -230,7 +232,8 @@ export class Operator implements Roster {
   async until(rule: string, obstacle: () => string | undefined): Promise<void> {
     const endMs = this.world.nowMs + settleMsMax
     for (let found = obstacle(); found !== undefined; found = obstacle()) {
-      if (this.world.nowMs > endMs) throw new Violation(rule, found)
+      const graceMs = found === undistributed ? readStateMs : 0
+      if (this.world.nowMs > endMs + graceMs) throw new Violation(rule, found)
       await this.world.pass(1000)
     }
   }

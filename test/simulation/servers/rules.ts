@@ -87,6 +87,8 @@ export interface Roster {
   agents: Computer[]
 }
 
+export const undistributed = 'no server has the stored version'
+
 /** The first thing that keeps the cluster from being what its operator has asked for. */
 export function unfinishedIn(world: World, { servers, agents }: Roster): string | undefined {
   const hosts = [...servers, ...agents]
@@ -104,6 +106,7 @@ export function unfinishedIn(world: World, { servers, agents }: Roster): string 
   if (stray !== undefined) return `${stray.name} has the wrong role`
   const { log, view } = servers[0]!
   const stored = log?.text ? parseShared(log.text) : view.shared
+  if (servers.every((each) => each.view.shared.change !== stored.change)) return undistributed
   const wanted = String(servers.map((each) => `${each.view.server?.id}@${each.address}`).sort())
   const listed = (list?: Pick<ServerList, 'servers'>) =>
     String(list?.servers.map(({ id, address }) => `${id}@${address}`).sort())
