@@ -19,7 +19,7 @@ import { addressText, isSamePlace } from '../../src/security/servers/server.ts'
 import type { Draft, SharedAuthority } from '../../src/security/servers/shared-authority.ts'
 import type { AuthorityCopy } from './copy.ts'
 
-/** How often a server tries an old address where nothing answers. */
+/** How often a server tries an old address until the server there has retired. */
 const searchMs = 1000
 /** How often it asks at the other addresses. */
 const askMs = 5000
@@ -67,8 +67,9 @@ export class Search {
       if ((this.#dueMs.get(key) ?? 0) > clock.monotonic()) return
       this.#dueMs.set(key, Number.POSITIVE_INFINITY)
       const answer = await exchangeNotices(host, place, this.meet([]))
-      const isMissing = answer === undefined && !present.some((each) => isSamePlace(each, place))
-      this.#dueMs.set(key, isMissing ? 0 : clock.monotonic() + askMs)
+      const isSought =
+        !present.some((each) => isSamePlace(each, place)) && this.#mayStillRun(answer)
+      this.#dueMs.set(key, isSought ? 0 : clock.monotonic() + askMs)
       this.meet(answer ?? [])
     }
     await Promise.all([...present, ...old_servers, ...this.#named].map(askAt))
@@ -88,6 +89,14 @@ export class Search {
         return askMs
       }),
     ]
+  }
+
+  /** An old server may crash before it has saved our notice. It has retired once it answers with one. */
+  #mayStillRun(answer: readonly Notice[] | undefined): boolean {
+    if (answer === undefined) return true
+    const { shared } = this.#copy
+    const [latest] = provenTo(shared, answer, this.#daemon.host.ports)
+    return latest !== undefined && generationOf(latest.list) < generationOf(shared)
   }
 
   #notePredecessor(other: Proven): void {
