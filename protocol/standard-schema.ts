@@ -64,14 +64,22 @@ export function asTypeBox(schema: StandardSchema): TUnsafe<unknown> {
   return Object.defineProperty(wrapper, '~standard', { value: schema['~standard'] })
 }
 
+/** With these options, a library describes the other fields beside one that JSON Schema lacks. */
+const LENIENT: Readonly<Record<string, object>> = {
+  zod: { unrepresentable: 'any' },
+  valibot: { errorMode: 'ignore' },
+  arktype: { fallback: ({ base }: { readonly base: object }) => base },
+}
+
 /** The JSON Schema 2020-12 of a schema's input. It is `{}` if the library cannot tell. */
 export function jsonSchemaOf(schema: TSchema): object {
   if (!isStandard(schema)) return schema
-  const { jsonSchema } = schema['~standard'] as {
-    jsonSchema?: { input(options: { target: string }): object }
+  const { jsonSchema, vendor } = schema['~standard'] as {
+    vendor: string
+    jsonSchema?: { input(options: { target: string; libraryOptions?: object }): object }
   }
   try {
-    return jsonSchema?.input({ target: 'draft-2020-12' }) ?? {}
+    return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions: LENIENT[vendor] }) ?? {}
   } catch {
     // JSON Schema cannot describe every type, such as a Date.
     return {}

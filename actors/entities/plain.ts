@@ -138,7 +138,7 @@ export function entityRef<S extends Signature>(
   }
 }
 
-/** A schema may describe the whole event, or only its other fields. It gets the `type` if it asks for one. */
+/** A schema may describe the whole event, or only its other fields. It gets the `type` if it fails without it. */
 function eventMessage(type: string, schema: TSchema = AnyFields): Message {
   const declared: Message = message(type, `Sends the event ${type}.`, schema)
   const attempt = (body: unknown): Result<unknown> => {
@@ -148,8 +148,9 @@ function eventMessage(type: string, schema: TSchema = AnyFields): Message {
   }
   const parse = (body: unknown): Result<unknown> => {
     const result = attempt(body)
-    const needsType = !result.ok && result.error.startsWith(`${type}.type:`)
-    return needsType ? attempt({ ...(body as object), type }) : result
+    if (result.ok || !isObject(body)) return result
+    const withType = attempt({ ...body, type })
+    return withType.ok || result.error.startsWith(`${type}.type:`) ? withType : result
   }
   const check = (body: unknown): string | undefined => {
     const result = parse(body)

@@ -140,6 +140,8 @@ export function decoded(body: Uint8Array): unknown {
 function listProblem(type: Hosted, query: Payload<typeof ListEntities>): string | undefined {
   if (query.state === undefined) return undefined
   if (query.prefix) return 'a list takes a state or a prefix, not both'
+  if (query.after && !/^\d+\//.test(query.after))
+    return 'with a state, after must be the next of the previous page'
   return type.isIndexed ? pathProblem(type.machine!, query.state) : noIndex(type)
 }
 

@@ -66,7 +66,12 @@ test('entities are listed in pages and counted by each active state, and none is
     closed: 1,
   })
   assert.is((await e.probe.ask(pid('entities', 'a'), DescribeHost, {})).value.active, 0)
-  for (const wrong of [{ state: 'unpaid' }, { limit: 0 }, { state: 'open', prefix: 'a' }])
+  for (const wrong of [
+    { state: 'unpaid' },
+    { limit: 0 },
+    { state: 'open', prefix: 'a' },
+    { state: 'open', after: 'a' },
+  ])
     assert.is(await e.outcome(e.handles[0].list(wrong)), 'INVALID_MESSAGE')
   await e.w.stop()
 })

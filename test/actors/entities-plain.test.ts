@@ -5,6 +5,7 @@ import { assign, createMachine, fromPromise } from 'xstate'
 import { z } from 'zod'
 import { cxOf, entity, entityRef } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
+import { jsonSchemaOf } from '../../protocol/standard-schema.ts'
 import { child, pid, statechart, table } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
@@ -125,6 +126,21 @@ test('the schema of an event may include its type, or forbid other fields', asyn
   assert.is(await e.outcome(e.get('x').send(book(2))), 2)
   assert.is(await e.outcome(e.get('x').send({ type: 'CLOSE' })), 2)
   await e.w.stop()
+})
+
+test('the schema of an event may be a union of whole events', async () => {
+  const whole = (cents) => z.object({ type: z.literal('BOOK'), cents: z.literal(cents) })
+  const events = { BOOK: z.union([whole(1), whole(2)]) }
+  const e = await entityWorld([entity(till, { label: 'till', events, view, autoCreate: true })])
+  assert.is(await e.outcome(e.get('x').send(book(3))), 'INVALID_MESSAGE')
+  assert.is(await e.outcome(e.get('x').send(book(2))), 2)
+  await e.w.stop()
+})
+
+test('a date does not hide the other fields from JSON Schema', () => {
+  const ofZod = z.object({ due: z.coerce.date(), cents: z.number() })
+  for (const schema of [ofZod, type({ due: 'Date', cents: 'number' })])
+    assert.equal(jsonSchemaOf(schema).properties.cents, { type: 'number' })
 })
 
 test('other validators and bare fields are refused, and an asynchronous schema accepts nothing', () => {
