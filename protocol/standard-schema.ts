@@ -76,7 +76,7 @@ export function jsonSchemaOf(schema: TSchema): object {
   if (!isStandard(schema)) return schema
   const { jsonSchema, vendor } = schema['~standard'] as {
     vendor: string
-    jsonSchema?: { input(options: { target: string; libraryOptions?: object }): object }
+    jsonSchema?: { input(options: { target: string; libraryOptions: unknown }): object }
   }
   try {
     return jsonSchema?.input({ target: 'draft-2020-12', libraryOptions: LENIENT[vendor] }) ?? {}
