@@ -15,7 +15,10 @@ const cluster = clusterFor(test, {
   masterFlags: { 'heartbeat-interval-ms': 15_000 },
 })
 
-const page = readFileSync(new URL('../../docs/reference/scheduler-messages.md', import.meta.url), 'utf8')
+const page = readFileSync(
+  new URL('../../docs/reference/scheduler-messages.md', import.meta.url),
+  'utf8',
+)
 const steps = [...page.matchAll(/^```json (call|answer|event|leader)\n(.*?)^```/gms)].map(
   ([, kind, text = '']) => ({ kind, text }),
 )
