@@ -51,7 +51,12 @@ const ofTasks = (bytes: number): Document[] => [
   { volumes: many(bytes, (id) => `/${id}:${id}`) },
   { fetch: many(bytes, (id) => `/${id}`) },
   { inputs: manyOf(bytes, 'https://example.com/a') },
-  { cpus: 1e9, mem: HUGE, disk: HUGE, limits: { cpus: 'none', mem: 'none', disk: HUGE } },
+  {
+    cpus: 1e9,
+    mem: HUGE,
+    disk: HUGE,
+    limits: { cpus: 'none', mem: 'none', disk: HUGE, pids: 'none' },
+  },
   { env: manyOf(bytes, ''), port_variables: true, output_max: 'none', stop_signal: 'SIGCONT' },
   { secrets: manyOf(bytes, 'large') },
   { files: manyOf(bytes, { content: '', substitute: true, executable: true }) },
