@@ -252,18 +252,18 @@ function isProgram(path) {
  * Tests and the generator of `docs` read files next to their sources, and start programs from
  * there.
  */
-function keepPlaceOfTests({ onLoad }) {
-  onLoad({ filter: /[\\/](test|docs)[\\/].*\.ts$/ }, ({ path }) => {
-    const places = {
-      'import.meta.dirname': dirname(path),
-      'import.meta.filename': path,
-      'import.meta.url': pathToFileURL(path).href,
-    }
+function keepPlaceOfTests({ onLoad, esbuild }) {
+  onLoad({ filter: /[\\/](test|docs)[\\/].*\.ts$/ }, async ({ path }) => {
     const text = readFileSync(path, 'utf8')
-    const contents = text.replaceAll(/import\.meta\.(dirname|filename|url)\b/g, (place) =>
-      JSON.stringify(places[place]),
-    )
-    return { contents, loader: 'ts' }
+    if (!text.includes('import.meta.')) return { contents: text, loader: 'ts' }
+    // `define` leaves strings alone, in which tests keep the programs of users.
+    const define = {
+      'import.meta.dirname': JSON.stringify(dirname(path)),
+      'import.meta.filename': JSON.stringify(path),
+      'import.meta.url': JSON.stringify(pathToFileURL(path).href),
+    }
+    const options = { loader: 'ts', define, sourcemap: 'inline', sourcefile: basename(path) }
+    return { contents: (await esbuild.transform(text, options)).code, loader: 'js' }
   })
 }
 
