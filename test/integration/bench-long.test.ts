@@ -142,6 +142,8 @@ test('actors exchange messages and requests between two nodes', slow, async () =
   for (const result of results) checkFigures(result, 'broker node peer')
 })
 
+test.leaveRestToRelease()
+
 for (const [signal, exitCode] of [
   ['SIGINT', 130],
   ['SIGKILL', null],

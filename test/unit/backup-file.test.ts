@@ -44,7 +44,7 @@ test('an encrypted backup needs its passphrase, and only its header can be read 
 test('other files, and those of a later format, are named as such', () => {
   assert.match(errorOf(decodeBackup(Buffer.from('{}'))), 'not a file of "meseta backup save"')
   assert.match(
-    errorOf(decodeBackup(Buffer.from('{"format":"meseta backup 3"}\n'))),
+    errorOf(decodeBackup(Buffer.from('{"format":"meseta backup 99"}\n'))),
     'later release',
   )
 })

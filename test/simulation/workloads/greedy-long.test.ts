@@ -28,6 +28,8 @@ test('every field of a document has a greedy value, and all are legal', slow, ()
   assert.equal(missingFields(grown, greedy.service), ['update.pace'])
 })
 
+test.leaveRestToRelease()
+
 type Cluster = Awaited<ReturnType<typeof cluster>>
 
 /** Runs `take` between a job of Ann's, and her use of everything that teams share. */
