@@ -4,7 +4,8 @@
  */
 import { holdsResources, sharesOf, taskShares } from '../../actors/master/books/shares.ts'
 import type { MasterState } from '../../actors/master/books/state.ts'
-import type { Preempt, RequestResources, Share } from '../../protocol/allocator.ts'
+import type { RequestResources, Share } from '../../protocol/allocator.ts'
+import type { Preempt } from '../../protocol/allocator-preemption.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Request, Resource } from '../../protocol/v1/index.ts'
 import type { Cluster } from './cluster.ts'

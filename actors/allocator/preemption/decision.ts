@@ -3,7 +3,7 @@
  * again as if it were new, so that nothing is killed for a reason that no longer holds. Then it
  * plans claims for the tasks that still wait.
  */
-import type { ListedOccupant, Preempt } from '../../../protocol/allocator.ts'
+import type { ListedOccupant, Preempt } from '../../../protocol/allocator-preemption.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent } from '../model.ts'

@@ -1,6 +1,6 @@
 /** Turns the master's list into possible victims. The members of a gang are one victim. */
 
-import type { GangMember, ListedOccupant } from '../../../protocol/allocator.ts'
+import type { GangMember, ListedOccupant } from '../../../protocol/allocator-preemption.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { merge, quantitiesOf } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundle.ts'

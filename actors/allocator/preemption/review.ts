@@ -3,7 +3,7 @@
  * for the tasks on the promising ones, decides, and tells the master whom to warn and whom to kill.
  * So the allocator stores no tasks, and a review costs nothing if nobody waits.
  */
-import { ListOccupants, Preempt } from '../../../protocol/allocator.ts'
+import { ListOccupants, Preempt } from '../../../protocol/allocator-preemption.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { shuffle } from '../draw.ts'

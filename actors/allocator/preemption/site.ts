@@ -1,6 +1,6 @@
 /** An agent as a review sees it: its tasks, and the rooms that have been planned on it so far. */
 
-import type { ListedOccupant } from '../../../protocol/allocator.ts'
+import type { ListedOccupant } from '../../../protocol/allocator-preemption.ts'
 import { add, merge, type Resources, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'

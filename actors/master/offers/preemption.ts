@@ -7,7 +7,7 @@ import type {
   ListedOccupant,
   ListOccupants,
   Preempt,
-} from '../../../protocol/allocator.ts'
+} from '../../../protocol/allocator-preemption.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { enteredAt } from '../../../protocol/v1/status.ts'
