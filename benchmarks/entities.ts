@@ -33,7 +33,7 @@ import { installedFile } from '../src/installed.ts'
 import { pid } from '../src/runtime/index.ts'
 import { postgresPrograms, withPostgres } from './support/postgres.ts'
 import { startRestate } from './support/restate.ts'
-import { inWindows, median, percentile } from './support/statistics.ts'
+import { inWindows, median, percentile, untilSteady } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -53,10 +53,11 @@ const { RESTATE, BASELINE } = process.env
 const main = installedFile('src/cli/main')
 const names = ['a', 'b', 'c'].slice(0, Number(flags.replicas))
 const many = quick ? 200 : 10_000
-const windows = quick ? { count: 1, ms: 200 } : { count: 3, ms: 3000 }
-const warmUpMs = quick ? 0 : 30_000
+const windows = quick ? { count: 1, ms: 200 } : { count: 5, ms: 3000 }
 const figures: Record<string, Record<string, number>> = {}
 
+if (RESTATE !== undefined && Number.parseInt(process.versions.node, 10) < 22)
+  throw new Error("Restate's SDK needs Node 22 or later; run this benchmark with such a Node")
 if (RESTATE !== undefined && Object.keys(networkInterfaces()).length > 1) {
   const again = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...process.argv]
   process.exit(
@@ -120,13 +121,7 @@ async function measure(
 ) {
   const load = keepPutting(put, { entities, bytes: 1024, in_flight }, fail)
   await ready?.()
-  // The compiler needs many requests. Restate would take minutes for them.
-  const warmUpCount = in_flight === 1 ? 5000 : Math.max(8 * entities, 5000)
-  for (
-    const untilMs = performance.now() + warmUpMs;
-    load.count() < warmUpCount && performance.now() < untilMs;
-  )
-    await pause(100)
+  const warm_up_s = quick ? 0 : await untilSteady(load.count, in_flight === 1 ? 0 : entities)
   const cpuBefore = new Map([process.pid, ...pids()].map((each) => [each, usageOf(each).cpuMs]))
   const first = load.count()
   load.latenciesMs?.splice(0)
@@ -135,7 +130,13 @@ async function measure(
   // An idle connection to PostgreSQL may have ended, and its process with it.
   const cpuMs = [...cpuBefore].reduce((sum, [each, ms]) => sum + (usageOf(each).cpuMs - ms || 0), 0)
   const cpuEach = (cpuMs * 1000) / (load.count() - first)
-  figures[name] = { per_second: perSecond, p50_ms: p50!, p99_ms: p99!, cpu_us_each: cpuEach }
+  figures[name] = {
+    per_second: perSecond,
+    p50_ms: p50!,
+    p99_ms: p99!,
+    cpu_us_each: cpuEach,
+    warm_up_s,
+  }
   await load.stop()
 }
 

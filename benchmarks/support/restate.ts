@@ -1,6 +1,9 @@
 /**
  * Three nodes of Restate and one process with its handler, for comparison. Each write is on two disks before its
- * answer, as in Meseta. Restate looks for updates whatever its settings, so it must have no network but loopback.
+ * answer, as in Meseta. It keeps no journals of ended calls, since Meseta keeps none, and has one partition for
+ * each node, which is faster on few cores.
+ *
+ * Restate looks for updates whatever its settings, so it must have no network but loopback.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -10,11 +13,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { freePort } from '../../src/host/up/occupied.ts'
 
 const handler = `
-Promise.withResolvers ??= () => {
-  const parts = {}
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }))
-  return parts
-}
 const restate = require('@restatedev/restate-sdk')
 const put = async (cx, { text }) => {
   const changes = ((await cx.get('note'))?.changes ?? 0) + 1
@@ -60,6 +58,9 @@ export async function startRestate(project: string, directory: string) {
       advertised-address = "http://127.0.0.1:${fabric[index]}"
       auto-provision = ${index === 0}
       default-replication = 2
+      default-num-partitions = 3
+      default-journal-retention = "0s"
+      default-idempotency-retention = "0s"
       metadata-client.addresses = ${JSON.stringify(fabric.map((port) => `http://127.0.0.1:${port}`))}
       admin.bind-address = "127.0.0.1:${admin[index]}"
       ingress.bind-address = "127.0.0.1:${ports[index]}"`,

@@ -33,3 +33,23 @@ export async function inWindows(
   }
   return rates
 }
+
+const warmUpWindowMs = 10_000
+const steadyWindows = 2
+
+/**
+ * Waits until a counter has reached `minimum`, and its rate is steady: two windows in a row beat the
+ * best earlier one by less than 5 %. Resolves with the seconds that this took.
+ */
+export async function untilSteady(counter: () => number, minimum: number): Promise<number> {
+  const beginMs = performance.now()
+  let best = 0
+  for (let steady = 0; steady < steadyWindows; ) {
+    const before = counter()
+    await pause(warmUpWindowMs)
+    const growth = counter() - before
+    steady = before >= minimum && growth < 1.05 * best ? steady + 1 : 0
+    best = Math.max(best, growth)
+  }
+  return (performance.now() - beginMs) / 1000
+}
