@@ -333,6 +333,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_INSTANCE_PORTS"
       RETRY_SERVICE:
         $ref: "#/components/messages/workCall.RETRY_SERVICE"
+      MARK_RESTORE:
+        $ref: "#/components/messages/workCall.MARK_RESTORE"
       SCALE_SERVICE:
         $ref: "#/components/messages/workCall.SCALE_SERVICE"
       PROMOTE_SERVICE:
@@ -739,6 +741,8 @@ channels:
         $ref: "#/components/messages/workCall.GET_INSTANCE_PORTS.reply"
       workCall.RETRY_SERVICE.reply:
         $ref: "#/components/messages/workCall.RETRY_SERVICE.reply"
+      workCall.MARK_RESTORE.reply:
+        $ref: "#/components/messages/workCall.MARK_RESTORE.reply"
       workCall.SCALE_SERVICE.reply:
         $ref: "#/components/messages/workCall.SCALE_SERVICE.reply"
       workCall.PROMOTE_SERVICE.reply:
@@ -2431,6 +2435,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.RETRY_SERVICE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.MARK_RESTORE:
+    action: "receive"
+    summary: "Records that a restore of the data of a service begins or is done. Backups leave that data out meanwhile."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/MARK_RESTORE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.MARK_RESTORE.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.SCALE_SERVICE:
     action: "receive"
@@ -8334,6 +8351,47 @@ components:
     workCall.RETRY_SERVICE.reply:
       name: "RETRY_SERVICE reply"
       summary: "Answers RETRY_SERVICE."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.MARK_RESTORE:
+      name: "MARK_RESTORE"
+      summary: "Records that a restore of the data of a service begins or is done. Backups leave that data out meanwhile."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "mark_restore"
+        properties:
+          type:
+            type: "string"
+            const: "MARK_RESTORE"
+          mark_restore:
+            type: "object"
+            required:
+              - "name"
+              - "phase"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              phase:
+                enum:
+                  - "lost"
+                  - "replacing"
+                  - "done"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.MARK_RESTORE.reply:
+      name: "MARK_RESTORE reply"
+      summary: "Answers MARK_RESTORE."
       payload:
         type: "object"
         properties: {}
@@ -15067,6 +15125,17 @@ components:
             type: "integer"
             minimum: 0
             maximum: 4294967295
+        unrestored:
+          type: "array"
+          items:
+            type: "object"
+            properties:
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              lost:
+                type: "number"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:

@@ -14,8 +14,6 @@ export const schedulerLeaderId = 'scheduler-leader'
 /** Names of variables. A scheduler that has never had work has only the first. */
 export const frameworkRecord = 'framework'
 export const restoreRecord = 'restore'
-/** The parts that `meseta backup restore-data` has begun. The scheduler does not read it. */
-export const dataRestoreRecord = 'data-restore'
 
 /** A task that began after the backup, and that the restored records do not describe. */
 export interface NewerTask {

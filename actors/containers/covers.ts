@@ -24,7 +24,9 @@ export async function restoreCovers(
   const mounted = await readText(`/proc/${first.pid}/mountinfo`, ports)
   for (const { source, target } of covers) {
     const place = await realPath(target, ports.disk)
-    if (mounted.includes(` ${place} `) || (await ports.disk.stat(place)) === undefined) continue
+    // The mount is on a link itself if that led nowhere.
+    const isMounted = [place, target].some((each) => mounted.includes(` ${each} `))
+    if (isMounted || (await ports.disk.stat(target)) === undefined) continue
     await runAgain(program, lateMountCommand(first.pid, source, target), { run, ports })
   }
 }

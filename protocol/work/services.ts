@@ -27,6 +27,15 @@ const deployment = Type.Object({
 export interface WorkDeployment extends Static<typeof deployment> {}
 export const WorkDeployment = named<WorkDeployment>('Work.Deployment', deployment)
 
+const Unrestored = Type.Object({
+  /** Absent if the instances share the data. */
+  index: Type.Optional(Uint32),
+  /** When a restore last found the data lost, in seconds since the Unix epoch. Absent if it replaces data. */
+  lost: Type.Optional(Double),
+})
+/** Data whose restore has begun, and has not finished. */
+export type Unrestored = Static<typeof Unrestored>
+
 const serviceState = Type.Object({
   name: Type.String(),
   /** The login that created it, if that has a name. */
@@ -62,6 +71,8 @@ const serviceState = Type.Object({
   scaling_problem: Type.Optional(Type.String()),
   /** What its nodes report: a percentage or a count for each code. Absent: none. */
   problems: Type.Optional(NodeProblems),
+  /** Absent: none. */
+  unrestored: Type.Optional(Type.Array(Unrestored)),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */
@@ -218,6 +229,22 @@ export const RetryService = member(
   'RETRY_SERVICE',
   'Starts failed instances now, without waiting for the end of their back-off.',
   { retry_service: Type.Object({ name }), ...identified },
+  Type.Object({}),
+)
+
+export const MarkRestore = member(
+  'MARK_RESTORE',
+  'Records that a restore of the data of a service begins or is done. Backups leave that data out meanwhile.',
+  {
+    mark_restore: Type.Object({
+      name,
+      /** Default: all instances. */
+      index: Type.Optional(Uint32),
+      /** A restore begins with `lost` if the data is gone, and otherwise with `replacing`. */
+      phase: Type.Enum(['lost', 'replacing', 'done']),
+    }),
+    ...identified,
+  },
   Type.Object({}),
 )
 
@@ -390,6 +417,7 @@ export const workServiceCalls = [
   GetInstances,
   GetInstancePorts,
   RetryService,
+  MarkRestore,
   ScaleService,
   PromoteService,
   RevertService,

@@ -2,26 +2,29 @@
 import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
 import { counted } from '../base/counted.ts'
 import { renderTable } from '../terminal/listing.ts'
-import { coverageAdvice, type Uncovered } from './data/coverage.ts'
+import { coverageAdvice, storageAdvice } from './data/coverage.ts'
 import type { Contents } from './file.ts'
 import type { SavedState } from './states.ts'
 
-/** Undefined if the backup does not tell. */
-export function uncoveredBy({ parts }: Contents): readonly Uncovered[] | undefined {
-  const part = parts.find(({ kind }) => kind === 'scheduler')
-  return part && (part.content as SavedState).uncovered
+/** A field is undefined if the backup does not tell. */
+export function uncoveredBy({ parts }: Contents) {
+  const saved = parts.find(({ kind }) => kind === 'scheduler')?.content as SavedState | undefined
+  return { uncovered: saved?.uncovered, uncovered_storage: saved?.uncovered_storage }
 }
 
-/** A line for each service whose data is not in the backup. */
+/** A line for each service and named storage whose data is not in the backup. */
 export function gapsOf(contents: Contents): string[] {
   const { parts, missing = [] } = contents
   const lines = missing.map(({ name, reason }) => `warning: the backup lacks ${name}: ${reason}`)
-  const uncovered = uncoveredBy(contents)
+  const { uncovered, uncovered_storage = [] } = uncoveredBy(contents)
   if (!uncovered && missing.length === 0 && parts.some(({ kind }) => kind === 'scheduler'))
     return ['warning: backups of release 0.5.0 and earlier have no storage or dumps of services']
   for (const { service, data } of uncovered ?? [])
     lines.push(`warning: the backup does not cover the service ${service}: ${data}`)
-  return uncovered?.length ? [...lines, coverageAdvice] : lines
+  if (uncovered?.length) lines.push(coverageAdvice)
+  for (const name of uncovered_storage)
+    lines.push(`warning: the backup does not cover the storage ${name}`)
+  return uncovered_storage.length > 0 ? [...lines, storageAdvice] : lines
 }
 
 export function reportOf(record: RestoreRecord): string {

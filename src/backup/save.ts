@@ -4,9 +4,10 @@ import { CommandError, usage } from '../base/command-error.ts'
 import { untilStopped } from '../base/signals.ts'
 import type { ConnectionOptions } from '../cluster/connection.ts'
 import { listServices } from '../submit/client.ts'
+import { listNamedStorage } from '../submit/storage.ts'
 import { version } from '../version.ts'
 import { Draft, withArchive } from './archive.ts'
-import { readDocuments, uncoveredIn } from './data/coverage.ts'
+import { readDocuments, storageWithoutService, uncoveredIn } from './data/coverage.ts'
 import { serviceData, standsFor } from './data/part.ts'
 import { type DataOptions, saveData } from './data/save.ts'
 import {
@@ -99,8 +100,12 @@ async function addData(
     const withState = parts
       .filter(({ kind }) => kind === states.kind)
       .flatMap((part) => serviceOf(part, { parts }) ?? [])
+    const gaps = {
+      uncovered: uncoveredIn(documents, withState),
+      uncovered_storage: storageWithoutService(documents, await listNamedStorage(client)),
+    }
     for (const { content } of parts.filter(({ kind }) => kind === scheduler.kind))
-      (content as SavedState).uncovered = uncoveredIn(documents, withState)
+      Object.assign(content as SavedState, gaps)
     const data = await untilStopped((signal) => saveData(documents, { ...settings, signal }))
     parts.push(...data.parts)
     return data.missing

@@ -1,7 +1,6 @@
 /** The records of the scheduler of services and jobs as a part of a backup (protocol/restore.ts). */
 import { pack, unpack } from '../../protocol/codec.ts'
 import {
-  dataRestoreRecord,
   frameworkRecord,
   ReloadRecords,
   type RestoreRecord,
@@ -68,7 +67,6 @@ export const scheduler: PartKind<SavedState> = {
 
     const saved = variablesOf(part.content)
     saved.delete(restoreRecord)
-    saved.delete(dataRestoreRecord)
     let node = log.best.node
     const mark = (phase: RestoreRecord['phase']) => {
       const record = { phase, backup: backup.checksum, saved_ms: Date.parse(backup.saved) }

@@ -34,6 +34,8 @@ const SavedState = Type.Object({
   uncovered: Type.Optional(
     Type.Array(Type.Object({ service: Type.String(), data: Type.String() })),
   ),
+  /** Likewise, the named storage that no service mounts. */
+  uncovered_storage: Type.Optional(Type.Array(Type.String())),
 })
 export type SavedState = Static<typeof SavedState>
 

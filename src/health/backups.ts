@@ -1,8 +1,18 @@
-/** Problems of the regular backups of servers. */
+/** Problems of the regular backups of servers, and of restores. */
+import type { ServiceState } from '../../protocol/work/index.ts'
 import { age } from '../terminal/times.ts'
 import { daemonName, type Picture } from './picture.ts'
 import { type Problem, problem } from './problems.ts'
 import { stepsOn } from './steps.ts'
+
+export function unrestoredAdvice(service: string): string {
+  return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}". To keep the data as it is, run "meseta backup accept ${service}".`
+}
+
+export function restoreProblems({ name, unrestored }: ServiceState): Problem[] {
+  const cause = `the restore of the data of ${name} has not finished, so backups leave it out`
+  return unrestored ? [problem('data-unrestored', name, cause, unrestoredAdvice(name))] : []
+}
 
 export function* backupProblems(picture: Picture): Generator<Problem> {
   for (const server of picture.servers) {

@@ -141,6 +141,7 @@ const ofWork: readonly Code[] = [
   'address-unreachable',
   'route-down',
   'service-down',
+  'data-unrestored',
   ...nodeProblemCodes,
 ]
 

@@ -1,6 +1,7 @@
 /** Services and routes that are down for a reason of the cluster's. A program that fails is its owner's matter. */
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
 import { lacksInstances } from '../client/service-state.ts'
+import { restoreProblems } from './backups.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
@@ -31,6 +32,8 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   })
   yield* about('service-down', down, 'is down', 'are down')
   yield* about('route-down', unserved, 'has a route that is down', 'have routes that are down')
+  for (const each of services.flatMap(restoreProblems))
+    yield verdict ? { ...each, next: tellOperator } : each
   yield* services.flatMap(reportedProblems)
   if (without_proxy.length > 0)
     yield problem(

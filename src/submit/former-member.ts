@@ -5,6 +5,7 @@ import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { isInSubtree } from '../resources/index.ts'
 import { callScheduler, describeJob, listJobs, listVersions } from './client.ts'
+import { listNamedStorage } from './storage.ts'
 
 /** The ways in which a former member may still reach the team's work, and how to end them. */
 export async function formerMemberWarnings(
@@ -49,7 +50,7 @@ function warning(text: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [[`warning: ${text}`, ...lines].join('\n  ')]
 }
 
-/** Leaves out jobs that are at rest until somebody starts them. */
+/** Leaves out jobs that are at rest until somebody starts them, unless they keep files of hers. */
 async function workOf(
   client: ClusterClient,
   member: string,
@@ -63,12 +64,17 @@ async function workOf(
     if (wanted?.document.user === member) asHer.push(`service ${name}`)
     else if ((wanted?.author ?? owner) === member) byHer.push(`service ${name}`)
   }
+  const storage = await listNamedStorage(client)
   for (const { name, trigger, running, waiting, author, owner, submitters } of jobs) {
     const isAtWork = Boolean(running || waiting)
-    if (!isAtWork && trigger === undefined) continue
-    if ((await describeJob(client, name)).document.user === member) asHer.push(`job ${name}`)
-    else if ((author ?? owner) === member || (isAtWork && submitters?.includes(member)))
-      byHer.push(`job ${name}`)
+    const isAtRest = !isAtWork && trigger === undefined
+    const mounted = storage.filter((each) => each.jobs.includes(name)).map((each) => each.name)
+    if (isAtRest && mounted.length === 0) continue
+    const withStorage = mounted.length > 0 ? `, with the storage ${mounted.join(', ')}` : ''
+    const isByHer = (author ?? owner) === member || (isAtWork && submitters?.includes(member))
+    if ((await describeJob(client, name)).document.user === member)
+      asHer.push(`job ${name}${withStorage}`)
+    else if (isByHer && !isAtRest) byHer.push(`job ${name}`)
   }
   return { asHer, byHer }
 }

@@ -190,6 +190,18 @@ test('what runs as a former member is named, and starts no further task', async 
   await w.stop()
 })
 
+test('a job at rest is named if it has storage with the files of a former member', async () => {
+  const { w, apply } = await team({ member_users: true })
+  const fit = { command: 'true', storage: { data: { name: 'results', size: 10 } } }
+  await apply('ann', { fit, plain: { command: 'true' } })
+  const client = { subjects: {}, scheduler: { send: (each: WorkCall) => w.call(each) } } as never
+  const [warning = ''] = await formerMemberWarnings(client, 'lab', 'ann')
+  assert.equal(warning.split('\n  ').slice(1), ['job lab/fit, with the storage lab/results'])
+  assert.equal(await formerMemberWarnings(client, 'lab', 'bob'), [])
+  await w.removeJobs()
+  await w.stop()
+})
+
 test('no refusal advises opening the account of a member to her team', async () => {
   const { w, apply } = await team()
   const refusal = async (user: string) =>

@@ -71,9 +71,15 @@ test('a backup stops only those that ask for it, and names what it lacks', slow,
   })
   for (const name of ['db', 'files', 'paused']) writeFileSync(await pathIn(name, 'rows'), rows)
   await run('store set greeting saved --service shop')
+  await run('storage create results --size 10MB')
   for (const line of [`backup save ${file}`, `backup show ${file}`])
-    assert.equal((await run(line)).match(/(?<=not cover the service )\w+/g), ['wiki'])
-  assert.match((await attempt('doctor')).stdout, /^warn .* the data of wiki \(its storage\)$/m)
+    assert.equal((await run(line)).match(/(?<=not cover the )\w+ \w+/g), [
+      'service wiki',
+      'storage results',
+    ])
+  const findings = (await attempt('doctor')).stdout
+  assert.match(findings, /^warn .* the data of wiki \(its storage\)$/m)
+  assert.match(findings, /^warn .* the storage results$/m)
   await until(async () => (await startsOf('paused')) === 'start\nstart\n', {
     what: 'a restart',
     timeoutMs: 60_000,
@@ -112,7 +118,7 @@ test('a dump that fails is no backup, and replaces none', slow, async () => {
   assert.match(await run(`backup show ${file}.2`), /scheduler.*lacks data:db:0: .* 137/s)
 })
 
-test('a restore of lost data that has failed can be repeated', slow, async () => {
+test('a restore of lost data that has failed is shown, and can be repeated', slow, async () => {
   await run('service scale db 0')
   await until(() => run('service wipe db --yes'), {
     what: 'the wipe',
@@ -122,10 +128,25 @@ test('a restore of lost data that has failed can be repeated', slow, async () =>
   assert.match((await attempt(`backup restore-data ${file} db`)).stderr, 'its count is 0')
   await apply({ db: { ...db('true', 'echo no room >&2; exit 4'), count: 1 } })
   assert.match((await attempt(`backup restore-data ${file} db`)).stderr, 'exited with 4\nno room')
+  for (const line of ['status', 'service ls', 'backup status']) {
+    const { stdout, stderr } = await attempt(line)
+    assert.match(stdout + stderr, /the restore of .* has not finished/, line)
+  }
   await apply({ db: db('true') })
   await run(`backup restore-data ${file} db`)
   assert.ok(readFileSync(await pathIn('db', 'rows')).equals(rows))
   assert.match(await run(`backup restore-data ${file} db`), 'left out')
+})
+
+test('data that is half restored is in no backup until it is accepted', slow, async () => {
+  await apply({ db: db('cat data/rows', 'echo half >data/rows; exit 4') })
+  assert.is((await attempt(`backup restore-data ${file} db --force`)).code, 1)
+  assert.match((await attempt(`backup restore-data ${file} db`)).stderr, /not finished.*--force/)
+  const { code, stderr } = await attempt(`backup save ${file}.3`)
+  assert.match(stderr, 'lacks data:db:0: its restore has not finished')
+  assert.is(code, 1)
+  await run('backup accept db')
+  assert.match(await run(`backup save ${file}.3`), /data:db:0 +its dump/)
 })
 
 const asRoot = process.getuid?.() === 0 ? test : test.skip
@@ -144,6 +165,7 @@ asRoot('a service goes to another user with the files of all its instances', slo
     assert.is(statSync(path).uid, 65_534)
   }
   assert.match(await run('service export wiki'), 'user = "nobody"')
+  assert.match(await run('service info wiki'), /^user +nobody$/m)
 })
 
 test.run()

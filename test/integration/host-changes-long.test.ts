@@ -44,6 +44,14 @@ onHost('tasks keep their own files when those of the host are replaced', slow, a
   await haveOwnFiles()
 })
 
+onHost('a task keeps its names when resolv.conf becomes a link to nowhere', slow, async () => {
+  await host().run('ln -sf /nowhere /etc/resolv.conf')
+  await until(() => host().run('meseta service exec plain 0 -- grep ^search /etc/resolv.conf'), {
+    what: 'its own file',
+    ...patiently,
+  })
+})
+
 onHost('an image starts without those files', slow, async () => {
   await host().run('rm -f /etc/hosts /etc/timezone && ln -sf /nowhere /etc/resolv.conf')
   const run = `meseta run --image ${image} --volume /etc/timezone:/etc/timezone:ro -- echo ran`

@@ -238,6 +238,7 @@ export const workCallRows: Calls = {
   LEASE_LOGIN: ['changes', 'user', named()],
   READ_IMAGE: ['changes', 'user', named({ image: '/absent.tar' })],
   RETRY_SERVICE: ['changes', 'user', named()],
+  MARK_RESTORE: ['changes', 'user', named({ phase: 'done' })],
   SCALE_SERVICE: ['changes', 'user', named({ count: 2 })],
   PROMOTE_SERVICE: ['changes', 'user', named()],
   REVERT_SERVICE: ['changes', 'user', named({ version: 1 })],

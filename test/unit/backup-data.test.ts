@@ -5,9 +5,10 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Draft } from '../../src/backup/archive.ts'
-import { uncoveredIn } from '../../src/backup/data/coverage.ts'
+import { storageWithoutService, uncoveredIn } from '../../src/backup/data/coverage.ts'
 import { findCommand } from '../../src/backup/data/dump.ts'
 import type { SavedData } from '../../src/backup/data/part.ts'
+import { markRestore, unfinishedRestore } from '../../src/backup/data/unrestored.ts'
 import { encodeBackup } from '../../src/backup/file.ts'
 import { withBackup } from '../../src/backup/index.ts'
 import { readSection } from '../../src/backup/sections.ts'
@@ -40,8 +41,8 @@ async function savedFile(): Promise<string> {
   return path
 }
 
-const read = (path: string) =>
-  withBackup(path, '', async ({ parts }, descriptor) => [
+const read = (path: string, passphraseFile = '') =>
+  withBackup(path, passphraseFile, async ({ parts }, descriptor) => [
     ...readSection(descriptor, (parts[0]!.content as SavedData).section),
   ]).catch(({ message }) => message)
 
@@ -51,6 +52,13 @@ test('a file has its data encrypted, and nothing of a section that failed', asyn
   assert.not.ok(readFileSync(path).includes(frames[0]!.subarray(0, 16)))
   assert.ok(readFileSync(path).length < 2000)
   assert.equal(readdirSync(dirname(path)), ['backup'])
+})
+
+test('a stored file of the format "meseta backup 3" opens', async () => {
+  const passphraseFile = join(temporaryDirectory('sample'), 'passphrase')
+  writeFileSync(passphraseFile, 'example passphrase', { mode: 0o600 })
+  const found = await read(join(import.meta.dirname, '../data/format-3.backup'), passphraseFile)
+  assert.equal(found, [Buffer.from('first row\n'), Buffer.from('second row\n')])
 })
 
 test('a file that is changed or cut off anywhere is refused', async () => {
@@ -119,6 +127,25 @@ test('each service with data that no backup has is named', () => {
     { service: 'mixed', data: 'its storage' },
     { service: 'wiki', data: 'the storage pages, /srv/wiki on its host' },
   ])
+  const storage = ['media', 'pages', 'results'].map((name) => ({ name }))
+  assert.equal(storageWithoutService(new Map(documents), storage), ['results'])
+})
+
+test('an unfinished restore outlasts an update, and ends for one instance or for all', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const client = { subjects: {}, scheduler: { send: (call: never) => w.call(call) } } as never
+  const data = (index?: number) => ({ client, service: 'db', index })
+  await w.apply({ service: { db: { command: 'first', count: 0 } } })
+  await markRestore(data(0), 'lost')
+  await markRestore(data(1), 'replacing')
+  await w.apply({ service: { db: { command: 'second', count: 0 } } })
+  assert.ok((await unfinishedRestore(data(0)))?.lost)
+  await markRestore(data(0), 'done')
+  assert.is(await unfinishedRestore(data(0)), undefined)
+  assert.equal(await unfinishedRestore(data()), { index: 1 })
+  await markRestore(data(), 'done')
+  assert.is(await unfinishedRestore(data(1)), undefined)
+  await w.stop()
 })
 
 test('the dump command of a new version never runs in an instance of the old one', async () => {

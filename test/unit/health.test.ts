@@ -90,6 +90,10 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'no-proxy': [{ ...facts(), without_proxy: ['web'] }, /routes of web.*init --proxy" on a/],
   'route-down': [service('PORT_UNSERVED', 2), /db has a route that is down.*port 25/],
   'service-down': [service('DATA_LOST'), /db is down: its data is lost \(w\).*service info db/],
+  'data-unrestored': [
+    { ...facts(), services: [{ ...reporting({}).services![0]!, unrestored: [{ index: 0 }] }] },
+    /data of shop has not finished.*backup accept shop/,
+  ],
   'state-nearly-full': [reporting({ 'state-nearly-full': 85 }), /85 % .*variablesMax/],
   'storage-nearly-full': [reporting({ 'storage-nearly-full': 90 }), /90 % of its storage/],
   'entities-unreadable': [reporting({ 'entities-unreadable': 6 }), /cannot read 6 entities/],

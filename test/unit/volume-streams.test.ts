@@ -179,12 +179,13 @@ const asRoot = process.getuid?.() === 0 ? test : test.skip
 asRoot('a new owner gets no file outside the volume, and none of a user who stays', () => {
   const script = `mkdir -p owned/data; cd owned; touch outside data/own data/other
     ln outside data/hard; ln -s ../outside data/soft; ln data/own data/twin
+    perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new(Local => "data/socket") or die'
     chown -hR 1001 .; chown 1002 data/other; chmod 4755 data/own`
   execFileSync('sh', ['-ec', script], { cwd: directory })
   const data = join(directory, 'owned/data')
   Array.from(chownVolumes({ data }, user, [{ uid: 1002, gid: 1002 }]))
   const ownersOf = (...names: string[]) => names.map((name) => fs.lstatSync(join(data, name)).uid)
-  assert.equal(ownersOf('.', 'own', 'twin', 'soft'), [1000, 1000, 1000, 1000])
+  assert.equal(ownersOf('.', 'own', 'twin', 'soft', 'socket'), [1000, 1000, 1000, 1000, 1000])
   assert.equal(ownersOf('../outside', 'other'), [1001, 1002])
   assert.is(fs.statSync(join(data, 'own')).mode & 0o7777, 0o755)
 })

@@ -73,6 +73,7 @@ export function serviceState(
     maybe('PREEMPTED', explainPreempted(service)),
     ...(direct.some(Boolean) ? direct : [other]),
     maybe('PORT_UNSERVED', explainUnserved(state, service)),
+    service.unrestored && because('DATA_UNRESTORED', 'the restore of its data has not finished'),
   ]
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const moving = movingCount(service)
@@ -94,7 +95,7 @@ export function serviceState(
     ...loginsState(members),
     ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
     ...defined({ demand: demand?.wanted, scaling_problem: demand?.problem }),
-    ...defined({ problems: problemsOf(state, service) }),
+    ...defined({ problems: problemsOf(state, service), unrestored: service.unrestored }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },

@@ -7,4 +7,6 @@ $tree >= 0 and open my $namespace, '<', "/proc/$pid/ns/mnt" or die "$!\n";
 die "it shares the mounts of the host\n" if (stat $namespace)[1] == (stat '/proc/self/ns/mnt')[1];
 my $readOnly = pack 'Q4', 1, 0, 0, 0;
 syscall 442, $tree, $nothing, 0x1000, $readOnly, length $readOnly;
-syscall($setns, fileno $namespace, 0) == 0 and syscall(429, $tree, $nothing, -100, $target, 0x14) == 0 or die "$!\n";
+syscall($setns, fileno $namespace, 0) == 0 or die "$!\n";
+# It follows a link (0x10), unless that leads nowhere. Then it covers the link itself.
+syscall(429, $tree, $nothing, -100, $target, -e $target ? 0x14 : 0x4) == 0 or die "$!\n";

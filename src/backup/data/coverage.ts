@@ -1,4 +1,4 @@
-/** Finds the services whose data is in no backup. */
+/** Finds the services and the named storage whose data is in no backup. */
 import { shortName } from '../../../protocol/work/names.ts'
 import { forEachAtOnce } from '../../cluster/at-once.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
@@ -22,6 +22,9 @@ export interface Uncovered {
 export const coverageAdvice =
   'Add backup to the document: "state", "storage", or for a database { dump = "...", restore = "..." }. "none" accepts the loss.'
 
+export const storageAdvice =
+  'Backups have named storage only if a service with backup = "storage" mounts it. Otherwise run "meseta storage save NAME --file FILE".'
+
 /** In the order of the names. */
 export async function readDocuments(
   client: ClusterClient,
@@ -41,6 +44,15 @@ export function asksForBackup({ backup }: ServiceDocument): boolean {
 
 export function namedStorageOf(service: string, document: ServiceDocument): string[] {
   return storageOf(service, document).map(([name]) => name)
+}
+
+/** Only a service can ask for a backup, so none has the storage that no service mounts. */
+export function storageWithoutService(
+  documents: Documents,
+  all: ReadonlyArray<{ readonly name: string }>,
+): string[] {
+  const mounted = new Set([...documents].flatMap(([name, each]) => namedStorageOf(name, each)))
+  return all.map(({ name }) => name).filter((name) => !mounted.has(name))
 }
 
 /** @param withState the services whose state the backup has although they do not ask for that */

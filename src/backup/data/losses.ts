@@ -44,7 +44,7 @@ export async function survey({ client, service, index }: Subject): Promise<Surve
     throw new CommandError(
       'CONFLICT',
       `its data is on ${host}, which is ${state} and may return`,
-      `If that host is lost: meseta agent gone ${id} --yes`,
+      `If that host is lost: meseta host lost ${host} --yes. In a cluster that was started by hand: meseta agent gone ${id} --yes`,
     )
   }
   const existing = new Set(volumesOf(await agentsOf(client)).map(({ id }) => id))

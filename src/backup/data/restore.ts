@@ -2,32 +2,31 @@
  * Gives services their data from a backup. Data that still exists is newer, and stays unless it is forced.
  *
  * A state or a dump needs a running service, which therefore starts on empty volumes. Those look like
- * data that exists. So the cluster notes the unfinished parts, and a repeated command goes on with them.
+ * data that exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { pack, unpack } from '../../../protocol/codec.ts'
-import { dataRestoreRecord, schedulerStateId } from '../../../protocol/restore.ts'
-import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
-import { FetchVariable } from '../../../protocol/state.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
-import { type Pid, pid } from '../../runtime/index.ts'
-import { callScheduler, describeService, listInstances } from '../../submit/client.ts'
+import { describeService, listInstances } from '../../submit/client.ts'
 import type { Part } from '../file.ts'
 import type { Cluster } from '../parts.ts'
 import { checkSection, readSection } from '../sections.ts'
-import { setVariable } from '../variables.ts'
 import { restoreDump } from './dump.ts'
 import { survey } from './losses.ts'
 import { type SavedData, type Subject, serviceData } from './part.ts'
 import { restoreServiceState } from './state.ts'
 import { restoreStorage } from './storage.ts'
+import { markRestore, unfinishedRestore } from './unrestored.ts'
 
 /** An instance may have to pull its image first. */
 const startMs = 600_000
 const lookMs = 1000
+/** A day later, a service may have new data of value, which only --force replaces. */
+const resumeMs = 24 * 3_600_000
 const restorers = { storage: restoreStorage, state: restoreServiceState, dump: restoreDump }
 
-export interface DataRestore extends Omit<Cluster, 'nodes'>, Pick<Subject, 'options' | 'signal'> {
+export interface DataRestore
+  extends Pick<Cluster, 'client' | 'terminal'>,
+    Pick<Subject, 'options' | 'signal'> {
   /** Of the backup file. */
   readonly descriptor: number
   readonly force: boolean
@@ -57,26 +56,28 @@ export async function restoreData(parts: readonly Part[], restore: DataRestore):
     return { options, client, signal, name, saved, service: saved.service, index: saved.index }
   })
 
-  const unfinished = await readUnfinished(restore)
   const due: Step[] = []
   await forEach(all, async (step) => {
     const obstacle = await reasonToKeep(step)
-    if (obstacle !== undefined && !restore.force && !unfinished.has(step.name))
-      return terminal.out(`left out ${step.name}: ${obstacle}\n`)
+    const unfinished = await unfinishedRestore(step)
+    const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
+    if (obstacle !== undefined && !restore.force && !resumes) {
+      if (unfinished === undefined) return terminal.out(`left out ${step.name}: ${obstacle}\n`)
+      throw new CommandError('CONFLICT', `an earlier restore has not finished, but ${obstacle}`)
+    }
     terminal.note(`checking ${step.name}`)
     await checkSection(descriptor, step.saved.section)
     due.push(step)
-    if (obstacle === undefined) unfinished.add(step.name)
+    if (obstacle === undefined) await markRestore(step, 'lost')
   })
-  await writeUnfinished(restore, unfinished)
 
   const load = async (step: Step): Promise<void> => {
     const { name, saved } = step
     if (saved.source !== 'storage') await awaitInstances(step, terminal.note)
     terminal.note(`restoring ${name}`)
+    if ((await unfinishedRestore(step)) === undefined) await markRestore(step, 'replacing')
     await restorers[saved.source](step, () => readSection(descriptor, saved.section))
-    unfinished.delete(name)
-    await writeUnfinished(restore, unfinished)
+    await markRestore(step, 'done')
     terminal.out(`restored ${name}: ${serviceData.describe(saved)}\n`)
   }
   // Storage comes first, because the other services may mount it. Those then start all at once,
@@ -112,7 +113,9 @@ async function awaitInstances(subject: Subject, note: (line: string) => void): P
       (each) => each.index === (index ?? each.index) && each.state === 'available',
     )
     if (isUp) return
-    const { count, reason = 'it is starting' } = (await describeService(client, name)).service
+    const { count, reasons = [] } = (await describeService(client, name)).service
+    const causes = reasons.filter(({ code }) => code !== 'DATA_UNRESTORED')
+    const reason = causes.map(({ message }) => message).join('; ') || 'it is starting'
     if (count === 0) throw new CommandError('CONFLICT', 'its count is 0', 'Scale it up first.')
     if (reason !== lastReason) note(`waiting for ${name}: ${reason}`)
     lastReason = reason
@@ -132,31 +135,4 @@ async function retry(
       if (!codes.includes(codeOf(error)) || performance.now() > untilMs) throw error
     }
   }
-}
-
-/** Only the node of the leading scheduler can write to its log. */
-async function schedulerState({ client }: DataRestore): Promise<Pid> {
-  const { node } = (await callScheduler(client, GetScheduler, {})).get_scheduler.scheduler
-  return pid(schedulerStateId, node)
-}
-
-/** A day later, a service has probably got its data in another way, and that must not be replaced. */
-const unfinishedMs = 24 * 3_600_000
-
-interface Unfinished {
-  readonly parts: readonly string[]
-  readonly noted_ms: number
-}
-
-async function readUnfinished(restore: DataRestore): Promise<Set<string>> {
-  const state = await schedulerState(restore)
-  const { value } = await restore.ask(state, FetchVariable, { name: dataRestoreRecord })
-  const record = value && (unpack(value) as Unfinished)
-  return new Set(record && Date.now() - record.noted_ms < unfinishedMs ? record.parts : [])
-}
-
-async function writeUnfinished(restore: DataRestore, parts: ReadonlySet<string>): Promise<void> {
-  const record: Unfinished = { parts: [...parts], noted_ms: Date.now() }
-  const value = parts.size > 0 ? pack(record) : undefined
-  await setVariable(restore.ask, await schedulerState(restore), dataRestoreRecord, value)
 }

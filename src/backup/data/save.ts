@@ -6,6 +6,7 @@ import { roleOfName } from '../../../protocol/work/names.ts'
 import { mebibyte } from '../../base/bytes.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { defined } from '../../base/defined.ts'
+import { unrestoredAdvice } from '../../health/backups.ts'
 import { instancesOf } from '../../submit/client.ts'
 import { homesOf, listNamedStorage } from '../../submit/storage.ts'
 import { sizeText } from '../../terminal/amounts.ts'
@@ -20,6 +21,7 @@ import { saveDump } from './dump.ts'
 import { partName, type Sink, type Subject, serviceData } from './part.ts'
 import { saveServiceState } from './state.ts'
 import { saveStorage } from './storage.ts'
+import { unfinishedRestore } from './unrestored.ts'
 
 /** All parts of a team together may take this many times as long as one part. */
 const timeoutsPerTeam = 4
@@ -124,16 +126,29 @@ async function saveUnit(
     signal: AbortSignal.any([signal, late.signal]),
   }
   try {
-    const section = await draft.add((writer) => {
+    await requireRestored(subject)
+    const section = await draft.add(async (writer) => {
       const sink = limited(writer, Math.max(sizeLimitMbMin, sizeFactor * storageMb))
-      if (backup?.data === 'state') return saveServiceState(subject, sink)
-      if (backup?.data === 'dump') return saveDump(subject, sink)
-      return saveStorage(subject, sink, backup?.stop === true)
+      if (backup?.data === 'state') await saveServiceState(subject, sink)
+      else if (backup?.data === 'dump') await saveDump(subject, sink)
+      else await saveStorage(subject, sink, backup?.stop === true)
+      // A restore may have begun during the copy.
+      await requireRestored(subject)
     })
     return defined({ service, index, source: backup?.data, section })
   } finally {
     clearTimeout(timer)
   }
+}
+
+/** Copies of empty or partial data would displace the good ones. */
+async function requireRestored(subject: Subject): Promise<void> {
+  if ((await unfinishedRestore(subject)) === undefined) return
+  throw new CommandError(
+    'CONFLICT',
+    'its restore has not finished',
+    unrestoredAdvice(subject.service),
+  )
 }
 
 /** An endless dump must not fill the disk that all backups share. */

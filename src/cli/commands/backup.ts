@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import Type from 'typebox'
 import { partName, type SavedData, serviceData } from '../../backup/data/part.ts'
 import { restoreData } from '../../backup/data/restore.ts'
+import { markRestore, unfinishedRestore } from '../../backup/data/unrestored.ts'
 import type { Backup, Part } from '../../backup/file.ts'
 import {
   checkNames,
@@ -21,9 +22,14 @@ import { lastRestore } from '../../backup/scheduler.ts'
 import { checkSection } from '../../backup/sections.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { untilStopped } from '../../base/signals.ts'
+import { withCluster } from '../../cluster/connection.ts'
 import { namesIn } from '../../cluster/ids.ts'
+import { ignoreRefusal } from '../../cluster/refusals.ts'
+import { restoreProblems } from '../../health/backups.ts'
 import { dataTimeoutSetting, scheduleSection } from '../../host/daemon/backups.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import { listServices } from '../../submit/client.ts'
+import { exactWorkload } from '../../submit/names.ts'
 import { renderFacts, renderJson } from '../../terminal/listing.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { type CliCommand, command, noun } from '../options/command.ts'
@@ -155,7 +161,7 @@ const show = command({
           encrypted: isEncrypted,
           parts: listed,
           missing,
-          uncovered: uncoveredBy(backup),
+          ...uncoveredBy(backup),
         }),
       )
     }
@@ -227,9 +233,9 @@ const restoreDataCommand = command({
       )
       if (all.length === 0) return terminal.out('The backup has no data of services.\n')
       const parts = all.filter(({ name }) => selector({ only })(name))
-      const failed = await withNodes(options, terminal, (access) =>
+      const failed = await withCluster(options, (client) =>
         untilStopped((signal) =>
-          restoreData(parts, { ...access, options, signal, descriptor, force }),
+          restoreData(parts, { client, terminal, options, signal, descriptor, force }),
         ),
       )
       if (failed.length === 0) return
@@ -239,13 +245,36 @@ const restoreDataCommand = command({
   },
 })
 
+const accept = command({
+  name: 'accept',
+  operands: '<service>',
+  summary: 'Keep the data of a service as it is, although its restore has not finished.',
+  about:
+    'Backups then save that data again, and in time displace the older copies. Use it if you have repaired the data in another way.',
+  examples: [['meseta backup accept shop/db', 'after you have loaded a dump by hand']],
+  shared: connectionSettings,
+  run: ({ options, operands: [given = ''], terminal }) =>
+    withCluster(options, async (client) => {
+      const service = await exactWorkload(client, 'service', given)
+      const data = { client, service, index: undefined }
+      if ((await unfinishedRestore(data)) === undefined)
+        return terminal.out(`${service} has no unfinished restore\n`)
+      await markRestore(data, 'done')
+      terminal.out(`accepted the data of ${service}\n`)
+    }),
+})
+
 const status = command({
   name: 'status',
   summary: 'Show the last restore, and the running tasks that its backup does not describe.',
   examples: [['meseta backup status', 'what began after the backup']],
   shared: { ...connectionSettings, ...outputSettings },
   async run({ options, terminal }) {
-    const record = await withNodes(options, terminal, lastRestore)
+    const [record, services] = await withNodes(options, terminal, (access) =>
+      Promise.all([lastRestore(access), listServices(access.client).catch(ignoreRefusal)]),
+    )
+    for (const { cause, next } of services?.flatMap(restoreProblems) ?? [])
+      terminal.note(`warning: ${cause}. ${next}`)
     if (options.output === 'json') return terminal.out(renderJson(record ?? {}))
     if (options.output === 'name')
       return terminal.out((record?.newer ?? []).map(({ task_id }) => `${task_id}\n`).join(''))
@@ -261,6 +290,7 @@ const verbs = noun('backup', 'Back up and restore the whole cluster.', [
   show,
   restore,
   restoreDataCommand,
+  accept,
   status,
 ])
 

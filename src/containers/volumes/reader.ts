@@ -108,7 +108,8 @@ export class VolumeReader {
   *#walk(): Generator<Found> {
     for (const found of walk(this.#volumes, this.#isInUse)) {
       if (found.path !== '' && found.stat.isDirectory()) this.#checkAccess(found)
-      yield found
+      // A socket is of no use without its server.
+      if (!found.stat.isSocket()) yield found
     }
   }
 

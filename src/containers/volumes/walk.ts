@@ -58,8 +58,7 @@ function* list(
       const handle = Buffer.from(own + name, 'latin1')
       const inner = path === '' ? name : `${path}/${name}`
       const stat = unlessGone(isInUse, () => fs.lstatSync(handle, { bigint: true }))
-      // A socket is of no use without its server.
-      if (stat === undefined || stat.isSocket()) continue
+      if (stat === undefined) continue
       if (!stat.isDirectory()) {
         yield { volume, path: inner, handle, stat }
         continue

@@ -1,4 +1,5 @@
 /** The checks of this host, tried once. They need neither its daemon nor the cluster. */
+import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { checkProblems } from '../../health/checks.ts'
 import { diskFailed } from '../../health/hosts.ts'
@@ -16,6 +17,14 @@ const passed: Readonly<Record<string, string>> = {
   peer: 'this host reaches the instances on other hosts',
 }
 
+/** The resolver works, but a task's own file is a mount, which needs a file of the host to cover. */
+const noResolvConf: Finding = {
+  check: 'host-names',
+  level: 'warn',
+  what: 'this host has no /etc/resolv.conf, so tasks without an image may not resolve the names of services',
+  next: 'Create the file, even an empty one. Then restart the tasks that have started without it.',
+}
+
 export async function tryHost(own: Host): Promise<Finding[]> {
   const checks = new HostChecks(own)
   const outcomes = await checks.run(stateDirectories).finally(() => checks.close())
@@ -27,7 +36,12 @@ export async function tryHost(own: Host): Promise<Finding[]> {
     return all.length > 0 && !all.some(hasFailed)
   })
   return [
-    ...fine.map(([kind, what]): Finding => ({ check: `host-${kind}`, level: 'ok', what })),
+    ...fine.map(
+      ([kind, what]): Finding =>
+        kind === 'names' && !existsSync('/etc/resolv.conf')
+          ? noResolvConf
+          : { check: `host-${kind}`, level: 'ok', what },
+    ),
     ...(disk
       ? [{ ...findingOf(diskFailed(host, disk.target, disk.error)), level: 'bad' as const }]
       : []),

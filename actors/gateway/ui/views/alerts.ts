@@ -39,6 +39,7 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'no-proxy': '/services',
   'route-down': '/services',
   'service-down': '/services',
+  'data-unrestored': '/services',
   ...Object.fromEntries(nodeProblemCodes.map((code) => [code, '/services'])),
   'proxy-silent': '/services',
   'bridge-failed': '/agents',

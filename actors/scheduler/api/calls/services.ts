@@ -3,6 +3,7 @@
 import type { Failure } from '../../../../protocol/errors.ts'
 import type { workServiceCalls } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/paging/index.ts'
 import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
 import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
@@ -48,6 +49,8 @@ import {
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
+
+const UNRESTORED_MAX = 1000
 
 type Elsewhere = 'REMOVE_SERVICE' | `${string}_STORAGE`
 type Types = Exclude<(typeof workServiceCalls)[number]['name'], Elsewhere>
@@ -120,6 +123,20 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   RETRY_SERVICE(state, { retry_service: { name } }, answer) {
     changeService(state, name, answer, (service) => {
       service.failures = {}
+    })
+  },
+
+  MARK_RESTORE(state, { mark_restore: { name, index, phase } }, answer) {
+    changeService(state, name, answer, (service) => {
+      const marks = (service.unrestored ?? []).filter(
+        (each) => index !== undefined && each.index !== index,
+      )
+      if (marks.length >= UNRESTORED_MAX && phase !== 'done')
+        return invalid(`${name} already has ${UNRESTORED_MAX} unfinished restores`)
+      const lost = phase === 'lost' ? state.cx.now() / 1000 : undefined
+      if (phase !== 'done') marks.push(defined({ index, lost }))
+      if (marks.length === 0) delete service.unrestored
+      else service.unrestored = marks
     })
   },
 

@@ -78,10 +78,12 @@ async function renderInfo(
   const unknown = instances.filter(isUnknown).length
   const doubt = unknown === 0 ? '' : `; ${unknown} of them on a host that does not answer`
   const done = service.completed === undefined ? '' : `, ${service.completed} completed`
+  const { user } = described.document as ServiceDocument
   const facts = [
     ['service', service.name],
     ['role', roleOfName(service.name) ?? '-'],
     ['owner', owner ?? '-'],
+    ...(user ? [['user', user] as const] : []),
     ['state', reason === undefined ? state : `${state}: ${reason}`],
     ['instances', `${count} wanted, ${running} running, ${available} available${done}${doubt}`],
     ...reportedProblems(service).map(

@@ -1,0 +1,24 @@
+/** The scheduler's marks on data whose restore has not finished. Such data may be empty or partial. */
+import type { Payload } from '../../../protocol/message.ts'
+import { MarkRestore, type Unrestored } from '../../../protocol/work/index.ts'
+import { defined } from '../../base/defined.ts'
+import { callScheduler, describeService } from '../../submit/client.ts'
+import type { Subject } from './part.ts'
+
+type Data = Pick<Subject, 'client' | 'service' | 'index'>
+
+export async function markRestore(
+  { client, service: name, index }: Data,
+  phase: Payload<typeof MarkRestore>['mark_restore']['phase'],
+): Promise<void> {
+  await callScheduler(client, MarkRestore, { mark_restore: { name, phase, ...defined({ index }) } })
+}
+
+export async function unfinishedRestore({
+  client,
+  service,
+  index,
+}: Data): Promise<Unrestored | undefined> {
+  const { unrestored = [] } = (await describeService(client, service)).service
+  return unrestored.find((each) => index === undefined || index === (each.index ?? index))
+}
