@@ -1,6 +1,7 @@
 /** Keeps the host's list of servers up to date: for the next start of a node, for executors, and for commands. */
 import type { ServerList } from '../../protocol/servers.ts'
 import { isLater } from '../../protocol/servers.ts'
+import { isNoSpace } from '../../src/adapters/storage/disk.ts'
 import type { Daemon } from '../../src/host/daemon/context.ts'
 import type { HostFile } from '../../src/host/daemon/host.ts'
 import { periodic } from '../../src/host/daemon/periodic.ts'
@@ -23,6 +24,7 @@ export function followServers(
     // Hosts begin with different servers.
     let turn = cx.random.int(100)
     let told = host.list!
+    let isConfigStale = false
 
     function adopt(list: ServerList): void {
       if (replaces(list, told)) {
@@ -32,7 +34,13 @@ export function followServers(
       // The follower of another node may have saved the list.
       if (!replaces(list, host.list!)) return
       // The list comes last, so that a crash or a full disk makes the next round repeat both writes.
-      host.writeConfig(host.server, list)
+      try {
+        host.writeConfig(host.server, list)
+      } catch (error) {
+        if (isNoSpace(error)) throw error
+        // The settings may be read-only or invalid. The next start must still find the servers.
+        isConfigStale = true
+      }
       host.saveList(list)
       log.write('info', `the servers are now ${summaryOf(list)}`)
     }
@@ -46,6 +54,8 @@ export function followServers(
         if (list === undefined || signal.aborted) return retryMs
         adopt(list)
         node.restartUnlessKnown(server)
+        if (isConfigStale) host.writeConfig()
+        isConfigStale = false
         problems.note('')
       } catch (error) {
         problems.report(error)

@@ -1,6 +1,7 @@
 /** The supervision of a daemon's actors, on a simulated computer. */
 import { auditOnServer, unsentAuditOf } from '../../src/host/daemon/audit.ts'
 import type { DaemonPorts } from '../../src/host/daemon/context.ts'
+import { removeDrafts } from '../../src/security/servers/shared-authority.ts'
 import { Computer } from '../simulation/servers/computer.ts'
 import type { Operator } from '../simulation/servers/operator.ts'
 import { runServers } from '../simulation/servers/run.ts'
@@ -110,5 +111,36 @@ test('the master restarts once, when the time for agents to fetch new keys is ov
     assert.is.not(server.program('master')!.pid, pid)
     assert.match(`${(await actorOf(server, 'server'))?.state}`, 'agents.joined')
   }))
+
+test('an agent saves new servers although its settings are invalid, and updates those later', () =>
+  onServer({}, async (_, operator) => {
+    const { world } = operator
+    const [agent, second] = [new Computer(world), new Computer(world)]
+    await operator.join(agent, await operator.joinLine('agent'))
+    await operator.awaitUp(agent)
+    const setConfig = (text: string) =>
+      agent.run(async (host) => host.ports.files.rewrite(host.config, text))
+    const { configText } = agent.view
+    await setConfig('[unclosed')
+    await operator.addServer(second)
+    await world.pass(30_000)
+    assert.is(agent.view.list?.servers.length, 2)
+    await setConfig(configText)
+    await world.pass(30_000)
+    assert.match(agent.view.configText, second.view.requireServer().address)
+  }))
+
+test("init removes the keys of an interrupted command, and none of the user's files", () =>
+  onServer({}, (server) =>
+    server.run(async (host) => {
+      const { files } = host.ports
+      for (const name of ['draft-a1B2c3', 'draft-report']) files.makeDirectory(host.path(name))
+      for (const name of ['draft-a1B2c3/ca-key.pem', 'draft-report/text', 'draft-plan.md'])
+        files.write(host.path(name), 'text', 0o600)
+      removeDrafts(host.directory, files)
+      const left = files.list(host.directory).filter((name) => name.startsWith('draft-'))
+      assert.equal(left.sort(), ['draft-plan.md', 'draft-report'])
+    }),
+  ))
 
 test.run()

@@ -52,8 +52,6 @@ import { checkServers } from './servers.ts'
 import { checkServices } from './services.ts'
 import { checkVersions } from './versions.ts'
 
-/** Major version from which this package runs (package.json, "engines"). */
-
 /** All checks, one after the other. A problem that this host and the cluster both know comes once. */
 export async function* examine(
   options: ConnectionOptions,

@@ -257,8 +257,12 @@ const draftPrefix = 'draft-'
 
 /** Removes the keys that interrupted commands have left in a scratch directory. */
 export function removeDrafts(scratch: string, disk: SyncFiles): void {
-  for (const name of disk.list(scratch))
-    if (name.startsWith(draftPrefix)) disk.remove(join(scratch, name))
+  // The user may have her own files with this prefix there.
+  const isKeyFile = (name: string) => keyFiles.some((each) => name.startsWith(each))
+  for (const name of disk.list(scratch).filter((each) => each.startsWith(draftPrefix))) {
+    const path = join(scratch, name)
+    if (!disk.isFile(path) && disk.list(path).some(isKeyFile)) disk.remove(path)
+  }
 }
 
 function inTemporary<T>(parent: string, disk: SyncFiles, use: (directory: string) => T): T {
