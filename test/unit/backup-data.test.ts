@@ -189,4 +189,16 @@ test('a lost host loses its logins, and a new host with its name keeps its own',
   assert.throws(() => remainsOf('c', known), /knows no host c/)
 })
 
+test('a connected host is not lost, also if it has joined under another name', () => {
+  const known: Known = {
+    connected: [{ id: 'S1', hostname: 'ip-10-0-0-5', node: 'agent-web' }],
+    absent: [],
+    issued: [{ role: 'agent', name: 'agent-web', key: 'key', issued: '2030-01-01T00:00:00Z' }],
+    servers: [],
+    removed: [],
+    restoredMs: 0,
+  }
+  assert.throws(() => remainsOf('web', known), /is not lost/)
+})
+
 test.run()

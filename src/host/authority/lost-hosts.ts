@@ -4,8 +4,8 @@ import { CommandError } from '../../base/command-error.ts'
 import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { readAgents } from '../../health/facts.ts'
+import { parsePid } from '../../runtime/pid.ts'
 import type { Issued } from '../../security/broker/accounts.ts'
-import { Authority } from '../../security/broker/authority.ts'
 import { agentName, proxyName } from '../../security/servers/server.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { changeShared } from '../daemon/changes.ts'
@@ -14,6 +14,8 @@ import type { Host } from '../daemon/host.ts'
 interface Agent {
   readonly id: string
   readonly hostname?: string
+  /** Also the name of its login. It differs from the host name after "join --name". */
+  readonly node?: string | undefined
 }
 
 export interface Known {
@@ -43,10 +45,14 @@ export async function dismissLostHosts(
       ({ state }) => state !== 'active' && state !== 'deactivated',
     )
     const connected = (await agentsOf(client))
-      .map((agent) => ({ id: idOf(agent), hostname: agent.agent_info.hostname }))
+      .map((agent) => ({
+        id: idOf(agent),
+        hostname: agent.agent_info.hostname,
+        node: agent.pid && parsePid(agent.pid).node,
+      }))
       .filter(({ id }) => !absent.some((each) => each.id === id))
     const { servers, removed, generation: restoredMs = 0 } = host.shared
-    const issued = Authority.open(host.keys)?.issued ?? []
+    const issued = host.authority?.issued ?? []
     const known = { connected, absent, issued, servers, removed, restoredMs }
     const all = names.map((name) => ({ name, ...remainsOf(name, known) }))
     await revoke(
@@ -60,6 +66,14 @@ export async function dismissLostHosts(
       const revoked = [...new Set(logins.map((each) => each.name))].join(' and ') || 'no login'
       const agent = agents.length > 0 ? 'its agent is gone' : 'no agent of this name is missing'
       out(`${name}: ${agent}; revoked ${revoked}\n`)
+      if (servers.some((server) => server.name === name))
+        note(
+          `The present server ${name} keeps its logins. If it is lost too: meseta server rm ${name}`,
+        )
+      else if (agents.length > 0 && logins.length === 0)
+        note(
+          `If ${name} joined with --name, its logins still work. Repeat the command with that name.`,
+        )
     }
     const others = absent.filter((each) => !all.some(({ agents }) => agents.includes(each)))
     for (const { id, hostname, state } of others)
@@ -83,7 +97,9 @@ export function remainsOf(name: string, known: Known): Remains {
   )
   const valid = all.filter(({ revoked }) => revoked === undefined)
   const isServer = known.servers.some((server) => server.name === labelOf(name))
-  const isConnected = known.connected.some(isOnHost)
+  const isConnected = known.connected.some(
+    (agent) => isOnHost(agent) || agent.node === agentName(labelOf(name)),
+  )
   if (isServer && known.restoredMs === 0)
     throw new CommandError('CONFLICT', `${name} is a server`, `First: meseta server rm ${name}`)
   if (isConnected && (known.restoredMs === 0 || !valid.some(isNew)))
