@@ -132,8 +132,10 @@ async function replaceFile(
   contents: Contents,
   { path, force }: SaveChoices,
 ): Promise<void> {
+  // With --force, the former file need not be readable, unless it may have data that this one lacks.
+  const mustCompare = !force || contents.missing?.some(({ failed }) => failed)
   try {
-    if (path !== '-' && existsSync(path))
+    if (mustCompare && path !== '-' && existsSync(path))
       await withArchive(path, (former) => refuseLoss(path, former.index, contents, force))
     await draft.finish(index)
   } catch (error) {

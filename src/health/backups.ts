@@ -5,6 +5,9 @@ import { daemonName, type Picture } from './picture.ts'
 import { type Problem, problem } from './problems.ts'
 import { stepsOn } from './steps.ts'
 
+/** With these errors, a backup has not reached the cluster, so its directory is not the cause. */
+const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT):/
+
 export function unrestoredAdvice(service: string): string {
   return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}". To keep the data as it is, run "meseta backup accept ${service}".`
 }
@@ -35,7 +38,9 @@ export function* backupProblems(picture: Picture): Generator<Problem> {
       age_ms === undefined
         ? `${name} finds no regular backup`
         : `the newest backup of ${name} is ${age(0, age_ms)} old`
-    const check = dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
+    const checkDisk =
+      dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
+    const check = clusterFailure.test(failure) ? `Run "meseta doctor" on ${name}. ` : checkDisk
     yield problem(
       'backup-overdue',
       name,

@@ -402,4 +402,10 @@ test('a master of 0.3.0 tells of silent agents too, and without a leader there a
   assert.equal(await silentWith({}, 'NO_RESPONDERS'), [])
 })
 
+test('a backup that has not reached the cluster does not blame its directory', () => {
+  const backups = { dir: '/b', overdue: true, failure: 'CONNECTION_FAILED: no broker answers' }
+  const [problem] = judge(facts({ server: { c: { backups } } })).problems
+  assert.match(`${problem?.next}`, /^Run "meseta doctor" on c\. The settings/)
+})
+
 test.run()

@@ -6,6 +6,7 @@ import type { ConnectionOptions } from '../../cluster/connection.ts'
 const recordedCommands: Readonly<Record<string, readonly [call: string, operands: number]>> = {
   'meseta backup save': ['SAVE_BACKUP', 1],
   'meseta backup restore': ['RESTORE_BACKUP', 1],
+  'meseta backup restore-data': ['RESTORE_DATA', 1],
   'meseta registry save': ['SAVE_REGISTRY', 1],
   'meseta registry restore': ['RESTORE_REGISTRY', 1],
   'meseta log add': ['ADD_REPLICA', 1],
