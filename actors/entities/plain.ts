@@ -147,8 +147,11 @@ function eventMessage(type: string, schema: TSchema = AnyFields): Message {
     return problem === undefined ? ok(body) : err(problem)
   }
   const parse = (body: unknown): Result<unknown> => {
+    if (!isObject(body)) return attempt(body)
+    // In a union of events, the sender's own `type` would choose the schema of another one.
+    if ('type' in body) return attempt({ ...body, type })
     const result = attempt(body)
-    if (result.ok || !isObject(body)) return result
+    if (result.ok) return result
     const withType = attempt({ ...body, type })
     return withType.ok || result.error.startsWith(`${type}.type:`) ? withType : result
   }

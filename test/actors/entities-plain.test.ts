@@ -137,6 +137,18 @@ test('the schema of an event may be a union of whole events', async () => {
   await e.w.stop()
 })
 
+test('a type in the body does not choose the schema of another event', async () => {
+  const any = z.discriminatedUnion('type', [
+    z.object({ type: z.literal('BOOK'), cents: z.number().positive() }),
+    z.looseObject({ type: z.literal('CLOSE') }),
+  ])
+  const events = { BOOK: any, CLOSE: any }
+  const e = await entityWorld([entity(till, { label: 'till', events, view, autoCreate: true })])
+  assert.is(await e.ask('x', 'BOOK', { type: 'CLOSE', cents: -5 }), 'INVALID_MESSAGE')
+  assert.is(await e.ask('x', 'BOOK', book(2)), 2)
+  await e.w.stop()
+})
+
 test('a date does not hide the other fields from JSON Schema', () => {
   const ofZod = z.object({ due: z.coerce.date(), cents: z.number() })
   for (const schema of [ofZod, type({ due: 'Date', cents: 'number' })])
