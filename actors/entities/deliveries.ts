@@ -37,8 +37,8 @@ interface Letter {
   readonly misfit?: string
   /** A later version wrote it. */
   readonly isNewer?: boolean
-  /** An earlier version wrote it, and this one has removed its declaration. Nothing waits for it. */
-  readonly isObsolete?: boolean
+  /** Later messages do not wait for this misfit. */
+  readonly blocksNothing?: boolean
 }
 
 interface Failure {
@@ -81,7 +81,7 @@ export class Deliveries {
     const letter = this.#read(event)
     const { type, sender, misfit } = letter
     if (misfit !== undefined)
-      return { type, sender, reason: misfit, blocks: letter.isObsolete ? 'none' : 'sender' }
+      return { type, sender, reason: misfit, blocks: letter.blocksNothing ? 'none' : 'sender' }
     const blocks = this.#waitsInRecord(sender) ? 'sender' : mailbox.blockOf(sender, type)
     if (blocks !== 'none') return { type, sender, blocks }
 
@@ -135,7 +135,13 @@ export class Deliveries {
     try {
       stored = decodeData(event) as StampedMessage
     } catch (error) {
-      return { event, type: 'a message', sender: SELF, misfit: reasonOf(error), isObsolete: true }
+      return {
+        event,
+        type: 'a message',
+        sender: SELF,
+        misfit: reasonOf(error),
+        blocksNothing: true,
+      }
     }
     const { type, from, version = 0 } = stored
     const sender = from === undefined ? SELF : nameOf(from)
@@ -143,8 +149,10 @@ export class Deliveries {
       const message = fitMessage(receiver, name, stored)
       return { event, type, sender, message, isNewer: version > receiver.version }
     } catch (error) {
-      const isObsolete = version < receiver.version && !receiver.declared.has(type)
-      return { event, type, sender, misfit: reasonOf(error), isObsolete }
+      const wasRemoved = version < receiver.version && !receiver.declared.has(type)
+      // Release 0.5 stores no version, and lets later messages pass. An upgrade must not stop those.
+      const blocksNothing = wasRemoved || stored.version === undefined
+      return { event, type, sender, misfit: reasonOf(error), blocksNothing }
     }
   }
 
@@ -203,7 +211,7 @@ export class Deliveries {
     return items.filter((item) => {
       const misfit = this.misfits.get(item.event)
       if (misfit === undefined) return blocked.size === 0 || !blocked.has(senderOf(item))
-      if (!misfit.isObsolete) blocked.add(misfit.sender)
+      if (!misfit.blocksNothing) blocked.add(misfit.sender)
       return false
     })
   }
@@ -213,7 +221,7 @@ export class Deliveries {
     const { record, nowMs } = this.#instance
     return [...record.deferred, ...this.#dueBy(nowMs)].some(({ event }) => {
       const misfit = this.misfits.get(event)
-      return misfit?.sender === sender && !misfit.isObsolete
+      return misfit?.sender === sender && !misfit.blocksNothing
     })
   }
 }

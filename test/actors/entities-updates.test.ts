@@ -1,7 +1,9 @@
 /** Entities through updates and reverts: what waits, what is migrated, and what an operator sees. */
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
+import { encodeBody } from '../../actors/entities/data.ts'
 import { entitiesOf, entity } from '../../actors/entities/index.ts'
+import { mailName } from '../../actors/entities/record.ts'
 import { message } from '../../protocol/message.ts'
 import { CommitVariables } from '../../protocol/state.ts'
 import { pid } from '../../src/runtime/index.ts'
@@ -182,6 +184,20 @@ test('nothing waits for a reminder whose message a later version has removed', a
   await update(e, box([], { version: 2 }))
   assert.equal(await got(e, 'x'), [2])
   assert.match((await e.stuck())[0].reason, 'has no message TIP')
+  await e.w.stop()
+})
+
+test('nothing waits for a message of release 0.5 that does not fit, and a migration delivers it', async () => {
+  const e = await entityWorld(box([Fee]))
+  const value = encodeBody({ type: 'FEE', body: { euros: 1 }, from: { entity: 'box', id: 'x' } })
+  const store = [{ name: mailName({ entity: 'box', id: 'y' }, 1, 'old'), value }]
+  await e.probe.ask(pid('state', 'a'), CommitVariables, { store })
+  await send(e, 'x', 'y', [Note, 'later'])
+  await e.w.advance(3_000)
+  assert.equal(await got(e, 'y'), ['later'])
+  assert.match((await e.stuck())[0].reason, 'FEE.cents: is missing')
+  await update(e, box([Fee], { version: 2, migrateMessages: toCents }))
+  assert.equal(await got(e, 'y'), ['later', { cents: 100 }])
   await e.w.stop()
 })
 
