@@ -9,14 +9,9 @@ import { type Admission, admissionOf } from '../../src/runtime/actor/accepted.ts
 import { decodeData, encodeData } from './data.ts'
 import type { EntityContext, InvokeLimits } from './definition.ts'
 import { Losses } from './losses.ts'
+import type { MessageEvent } from './messages.ts'
 import type { Timer } from './record.ts'
-import {
-  type InvocationEvent,
-  type Logic,
-  type MessageEvent,
-  requireNoPromise,
-  type Turn,
-} from './turn.ts'
+import { type InvocationEvent, type Logic, requireNoPromise, type Turn } from './turn.ts'
 import { fitInvokes, requireInvokes, stateWithTwins } from './xstate/fit-invokes.ts'
 import { fitTimers } from './xstate/fit-timers.ts'
 import { activeStates, type Event } from './xstate/internals.ts'

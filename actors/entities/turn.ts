@@ -40,8 +40,6 @@ export const ITEMS_MAX = 1_000
 /** The version in a stored message does not count toward its size. */
 const STAMP_BYTES = 32
 
-export type { MessageEvent }
-
 /** What an invoked promise or callback has sent. */
 export interface InvocationEvent extends Sent {
   readonly run: string
@@ -66,7 +64,6 @@ export interface Hosted extends Declarations {
   readonly label: string
   readonly messageAttemptsMax: number
   readonly keysMs: number
-  readonly declared: ReadonlyMap<string, Message>
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
   readonly logic: Logic
   /** Undefined for a table of handlers. */

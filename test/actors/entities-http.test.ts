@@ -1,4 +1,4 @@
-import { assign, createMachine, emit } from 'xstate'
+import { assign, createMachine, emit, enqueueActions } from 'xstate'
 import { z } from 'zod'
 import { entity, entityHandler } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
@@ -359,15 +359,16 @@ served(
   },
 )
 
+const handlerOf =
+  (type, route, more = {}) =>
+  () =>
+    entityHandler({
+      routes: { r: { entities: { type }, ...route } },
+      authorize: () => 'ann',
+      ...more,
+    })
+
 test('it refuses options that would publish too much', () => {
-  const handlerOf =
-    (type, route, more = {}) =>
-    () =>
-      entityHandler({
-        routes: { r: { entities: { type }, ...route } },
-        authorize: () => 'ann',
-        ...more,
-      })
   const Unchecked = entity(machine, { label: 'order', view })
   assert.throws(handlerOf(Order, {}, { authorize: undefined }), /needs authorize/)
   assert.throws(handlerOf(Order, {}, { origins: ['*'] }), /origins must/)
@@ -377,6 +378,27 @@ test('it refuses options that would publish too much', () => {
   assert.throws(handlerOf(entity(machine, { label: 'order', events }), { send: ['PAY'] }), /a view/)
   assert.throws(handlerOf(Unchecked, { send: ['PAY'] }), /a schema for PAY/)
   assert.throws(handlerOf(Unchecked, { create: true }), /a schema for its input/)
+})
+
+test('it refuses an emitted event that no reader could get', () => {
+  const typeOf = (config, actions = {}) =>
+    entity(createMachine(config, { actions }), { label: 'order', view })
+  const route = { read: true, emitted: ['sold'] }
+  assert.throws(handlerOf(Order, route), /does not emit sold, only added, audited/)
+  assert.throws(handlerOf(typeOf({}), route), /emits no events/)
+  assert.throws(handlerOf(Order, { emitted: ['added'] }), /needs read: true/)
+  const actions = emit({ type: 'sold' })
+  for (const type of [
+    typeOf({ entry: 'tell' }, { tell: actions }),
+    typeOf({ initial: 'a', states: { a: { exit: actions } } }),
+    typeOf({ initial: { target: 'a', actions }, states: { a: {} } }),
+    typeOf({ always: { actions } }),
+    typeOf({ after: { 5: { actions } } }),
+    typeOf({ invoke: { src: machine, onDone: { actions } } }),
+    typeOf({ entry: emit(({ event }) => event) }),
+    typeOf({ entry: enqueueActions(({ enqueue }) => enqueue(actions)) }),
+  ])
+    assert.not.throws(handlerOf(type, route))
 })
 
 test.run()

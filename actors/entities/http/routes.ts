@@ -3,6 +3,7 @@ import { CREATE } from '../../../protocol/entities.ts'
 import type { Message } from '../../../protocol/message.ts'
 import type { MessageSet } from '../handles.ts'
 import type { Hosted } from '../turn.ts'
+import { emittedTypes } from '../xstate/outline.ts'
 import type { EntityRoute } from './options.ts'
 
 export interface Route {
@@ -46,6 +47,9 @@ export function routeOf(name: string, given: EntityRoute): Route {
       throw refuse(`the entity ${label} does not take ${each}, only ${names.join(', ')}`)
     if (unchecked.has(each)) throw refuse(`give the entity ${label} a schema for ${each} in events`)
   }
+  if (emitted.length > 0 && !read) throw refuse('emitted needs read: true')
+  const problem = emitted.length > 0 ? emittedProblem(type, emitted) : undefined
+  if (problem !== undefined) throw refuse(problem)
   return {
     name,
     entities: entities as Route['entities'],
@@ -54,4 +58,14 @@ export function routeOf(name: string, given: EntityRoute): Route {
     isReadable: read,
     emitted: new Set(emitted),
   }
+}
+
+/** With a misspelt name, readers would silently get nothing. */
+function emittedProblem({ label, machine }: Hosted, names: readonly string[]): string | undefined {
+  const known = machine === undefined ? [] : emittedTypes(machine)
+  if (known === undefined) return undefined
+  if (known.length === 0) return `remove emitted: the entity ${label} emits no events`
+  const wrong = names.find((name) => !known.includes(name))
+  if (wrong === undefined) return undefined
+  return `the entity ${label} does not emit ${wrong}, only ${known.join(', ')}`
 }

@@ -6,11 +6,11 @@ import {
   type Chart,
 } from '../../../protocol/entity-pages.ts'
 import type { State } from './internals.ts'
+import { withDescendants } from './outline.ts'
 
 /** Undefined if the machine has no states, or is too large to draw. */
 export function chartOf({ root }: AnyStateMachine): Chart | undefined {
-  const below = (state: State): State[] => [state, ...Object.values(state.states).flatMap(below)]
-  const states = below(root)
+  const states = withDescendants(root)
   if (states.length === 1 || states.length > CHART_STATES_MAX) return undefined
   const transitions = states.flatMap((state, from) =>
     [...state.transitions.values(), state.always ?? []].flatMap((candidates) =>

@@ -36,6 +36,12 @@ export function isInline(src: unknown): boolean {
   return String(src).startsWith('xstate.invoke.')
 }
 
+/** The types of the events that an action emits. `undefined` stands for those that a function chooses. */
+export function emittedBy(action: unknown): Array<string | undefined> {
+  const { type, event } = Object(action) as { type?: string; event?: Partial<Event> }
+  return type === 'xstate.emit' || type === 'xstate.enqueueActions' ? [event?.type] : []
+}
+
 /** The snapshot's own list, in the order in which XState tries their `always`. Empty unless it is a machine's. */
 export function activeStates(snapshot: AnyMachineSnapshot): State[] {
   return snapshot._nodes ?? []

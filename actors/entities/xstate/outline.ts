@@ -1,7 +1,7 @@
 /** What a stored snapshot relies on in the definition of its machine. */
 import { crc32 } from 'node:zlib'
 import type { AnyActorLogic, AnyStateMachine } from 'xstate'
-import { activeStates, type Snapshot, type State } from './internals.ts'
+import { activeStates, emittedBy, type Snapshot, type State } from './internals.ts'
 
 interface Outline {
   /** By id. */
@@ -22,8 +22,7 @@ const outlines = new WeakMap<AnyStateMachine, Outline>()
 export function outlineOf(machine: AnyStateMachine): Outline {
   const known = outlines.get(machine)
   if (known !== undefined) return known
-  const below = (state: State): State[] => [state, ...Object.values(state.states).flatMap(below)]
-  const states = below(machine.root)
+  const states = withDescendants(machine.root)
   const actors = new Map(Object.entries(machine.implementations.actors))
   for (const { config, invoke } of states)
     for (const [index, { src }] of [config.invoke ?? []].flat().entries())
@@ -41,6 +40,10 @@ export function outlineOf(machine: AnyStateMachine): Outline {
   }
   outlines.set(machine, outline)
   return outline
+}
+
+export function withDescendants(state: State): State[] {
+  return [state, ...Object.values(state.states).flatMap(withDescendants)]
 }
 
 /** A snapshot without data, to be copied. Resolving a state takes as long as a transition, so these are kept. */
@@ -119,4 +122,14 @@ export function statePaths(machine: AnyStateMachine): string[] {
 export function pathProblem(machine: AnyStateMachine, path: string): string | undefined {
   const paths = statePaths(machine)
   return paths.includes(path) ? undefined : `there is no state ${path}, only: ${paths.join(', ')}`
+}
+
+/** The types of the events that a machine emits. Undefined if a function chooses some of them. */
+export function emittedTypes(machine: AnyStateMachine): string[] | undefined {
+  const inline = [...outlineOf(machine).states.values()].flatMap((state) => {
+    const transitions = [state.initial, state.always ?? [], ...state.transitions.values()].flat()
+    return [...state.entry, ...state.exit, ...transitions.flatMap(({ actions }) => actions)]
+  })
+  const types = [...inline, ...Object.values(machine.implementations.actions)].flatMap(emittedBy)
+  return types.every((type) => type !== undefined) ? [...new Set(types)] : undefined
 }
