@@ -1,7 +1,7 @@
 /** Line charts that start at zero, with the current value above. */
 import { useState } from 'hono/jsx/dom'
 import { clockTime, count } from './format.ts'
-import type { Series } from './view-models.ts'
+import type { Series } from './view-models/index.ts'
 
 const room = 1.1
 

@@ -9,7 +9,7 @@ import { count, memory, memoryUnit, percent } from './format.ts'
 import type { PageLocation } from './location.ts'
 import { MarkOf } from './marks.tsx'
 import { may } from './permissions.ts'
-import type { Amount, Frame, PageAction, View } from './view-models.ts'
+import type { Amount, Frame, PageAction, View } from './view-models/index.ts'
 
 export interface PageProps<Shown extends View> {
   readonly view: Shown

@@ -6,7 +6,7 @@ import { Dialog } from './dialog.tsx'
 import { valueIn } from './fields.tsx'
 import { stateLabel } from './format.ts'
 import { MarkOf } from './marks.tsx'
-import type { SearchResult } from './view-models.ts'
+import type { SearchResult } from './view-models/index.ts'
 
 const titles = {
   service: 'Services',

@@ -1,5 +1,5 @@
 /** Formats numbers, times and states for people. */
-import type { AgentCondition, FrameworkCondition, TaskState } from './view-models.ts'
+import type { AgentCondition, FrameworkCondition, TaskState } from './view-models/index.ts'
 import { inZone } from './zone.ts'
 
 const counts = new Intl.NumberFormat('en-US', { maximumFractionDigits: 2 })

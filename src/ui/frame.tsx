@@ -10,7 +10,7 @@ import { may } from './permissions.ts'
 import { type Session, session, signOut } from './session.ts'
 import { changeTheme } from './theme.ts'
 import { Age } from './times.tsx'
-import type { Frame } from './view-models.ts'
+import type { Frame } from './view-models/index.ts'
 import { changeZone, isUtc } from './zone.ts'
 
 const sum = (counts: Readonly<Partial<Record<string, number>>>) =>

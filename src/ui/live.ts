@@ -6,7 +6,7 @@
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { followEvents } from './event-stream.ts'
 import { setDenied } from './permissions.ts'
-import type { Frame, View, ViewUpdate } from './view-models.ts'
+import type { Frame, View, ViewUpdate } from './view-models/index.ts'
 
 /** The gateway sends something at least every 5 s. */
 const silenceMs = 12_000

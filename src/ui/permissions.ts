@@ -1,5 +1,5 @@
 /** What the signed-in user may do. The gateway tells it before it sends the first page. */
-import type { PageAction } from './view-models.ts'
+import type { PageAction } from './view-models/index.ts'
 
 let denied: readonly PageAction[] = []
 

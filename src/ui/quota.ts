@@ -1,7 +1,7 @@
 /** The quota fields in the form of a role. Empty fields mean no guarantee and no limit. */
 
 import { Refused } from './calls.ts'
-import type { RoleRow } from './view-models.ts'
+import type { RoleRow } from './view-models/index.ts'
 
 export const quotaKinds = ['guarantees', 'limits'] as const
 type Kind = (typeof quotaKinds)[number]

@@ -3,7 +3,7 @@ import { call } from './calls.ts'
 import { Confirm } from './components.tsx'
 import { LabelledField } from './fields.tsx'
 import { changedQuota, numberIn, quotaFields, quotaKinds, quotaTexts } from './quota.ts'
-import type { RoleRow } from './view-models.ts'
+import type { RoleRow } from './view-models/index.ts'
 
 /** Changes the quota and the weight of a role. Sends only what was changed. */
 export function RoleForm({ role, close }: { role: RoleRow; close: () => void }) {

@@ -8,7 +8,7 @@ import { count, plural, sentence, stateLabel } from './format.ts'
 import { now } from './live.ts'
 import { href, hrefWith, type PageLocation, replaceLocation } from './location.ts'
 import { Icon } from './marks.tsx'
-import type { Facet, Pagination } from './view-models.ts'
+import type { Facet, Pagination } from './view-models/index.ts'
 
 export interface Column<Row> {
   readonly title: Child

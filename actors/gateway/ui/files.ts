@@ -3,7 +3,7 @@
 import { readFileBytesMax } from '../../../protocol/operator/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { linkQuery } from '../../../src/security/http/index.ts'
-import type { FileRow } from '../../../src/ui/view-models.ts'
+import type { FileRow } from '../../../src/ui/view-models/index.ts'
 import { sandboxFiles } from '../agent/files.ts'
 import type { GatewayContext } from '../context.ts'
 import { download, untrustedContent } from '../files/handlers.ts'

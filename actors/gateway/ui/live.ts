@@ -2,7 +2,7 @@
 
 import { sleep } from '../../../src/base/time.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
-import type { PageAction } from '../../../src/ui/view-models.ts'
+import type { PageAction } from '../../../src/ui/view-models/index.ts'
 import { ResponseStream } from '../http/response-stream.ts'
 import type { Mirror } from '../mirror/index.ts'
 import type { ViewCache } from './view-cache.ts'

@@ -1,6 +1,6 @@
 /** Cuts long lists into pages: the browser gets the rows of one page and their total number. */
 import type { PageLocation } from '../../../src/ui/address.ts'
-import type { Facet } from '../../../src/ui/view-models.ts'
+import type { Facet } from '../../../src/ui/view-models/index.ts'
 
 /** Number of rows in a page. */
 export const pageSize = 100

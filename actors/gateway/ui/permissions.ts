@@ -2,7 +2,7 @@
 
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { rolesOfFramework } from '../../../src/security/acl/index.ts'
-import type { PageAction } from '../../../src/ui/view-models.ts'
+import type { PageAction } from '../../../src/ui/view-models/index.ts'
 import { allows } from '../access/viewers.ts'
 import type { GatewayContext } from '../context.ts'
 

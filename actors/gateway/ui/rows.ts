@@ -17,7 +17,7 @@ import type {
   FrameworkCondition,
   FrameworkRow,
   TaskRow,
-} from '../../../src/ui/view-models.ts'
+} from '../../../src/ui/view-models/index.ts'
 import { entryOf } from '../entry-of.ts'
 import type { Contents, TaskRow as MirrorRow } from '../mirror/index.ts'
 

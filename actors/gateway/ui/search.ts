@@ -2,7 +2,7 @@
 
 import { availabilityText, shownState } from '../../../src/client/service-state.ts'
 import { link } from '../../../src/ui/address.ts'
-import type { SearchResult } from '../../../src/ui/view-models.ts'
+import type { SearchResult } from '../../../src/ui/view-models/index.ts'
 import type { Contents } from '../mirror/index.ts'
 import { byText } from './pagination.ts'
 import { conditionOf, frameworkCondition, frameworkName, hostName } from './rows.ts'

@@ -1,6 +1,6 @@
 /** The shares of the cluster that were allocated to each role, as a ring of samples. */
 import type { Role } from '../../../protocol/v1/index.ts'
-import { type ShareKind, shareKinds } from '../../../src/ui/share-view-model.ts'
+import { type ShareKind, shareKinds } from '../../../src/ui/view-models/index.ts'
 
 /** A share is stored in 16 bits, so an hour of one role takes about 4 KB. */
 const whole = 0xffff

@@ -10,7 +10,7 @@ import {
   searchSandbox,
 } from '../../../src/client/task-files.ts'
 import { link } from '../../../src/ui/address.ts'
-import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models.ts'
+import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models/index.ts'
 import { agentCaller } from '../cluster/ask-agent.ts'
 import { askScheduler } from '../cluster/ask-scheduler.ts'
 import { ignoring } from '../http/responses.ts'

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type PageLocation, parseLocation } from '../../../src/ui/address.ts'
-import type { MissingView, View } from '../../../src/ui/view-models.ts'
+import type { MissingView, View } from '../../../src/ui/view-models/index.ts'
 import { authorize } from '../access/viewers.ts'
 import { CallRefused } from '../http/responses.ts'
 import type { Contents } from '../mirror/index.ts'

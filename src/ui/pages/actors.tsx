@@ -5,7 +5,7 @@ import { Tabs } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { may } from '../permissions.ts'
 import { type Column, Filter, Table } from '../table.tsx'
-import type { ActorRow, ActorsView, LinesView } from '../view-models.ts'
+import type { ActorRow, ActorsView, LinesView } from '../view-models/index.ts'
 
 const columns: readonly Column<ActorRow>[] = [
   {

@@ -3,7 +3,7 @@ import { useState } from 'hono/jsx/dom'
 import { memory, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
-import type { AgentBar } from '../view-models.ts'
+import type { AgentBar } from '../view-models/index.ts'
 
 interface AgentBarsProps {
   readonly bars: readonly AgentBar[]

@@ -13,7 +13,7 @@ import {
   useStableRows,
 } from '../table.tsx'
 import { Age } from '../times.tsx'
-import type { AgentRow, AgentsView } from '../view-models.ts'
+import type { AgentRow, AgentsView } from '../view-models/index.ts'
 
 const has = (name: 'disk' | 'gpus') => (rows: readonly AgentRow[]) =>
   rows.some(({ amounts }) => (amount(amounts, name)?.total ?? 0) > 0)

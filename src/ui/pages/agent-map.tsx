@@ -9,7 +9,7 @@ import { count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
 import { href, hrefWith } from '../location.ts'
 import { State } from '../marks.tsx'
-import { type AgentCondition, conditionLetters, type MapView } from '../view-models.ts'
+import { type AgentCondition, conditionLetters, type MapView } from '../view-models/index.ts'
 import { AgentBars } from './agent-bars.tsx'
 import { ListOrMap } from './agent-list.tsx'
 

@@ -10,7 +10,7 @@ import {
 } from '../components.tsx'
 import { clockTime, plural, sentence, stateLabel } from '../format.ts'
 import { Age, Time } from '../times.tsx'
-import type { AgentView } from '../view-models.ts'
+import type { AgentView } from '../view-models/index.ts'
 import { OwnTasks } from './task-list.tsx'
 
 /** Maximum time for tasks to end, unless their own policy is shorter. */

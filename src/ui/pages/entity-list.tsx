@@ -1,10 +1,10 @@
 import { EmptyState, InTerminal, PageHeader, type PageProps } from '../components.tsx'
-import type { EntitiesView, StuckList } from '../entity-view-models.ts'
 import { count } from '../format.ts'
 import { href, hrefWith } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age } from '../times.tsx'
+import type { EntitiesView, StuckList } from '../view-models/index.ts'
 import { StuckEntities } from './stuck-entities.tsx'
 
 type Row = EntitiesView['listing']['entities'][number] & { readonly link: string }

@@ -1,9 +1,9 @@
 import { Facts, InTerminal, PageHeader } from '../components.tsx'
-import type { EntityView } from '../entity-view-models.ts'
 import { href } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Time, Until } from '../times.tsx'
+import type { EntityView } from '../view-models/index.ts'
 import { StuckEntities } from './stuck-entities.tsx'
 
 type Entity = EntityView['entity']

@@ -4,7 +4,7 @@ import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
 import { Filter } from '../table.tsx'
-import type { EventRow, EventsView } from '../view-models.ts'
+import type { EventRow, EventsView } from '../view-models/index.ts'
 import { EventLine } from './overview.tsx'
 
 const kinds = {

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'hono/jsx/dom'
 import { Command, EmptyState } from '../components.tsx'
 import { Field, Toggle } from '../fields.tsx'
 import { Terminal } from '../terminal/terminal.ts'
-import type { Container, TaskView } from '../view-models.ts'
+import type { Container, TaskView } from '../view-models/index.ts'
 
 /** Terminals by the containers of their tasks. */
 const terminals = new Map<string, Terminal>()

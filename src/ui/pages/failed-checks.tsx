@@ -1,6 +1,7 @@
 /** Why the health checks of a service's tasks fail. */
-import type { FailedCheckRow } from '../service-view-models.ts'
+
 import { Time } from '../times.tsx'
+import type { FailedCheckRow } from '../view-models/index.ts'
 
 export function FailedChecks({ rows }: { rows: readonly FailedCheckRow[] }) {
   return (

@@ -6,7 +6,7 @@ import { bytes, plural } from '../format.ts'
 import { href, hrefWith, type PageLocation } from '../location.ts'
 import { type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
-import type { FileRow, TaskFiles } from '../view-models.ts'
+import type { FileRow, TaskFiles } from '../view-models/index.ts'
 
 export function Files({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const path = location.query.get('path') ?? task.sandbox

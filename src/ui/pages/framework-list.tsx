@@ -4,7 +4,7 @@ import { href } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
-import type { FrameworkRow, FrameworksView } from '../view-models.ts'
+import type { FrameworkRow, FrameworksView } from '../view-models/index.ts'
 
 const active = [
   'TASK_STAGING',

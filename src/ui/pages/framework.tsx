@@ -12,7 +12,7 @@ import {
 import { count, duration, percent, plural, sentence, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { Time } from '../times.tsx'
-import type { FrameworkView } from '../view-models.ts'
+import type { FrameworkView } from '../view-models/index.ts'
 import { activeTasks } from './framework-list.tsx'
 import { WhyPanel } from './offer-reasons.tsx'
 import { TakenOffers } from './taken-offers.tsx'

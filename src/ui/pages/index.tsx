@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'hono/jsx/dom'
 import type { JSX } from 'hono/jsx/dom/jsx-runtime'
 import type { PageProps } from '../components.tsx'
-import type { View } from '../view-models.ts'
+import type { View } from '../view-models/index.ts'
 import { ActorsPage } from './actors.tsx'
 import { AgentPage } from './agent.tsx'
 import { AgentsPage } from './agent-list.tsx'

@@ -4,7 +4,7 @@ import { href } from '../location.ts'
 import { State } from '../marks.tsx'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age, Until } from '../times.tsx'
-import type { JobRow, JobsView } from '../workload-view-models.ts'
+import type { JobRow, JobsView } from '../view-models/index.ts'
 import { NoWorkloads } from './service-list.tsx'
 
 const columns: readonly Column<JobRow>[] = [

@@ -4,7 +4,7 @@ import { count } from '../format.ts'
 import { State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Time, Took, Until } from '../times.tsx'
-import type { JobView, RunRow } from '../workload-view-models.ts'
+import type { JobView, RunRow } from '../view-models/index.ts'
 import { Used } from './used.tsx'
 
 function Tasks({ run: { progress } }: { run: RunRow }) {

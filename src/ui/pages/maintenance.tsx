@@ -6,7 +6,7 @@ import { clockTime, duration, exactTime, plural, time } from '../format.ts'
 import { now, useNow } from '../live.ts'
 import { href } from '../location.ts'
 import { may } from '../permissions.ts'
-import type { MaintenanceView } from '../view-models.ts'
+import type { MaintenanceView } from '../view-models/index.ts'
 import { isUtc } from '../zone.ts'
 
 type Window = MaintenanceView['windows'][number]

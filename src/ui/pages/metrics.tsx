@@ -2,7 +2,7 @@ import { Spark } from '../chart.tsx'
 import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { type Column, Filter, Table } from '../table.tsx'
-import type { MetricsView } from '../view-models.ts'
+import type { MetricsView } from '../view-models/index.ts'
 
 type Row = MetricsView['rows'][number]
 

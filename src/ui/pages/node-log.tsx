@@ -3,7 +3,7 @@ import { momentTime } from '../format.ts'
 import { now } from '../live.ts'
 import { MarkOf } from '../marks.tsx'
 import { isoTime } from '../times.tsx'
-import type { LinesView } from '../view-models.ts'
+import type { LinesView } from '../view-models/index.ts'
 import { NodeTools } from './actors.tsx'
 
 /** Symbols for normal lines, warnings and errors. */

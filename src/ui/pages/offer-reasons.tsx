@@ -4,7 +4,7 @@ import { Refused, read } from '../calls.ts'
 import { clockTime, count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { Age } from '../times.tsx'
-import type { OfferReasons } from '../view-models.ts'
+import type { OfferReasons } from '../view-models/index.ts'
 
 /** Describes agents with the same reason. The master's own explanation follows. */
 const reasons: Readonly<Record<string, string>> = {

@@ -5,7 +5,7 @@ import { plural } from '../format.ts'
 import { href } from '../location.ts'
 import { may } from '../permissions.ts'
 import { agentColumn, type Column, Facets, Filter, Table, TableFooter } from '../table.tsx'
-import type { OfferRow, OffersView } from '../view-models.ts'
+import type { OfferRow, OffersView } from '../view-models/index.ts'
 import { TakenOffers } from './taken-offers.tsx'
 
 const columns: readonly Column<OfferRow>[] = [

@@ -8,7 +8,7 @@ import { Choice, fieldLinks } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { Icon } from '../marks.tsx'
 import { LineReader, spansOf } from '../output-text.ts'
-import type { TaskFiles } from '../view-models.ts'
+import type { TaskFiles } from '../view-models/index.ts'
 
 const pieceBytes = 256 * 1024
 /** Number of lines kept in the page. The whole file can be downloaded. */

@@ -6,7 +6,7 @@ import { href } from '../location.ts'
 import { Icon, MarkOf } from '../marks.tsx'
 import { may } from '../permissions.ts'
 import { Age, Time } from '../times.tsx'
-import type { Alert, EventRow, OverviewView } from '../view-models.ts'
+import type { Alert, EventRow, OverviewView } from '../view-models/index.ts'
 
 export function OverviewPage({ view, frame }: PageProps<OverviewView>) {
   const { elected, version, masters, resources, series, matters, frameworks, events } = view

@@ -1,9 +1,9 @@
 import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
-import type { QueueRow, QueueView } from '../queue-view-model.ts'
 import { type Column, Filter, Table } from '../table.tsx'
 import { Age, Until } from '../times.tsx'
+import type { QueueRow, QueueView } from '../view-models/index.ts'
 import { NoScheduler } from './service-list.tsx'
 
 const none = <span class="muted">–</span>

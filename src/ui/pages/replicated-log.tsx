@@ -2,7 +2,7 @@ import { Bar, Count, EmptyState, PageHeader } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
-import type { LogView, ReplicaRow } from '../view-models.ts'
+import type { LogView, ReplicaRow } from '../view-models/index.ts'
 
 const states: Readonly<Record<string, readonly [string, string]>> = {
   VOTING: ['active', 'voting'],

@@ -4,7 +4,7 @@ import { useState } from 'hono/jsx/dom'
 import { clockTime, count, percent, plural } from '../format.ts'
 import { Choice, fieldLinks, linkTo } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
-import type { ShareChart, ShareSeries } from '../share-view-model.ts'
+import type { ShareChart, ShareSeries } from '../view-models/index.ts'
 
 const kinds = { cpus: 'CPUs', mem: 'Memory', dominant: 'Dominant share' }
 const spans = { '10m': '10 minutes', '1h': '1 hour' }

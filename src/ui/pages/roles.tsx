@@ -5,7 +5,7 @@ import { hrefWith } from '../location.ts'
 import { may } from '../permissions.ts'
 import { RoleForm } from '../role-form.tsx'
 import { type Column, Table } from '../table.tsx'
-import type { RoleRow, RolesView } from '../view-models.ts'
+import type { RoleRow, RolesView } from '../view-models/index.ts'
 import { RoleShares } from './role-shares.tsx'
 
 type Amount = RoleRow['amounts'][number]

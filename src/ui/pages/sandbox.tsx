@@ -3,7 +3,7 @@
 import { PageHeader, type PageProps } from '../components.tsx'
 import { linkTo, Tabs } from '../links.tsx'
 import { href } from '../location.ts'
-import type { SandboxView } from '../view-models.ts'
+import type { SandboxView } from '../view-models/index.ts'
 import { Files } from './files.tsx'
 import { Output } from './output.tsx'
 

@@ -3,9 +3,9 @@
 import { callScheduler } from '../calls.ts'
 import { Confirm } from '../components.tsx'
 import { count, plural } from '../format.ts'
-import type { EndedRow, FailureRow, ServiceHistory, VersionRow } from '../service-view-models.ts'
 import { agentColumn, type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
+import type { EndedRow, FailureRow, ServiceHistory, VersionRow } from '../view-models/index.ts'
 import { LastLines } from './output.tsx'
 
 const taskColumn: Column<EndedRow> = {

@@ -4,7 +4,7 @@ import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
 import { type Column, Filter, Table } from '../table.tsx'
-import type { ServiceRow, ServicesView } from '../workload-view-models.ts'
+import type { ServiceRow, ServicesView } from '../view-models/index.ts'
 
 /** `▓▓░ 2 of 3` */
 function Available({ of: { available, count: all, completed = 0 } }: { of: ServiceRow }) {

@@ -1,10 +1,10 @@
 import type { Stuck } from '../../../protocol/entities.ts'
-import type { StuckList } from '../entity-view-models.ts'
 import { count } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Age } from '../times.tsx'
+import type { StuckList } from '../view-models/index.ts'
 
 const columns: readonly Column<Stuck & { readonly service: string; readonly key: string }>[] = [
   {

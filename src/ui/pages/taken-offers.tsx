@@ -3,7 +3,7 @@ import { Count, Memory } from '../components.tsx'
 import { href } from '../location.ts'
 import { agentColumn, type Column, Table } from '../table.tsx'
 import { Age } from '../times.tsx'
-import type { TakenOffer } from '../view-models.ts'
+import type { TakenOffer } from '../view-models/index.ts'
 
 const linkTo = ({ id, name }: TakenOffer['from']) => (
   <a href={href('frameworks', id)}>{name || id}</a>

@@ -16,7 +16,7 @@ import {
   useStableRows,
 } from '../table.tsx'
 import { Time, Took } from '../times.tsx'
-import type { TaskRow, TasksView } from '../view-models.ts'
+import type { TaskRow, TasksView } from '../view-models/index.ts'
 
 const columns = {
   name: {

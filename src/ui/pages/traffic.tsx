@@ -6,7 +6,7 @@ import { Confirm } from '../components.tsx'
 import { Field } from '../fields.tsx'
 import { count } from '../format.ts'
 import { may } from '../permissions.ts'
-import type { Traffic } from '../workload-view-models.ts'
+import type { Traffic } from '../view-models/index.ts'
 
 export function TrafficShares({ name, traffic }: { name: string; traffic: Traffic }) {
   const { way, shares, warnings = [] } = traffic

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'hono/jsx/dom'
 import { read } from '../calls.ts'
 import { Charts } from '../chart.tsx'
 import { memoryUnit } from '../format.ts'
-import type { Series, TaskView, Usage } from '../view-models.ts'
+import type { Series, TaskView, Usage } from '../view-models/index.ts'
 
 const pauseMs = 2000
 /** Ten minutes. */

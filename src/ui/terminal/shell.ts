@@ -5,7 +5,7 @@
 
 import { InputSender, withRetry } from '../../client/retrying.ts'
 import { callShell } from '../calls.ts'
-import type { Container } from '../view-models.ts'
+import type { Container } from '../view-models/index.ts'
 
 /** How long the agent may wait for output, below the gateway's time-out. */
 const waitMs = 2000

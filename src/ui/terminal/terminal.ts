@@ -2,7 +2,7 @@
 
 import { Refused } from '../calls.ts'
 import { copyText } from '../clipboard.ts'
-import type { Container } from '../view-models.ts'
+import type { Container } from '../view-models/index.ts'
 import { type Emulator, emulatorIn } from './emulator.ts'
 import { bytesOf, openShell, type Shell } from './shell.ts'
 

@@ -1,6 +1,6 @@
 /** What the form of a role sends. */
 import { changedQuota, quotaFields, quotaTexts } from '../../../src/ui/quota.ts'
-import type { RoleRow } from '../../../src/ui/view-models.ts'
+import type { RoleRow } from '../../../src/ui/view-models/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('the form of a role')

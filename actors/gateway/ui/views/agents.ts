@@ -12,8 +12,8 @@ import type {
   AgentView,
   MapView,
   MissingView,
-} from '../../../../src/ui/view-models.ts'
-import { conditionLetters } from '../../../../src/ui/view-models.ts'
+} from '../../../../src/ui/view-models/index.ts'
+import { conditionLetters } from '../../../../src/ui/view-models/index.ts'
 import { entryOf } from '../../entry-of.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { byText, facetOf, increment, pageOfRows, partOf, textFilter } from '../pagination.ts'

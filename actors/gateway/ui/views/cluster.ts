@@ -14,7 +14,7 @@ import type {
   RoleRow,
   RolesView,
   Series,
-} from '../../../../src/ui/view-models.ts'
+} from '../../../../src/ui/view-models/index.ts'
 import { allows } from '../../access/viewers.ts'
 import { byText, facetOf, increment, partOf, textFilter } from '../pagination.ts'
 import { mayInterfere, seesMetrics } from '../permissions.ts'

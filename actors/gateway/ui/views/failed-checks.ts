@@ -3,7 +3,7 @@
 import { ReadFile } from '../../../../protocol/operator/index.ts'
 import { readCheckFailure } from '../../../../src/client/check-failure.ts'
 import { idOf } from '../../../../src/client/task-files.ts'
-import type { FailedCheckRow } from '../../../../src/ui/service-view-models.ts'
+import type { FailedCheckRow } from '../../../../src/ui/view-models/index.ts'
 import type { SuspectTask } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { agentCaller } from '../../cluster/ask-agent.ts'
 import { ignoring } from '../../http/responses.ts'

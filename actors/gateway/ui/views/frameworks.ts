@@ -3,7 +3,11 @@
 import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import type { FrameworksView, FrameworkView, MissingView } from '../../../../src/ui/view-models.ts'
+import type {
+  FrameworksView,
+  FrameworkView,
+  MissingView,
+} from '../../../../src/ui/view-models/index.ts'
 import { allows } from '../../access/viewers.ts'
 import { byText, textFilter } from '../pagination.ts'
 import { mayInterfere } from '../permissions.ts'

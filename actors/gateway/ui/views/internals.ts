@@ -16,7 +16,7 @@ import type {
   LogView,
   MetricsView,
   ReplicaRow,
-} from '../../../../src/ui/view-models.ts'
+} from '../../../../src/ui/view-models/index.ts'
 import { allows, authorize } from '../../access/viewers.ts'
 import { askNodes } from '../../cluster/ask-nodes.ts'
 import { eventRow } from '../event-rows.ts'

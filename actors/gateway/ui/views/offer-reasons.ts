@@ -6,7 +6,7 @@
 import type { OfferExplanation } from '../../../../protocol/operator/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { groupBy } from '../../../../src/base/group-by.ts'
-import type { OfferReasons } from '../../../../src/ui/view-models.ts'
+import type { OfferReasons } from '../../../../src/ui/view-models/index.ts'
 import { askMaster } from '../../cluster/ask-master.ts'
 import { msOf } from '../rows.ts'
 import type { ViewSources } from './sources.ts'

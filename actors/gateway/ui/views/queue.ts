@@ -1,7 +1,7 @@
 /** The services and jobs that wait. */
 
 import { GetQueue, type QueueEntry } from '../../../../protocol/work/index.ts'
-import type { QueueRow, QueueView } from '../../../../src/ui/queue-view-model.ts'
+import type { QueueRow, QueueView } from '../../../../src/ui/view-models/index.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { ignoring } from '../../http/responses.ts'
 import { textFilter } from '../pagination.ts'

@@ -10,11 +10,7 @@ import {
 } from '../../../../protocol/work/index.ts'
 import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import type {
-  EndedRow,
-  FailureRow,
-  ServiceHistory,
-} from '../../../../src/ui/service-view-models.ts'
+import type { EndedRow, FailureRow, ServiceHistory } from '../../../../src/ui/view-models/index.ts'
 import { differencesOf } from '../../../../src/workloads/differences.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { outputLink, sandboxOf } from '../task-output.ts'

@@ -2,7 +2,7 @@
 import { GetServices, type ServiceState } from '../../../../protocol/work/index.ts'
 import type { ReasonCode } from '../../../../protocol/work/reasons.ts'
 import { lacksInstances, shownState } from '../../../../src/client/service-state.ts'
-import type { TroubledServices } from '../../../../src/ui/view-models.ts'
+import type { TroubledServices } from '../../../../src/ui/view-models/index.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../../context.ts'
 import { entryOf } from '../../entry-of.ts'

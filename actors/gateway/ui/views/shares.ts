@@ -6,7 +6,7 @@ import {
   type ShareChart,
   type ShareSeries,
   shareKinds,
-} from '../../../../src/ui/share-view-model.ts'
+} from '../../../../src/ui/view-models/index.ts'
 import { type History, sampleMs, samplesMax } from '../history.ts'
 import { byText } from '../pagination.ts'
 

@@ -1,7 +1,7 @@
 /** The sources of views. */
 
 import type { PageLocation } from '../../../../src/ui/address.ts'
-import type { View } from '../../../../src/ui/view-models.ts'
+import type { View } from '../../../../src/ui/view-models/index.ts'
 import type { GatewayContext } from '../../context.ts'
 import type { Contents } from '../../mirror/index.ts'
 import type { History } from '../history.ts'

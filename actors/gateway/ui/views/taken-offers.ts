@@ -1,6 +1,6 @@
 /** The offers that slow frameworks have lost to others. */
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
-import type { TakenOffer } from '../../../../src/ui/view-models.ts'
+import type { TakenOffer } from '../../../../src/ui/view-models/index.ts'
 import { rounded, sumsOf } from '../rows.ts'
 
 const shownMax = 10

@@ -11,7 +11,12 @@ import {
   usageOf,
 } from '../../../../src/client/task.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
-import type { MissingView, Step, TasksView, TaskView } from '../../../../src/ui/view-models.ts'
+import type {
+  MissingView,
+  Step,
+  TasksView,
+  TaskView,
+} from '../../../../src/ui/view-models/index.ts'
 import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
 import {
   byText,

@@ -16,17 +16,17 @@ import {
 import { defined } from '../../../../src/base/defined.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import { link } from '../../../../src/ui/address.ts'
-import type { MissingView } from '../../../../src/ui/view-models.ts'
 import type {
   JobRow,
   JobsView,
   JobView,
+  MissingView,
   RunRow,
   ServiceRow,
   ServicesView,
   ServiceView,
   Traffic,
-} from '../../../../src/ui/workload-view-models.ts'
+} from '../../../../src/ui/view-models/index.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { suspectTasks } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'

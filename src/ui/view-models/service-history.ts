@@ -1,4 +1,4 @@
-/** The past of a service, on its page; see view-models.ts. */
+/** The past of a service, on its page. */
 
 export interface VersionRow {
   readonly number: number

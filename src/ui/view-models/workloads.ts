@@ -1,7 +1,7 @@
-/** The content of the pages for services and jobs; see view-models.ts. */
-import type { UsageSummary } from '../client/task-usage.ts'
-import type { Fact } from './fact.ts'
-import type { EndedRow, FailedCheckRow, ServiceHistory } from './service-view-models.ts'
+/** The content of the pages for services and jobs. */
+import type { UsageSummary } from '../../client/task-usage.ts'
+import type { Fact } from '../fact.ts'
+import type { EndedRow, FailedCheckRow, ServiceHistory } from './service-history.ts'
 
 export interface ServiceRow {
   readonly name: string

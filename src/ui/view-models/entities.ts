@@ -1,7 +1,7 @@
-/** The pages of a service's entities; see view-models.ts. */
-import type { Stuck } from '../../protocol/entities.ts'
-import type { ShowEntity, ShowType } from '../../protocol/entity-pages.ts'
-import type { Reply } from '../../protocol/message.ts'
+/** The pages of a service's entities. */
+import type { Stuck } from '../../../protocol/entities.ts'
+import type { ShowEntity, ShowType } from '../../../protocol/entity-pages.ts'
+import type { Reply } from '../../../protocol/message.ts'
 
 export interface StuckList {
   /** The first ones. */

@@ -1,0 +1,114 @@
+/** The pages of frameworks, offers and roles. */
+import type { Fact } from '../fact.ts'
+import type { Amount, Counts, Pagination, Series } from './page-parts.ts'
+import type { ShareChart } from './shares.ts'
+import type { TaskRow, TaskState } from './tasks.ts'
+
+export type FrameworkCondition = 'active' | 'suppressed' | 'disconnected' | 'recovering' | 'ended'
+
+export interface FrameworkRow {
+  readonly id: string
+  readonly name: string
+  readonly condition: FrameworkCondition
+  readonly roles: readonly string[]
+  readonly tasks: Counts<TaskState>
+  /** Its largest fraction of any resource of the cluster, from 0 to 1. */
+  readonly share: number
+  readonly since?: number
+  readonly ended?: number
+}
+
+export interface FrameworksView {
+  readonly page: 'frameworks'
+  readonly rows: readonly FrameworkRow[]
+  readonly ended: readonly FrameworkRow[]
+  readonly endedTotal: number
+}
+
+export interface FrameworkView extends FrameworkRow {
+  readonly page: 'framework'
+  /** It has roles that the login may not use, so the master does not explain its offers. */
+  readonly foreign?: boolean
+  /** The login may not tear it down, or rescind its offers. */
+  readonly locked?: boolean
+  readonly user: string
+  readonly host?: string
+  readonly principal?: string
+  readonly webui?: string
+  readonly failoverSeconds: number
+  readonly labels: readonly Fact[]
+  readonly constraints: readonly string[]
+  readonly amounts: readonly Amount[]
+  readonly rows: readonly TaskRow[]
+  /** Its unanswered offers that others may use, and all that it has lost under this leader. */
+  readonly offersLent: number
+  readonly offersTaken: number
+  readonly taken: readonly TakenOffer[]
+}
+
+/** An offer that a slow framework has lost. */
+export interface TakenOffer {
+  readonly from: { readonly id: string; readonly name: string }
+  /** Absent if the login may not see that framework, or if a quota was used up. */
+  readonly by?: TakenOffer['from']
+  readonly agent: string
+  readonly host: string
+  readonly cpus: number
+  readonly mem: number
+  readonly at: number
+}
+
+/** Why a framework is offered agents or not, with the number of agents for each reason. */
+export interface OfferReasons {
+  readonly at: number
+  readonly agents: number
+  readonly reasons: readonly {
+    readonly reason: string
+    readonly role: string
+    readonly agents: number
+    /** The master's explanation for one of them. */
+    readonly message: string
+    readonly host: string
+    readonly until?: number
+  }[]
+}
+
+export interface OfferRow {
+  /** The login may not rescind it. */
+  readonly locked?: boolean
+  readonly id: string
+  readonly framework: string
+  readonly frameworkName: string
+  readonly role: string
+  readonly agent: string
+  readonly host: string
+  readonly cpus: number
+  readonly mem: number
+  readonly disk: number
+}
+
+export interface OffersView extends Pagination {
+  readonly page: 'offers'
+  readonly series: readonly Series[]
+  readonly rows: readonly OfferRow[]
+  readonly taken: readonly TakenOffer[]
+}
+
+export interface RoleRow {
+  /** The login may change neither its quota nor its weight. */
+  readonly locked?: boolean
+  readonly name: string
+  readonly depth: number
+  readonly weight: number
+  readonly frameworks: number
+  /** `guarantee` and `limit` only where one is set. */
+  readonly amounts: readonly (Amount & { guarantee?: number; limit?: number })[]
+  /** All of it, by resource. */
+  readonly quota: Readonly<Record<'guarantees' | 'limits', Readonly<Record<string, number>>>>
+}
+
+export interface RolesView {
+  readonly page: 'roles'
+  readonly rows: readonly RoleRow[]
+  readonly shares: ShareChart
+}
