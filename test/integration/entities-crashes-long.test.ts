@@ -95,6 +95,7 @@ test(
     assert.equal([first.id, first.event.body], ['rug', { cents: 5 }])
     await entity(`retry lot rug --message ${first.message}`)
     assert.is.not((await givenUp()).message, first.message)
+    assert.match(await entity('discard lot --message=', 3), 'there is no such message')
     assert.is(await entity('discard lot'), 'discarded 1 message\n')
     assert.match(await entity('discard lot', 3), 'there are no given-up messages')
   },

@@ -12,7 +12,6 @@ import {
   type StuckItem,
 } from '../../../cluster/entities.ts'
 import { type ServiceOptions, serviceSetting } from '../../../cluster/service-actors.ts'
-import * as option from '../../../settings/option.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import { command, type Invocation, type Outcome } from '../../options/command.ts'
@@ -35,7 +34,13 @@ const kindSetting = (kinds: readonly string[]) =>
 const messageSettings = {
   ...serviceSetting,
   kind: kindSetting(['failing', 'old-mail', 'given-up']),
-  message: option.text('only the message with this id, from "meseta entity stuck"', 'ID'),
+  // It has no empty default, so that an unset variable in a script does not select all messages.
+  message: Type.Optional(
+    Type.String({
+      description: 'only the message with this id, from "meseta entity stuck"',
+      placeholder: 'ID',
+    }),
+  ),
 }
 
 export const stuck = command({
@@ -97,7 +102,7 @@ export const discard = command({
   own: messageSettings,
   run: (given) =>
     withStuck(given, async (all) => {
-      const isChosen = Boolean(given.options.kind || given.options.message)
+      const isChosen = (given.options.kind ?? given.options.message) !== undefined
       const rows = all.filter(({ kind, message }) => (isChosen ? message : kind === 'given-up'))
       const none = isChosen
         ? 'there is no such message'
@@ -133,7 +138,7 @@ function withStuck(
     (type ?? to.entity) === to.entity &&
     (id ?? to.id) === to.id &&
     (options.kind ?? kind) === kind &&
-    (options.message || message) === message
+    (options.message ?? message) === message
   return reaching(options, async (reach) => {
     const all = await hostedTypes(reach)
     const find = (label: string) => findType(reach, label, terminal.env.MESETA_SERVICE)
