@@ -98,7 +98,7 @@ const rm = command({
   name: 'rm',
   operands: '<type> <id>',
   summary: 'Remove an entity, with its state and timers.',
-  about: 'Its next message starts it afresh. Exits with 3 if it does not exist.',
+  about: 'Its id can then be used again. Exits with 3 if it does not exist.',
   examples: [['meseta entity rm order o-17', 'also if it cannot be loaded']],
   shared,
   own: requestSettings,

@@ -115,7 +115,7 @@ export const discard = command({
 export const resume = command({
   name: 'resume',
   operands: '<type> <id>',
-  summary: 'Run an entity again that is set aside.',
+  summary: 'Resume an entity that is set aside.',
   about:
     'If the cause remains, it hangs or ends its nodes again. Exits with 3 if it is not set aside.',
   examples: [['meseta entity resume lot vase', 'a new version of the service also resumes it']],
