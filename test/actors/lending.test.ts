@@ -199,6 +199,24 @@ test('the room in a limit is lent too, and the limit holds', async () => {
   await m.stop()
 })
 
+test('the limit also holds before the lent offer is rescinded', async () => {
+  const options = { agents: 3, quotas: [quotaConfig('holder', '', 'cpus:2;mem:512')] }
+  const { m, world, holder, held, other, borrowed, tasks } = await lent(options, 'holder')
+  for (const [framework, name, offer] of [
+    [other, 'quick', borrowed],
+    [holder, 'late', held],
+  ])
+    framework.publish('ACCEPT', {
+      accept: {
+        offer_ids: [offer.id],
+        operations: [launch(task(name, offer, [scalar('cpus', 2)]))],
+      },
+    })
+  await world.advance(4000)
+  assert.equal([await tasks(), holder.fates], [['quick'], [DROPPED]])
+  await m.stop()
+})
+
 test('a slow framework is not waited for again, until it has answered promptly', async () => {
   const { m, world, holder, held, other, borrowed } = await lent()
   const isOfferedAtOnce = async () => {
