@@ -54,7 +54,10 @@ const drain = clusterCommand({
         mark_gone: gone,
       },
     })
-    if (wait) await drained(client, agent.id.value)
+    if (wait) {
+      terminal.note(`waiting for the tasks on ${agent.name} to move or end`)
+      await drained(client, agent.id.value)
+    }
     terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
     for (const line of storage) terminal.note(line)
   },

@@ -1,8 +1,8 @@
 /** `meseta service import`: the files of other systems as our documents. */
 import { relative } from 'node:path'
 import { usage } from '../../../base/command-error.ts'
+import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
-import { roleSetting } from '../../../submit/client.ts'
 import { openForeignFiles } from '../../../submit/reading.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
@@ -28,7 +28,10 @@ export const serviceImport = command({
     ['meseta service import apps.json > shop.toml', 'apps of Marathon'],
     ['curl -s marathon:8080/v2/apps | meseta service import -', 'from standard input'],
   ],
-  shared: { ...roleSetting, ...outputSettings },
+  shared: {
+    role: option.text('role that a Compose project goes under, such as your team', 'ROLE'),
+    ...outputSettings,
+  },
   own: composeSettings,
   async run({ options, operands, terminal }) {
     const files = openForeignFiles(operands)
