@@ -9082,6 +9082,8 @@ components:
                     items:
                       type: "string"
                     maxItems: 1000
+              unattended:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1

@@ -68,6 +68,8 @@ export const StartTransfer = answered(
       /** To adopt: the id of one of the volumes. */
       volume: Type.Optional(Type.String()),
       chown: Type.Optional(Chown),
+      /** Refuses a save that would stop a service which cannot start again. Backups set it. */
+      unattended: Type.Optional(Type.Boolean()),
     }),
     ...identified,
   },

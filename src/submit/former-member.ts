@@ -23,7 +23,7 @@ export async function formerMemberWarnings(
     const { asHer, byHer } = await workOf(client, member, services, jobs)
     return [
       ...warning(
-        `these have the user ${member}, who can change their files and read their secrets. Their running tasks go on. Remove them, or apply them with another user. If they have storage, hand that over first, with "meseta service chown NAME USER" or "meseta storage chown NAME USER". Then change their secrets:`,
+        `these have the user ${member}, who can change their files and read their secrets. Their running tasks go on, but do not start again in a team with --member-users. Remove them, or apply them with another user. If they have storage, hand that over first, with "meseta service chown NAME USER" or "meseta storage chown NAME USER". Then change their secrets:`,
         asHer,
       ),
       ...warning(`${member} applied these, and they go on. Check what they run:`, byHer),

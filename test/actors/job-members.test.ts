@@ -272,4 +272,27 @@ test('a member cannot hand storage over, and hears whose files it has', async ()
   await w.stop()
 })
 
+test('a backup does not stop the service of a former member, but an operator may', async () => {
+  const { w, admin, call } = await team({ member_users: true, memory_limit: false, processes: 0 })
+  const member = { team: 'lab', name: 'nobody' }
+  await admin('ADD_MEMBER', member)
+  await w.world.advance(2000)
+  const command = 'sleep infinity'
+  const service = {
+    own: { command, storage: 10 },
+    named: { command, storage: { data: { name: 'media', size: 10 } } },
+  }
+  await call('nobody', 'APPLY_WORK', { work: { service } })
+  for (const name of ['lab/own', 'lab/named']) await w.reaches(name, 'running')
+  await admin('REMOVE_MEMBER', member)
+  await w.world.advance(5000)
+  const save = (name: string, more: object) =>
+    call(undefined, 'START_TRANSFER', { name, index: 0, kind: 'save', ...more })
+  for (const name of ['lab/own', 'lab/named'])
+    assert.match((await save(name, { unattended: true })).message, `service chown ${name} USER`)
+  assert.ok((await save('lab/own', { unattended: true, kind: 'save_running' })).transfer)
+  assert.ok((await save('lab/named', {})).transfer)
+  await w.stop()
+})
+
 test.run()

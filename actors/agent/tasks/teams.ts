@@ -72,5 +72,5 @@ export function formerMemberProblem(
     isWithin(roles, team.name) || roles.some((role) => teamOfRole(acls, role)?.name === team.name)
   return isMember
     ? undefined
-    : `${name} is not in the team ${team.name}, so no task starts as that user: apply the document again without a user`
+    : `${name} is not in the team ${team.name}, so no task starts as that user: apply the document again without a user, or hand its storage over with "meseta service chown"`
 }

@@ -7,9 +7,11 @@ import { namedMounts } from '../../../src/workloads/storage.ts'
 import { mountsIn } from '../../../src/workloads/uses.ts'
 import { because, refusalAbout } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
-import type { Change } from '../core/workload.ts'
+import type { Change, Workload } from '../core/workload.ts'
 import { usersOfStorage } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
+import type { Holder } from '../data/subjects.ts'
+import { serviceOf } from '../services/workload.ts'
 
 /**
  * Refuses to end the instances of a former member while the files are still hers. The new instances
@@ -20,12 +22,34 @@ export function ownerRefusals(state: DataState, changes: readonly Change[]): Fin
     if (summary.kind !== 'service' || !warnings.some(({ code }) => code === 'STORAGE_KEPT'))
       return []
     const { name } = summary
-    const { user = '' } = workload.templateToLaunch()
-    const isRunning = [...workload.members()].some((task) => task.state === 'running')
-    if (!isRunning || !hasLeft(state, name, user)) return []
+    const user = formerMemberOf(state, workload)
+    if (user === undefined) return []
     const message = `would stay down, because the files in its storage belong to ${user}, who has left the team. An admin can hand them over: meseta service chown ${name} USER`
     return refusalAbout(summary, because('STORAGE_KEPT', message))
   })
+}
+
+/** Why the services that use this data must not be stopped; undefined if they can start again. */
+export function stopProblem(state: DataState, holders: readonly Holder[]): string | undefined {
+  const sharers = usersOfStorage(state, 'running')
+  const workloads = holders.flatMap<Workload>(
+    (each) =>
+      ('storage' in each ? sharers.get(each.storage) : serviceOf(state, each.service)) ?? [],
+  )
+  for (const workload of workloads) {
+    const { name } = workload.document
+    const user = formerMemberOf(state, workload)
+    if (user !== undefined && workload === serviceOf(state, name))
+      return `${name} would stay down after a stop, because its user ${user} has left the team. An admin can hand it over: meseta service chown ${name} USER`
+  }
+  return undefined
+}
+
+/** The user of a running workload, if she has left its team. */
+function formerMemberOf(state: DataState, workload: Workload): string | undefined {
+  const { user = '' } = workload.templateToLaunch()
+  const isRunning = [...workload.members()].some((task) => task.state === 'running')
+  return isRunning && hasLeft(state, workload.document.name, user) ? user : undefined
 }
 
 function hasLeft({ rules: { known }, roles }: DataState, name: string, user: string): boolean {
@@ -51,7 +75,7 @@ export function ownerWarnings(state: DataState, documents: WorkloadDocuments): F
       .filter(writes)
       .map(({ user }) => user)
     if (users[0] === undefined || users.includes(document.user) || !writes(document)) return []
-    const message = `may be unable to write to the storage ${shortName(storage)}, where ${users[0]} has files. Their owner can open it to the team with "chmod 1777", or an admin can run: meseta storage chown ${storage} ${document.user}`
+    const message = `may be unable to write to the storage ${shortName(storage)}, if its files still belong to ${users[0]}. Their owner can open it to the team with "chmod 1777", or an admin can run: meseta storage chown ${storage} ${document.user}`
     return { code: 'STORAGE_KEPT', message, kind, name, storage }
   })
 }

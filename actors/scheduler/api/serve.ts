@@ -132,6 +132,8 @@ function answerOperator(state: ApiState, request: Incoming): void {
     principal === undefined &&
     // The tasks of a team's framework get the team's user.
     call.type !== 'LEASE_LOGIN' &&
+    // A backup must know who has left a team.
+    !(call.type === 'START_TRANSFER' && call.start_transfer.unattended) &&
     !hasTeamDocuments(state, call) &&
     !mayMeetTeams(state.services, call)
   )

@@ -12,7 +12,7 @@ const conflictMs = 300_000
 
 export async function saveStorage(subject: Subject, sink: Sink, stops: boolean): Promise<void> {
   await receivePieces(
-    { ...instanceOf(subject), conflictMs },
+    { ...instanceOf(subject), conflictMs, unattended: true },
     stops ? 'save' : 'save_running',
     (piece) => sink.write(piece),
   )

@@ -39,6 +39,8 @@ export interface Instance {
   readonly progress: Progress
   /** How long to wait for another transfer of the same data. */
   readonly conflictMs?: number
+  /** Nobody would notice a service that stays down after a save, so such a save is refused. */
+  readonly unattended?: boolean
 }
 
 export function titleOf(instance: Pick<Instance, 'name' | 'index' | 'isNamed'>): string {
@@ -206,11 +208,11 @@ async function withTransfer(
 }
 
 async function begin(
-  { client, name, index, isNamed, to, progress, conflictMs = CONFLICT_MS }: Instance,
+  { client, name, index, isNamed, to, progress, unattended, conflictMs = CONFLICT_MS }: Instance,
   start: Start,
 ): Promise<WorkTransfer> {
   const named_storage = isNamed || undefined
-  const start_transfer = { ...start, ...defined({ name, index, named_storage, to }) }
+  const start_transfer = { ...start, ...defined({ name, index, named_storage, to, unattended }) }
   for (const endMs = performance.now() + conflictMs; ; await pause(500)) {
     try {
       return (await callScheduler(client, StartTransfer, { start_transfer })).start_transfer

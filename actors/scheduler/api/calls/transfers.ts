@@ -4,11 +4,13 @@ import { failure } from '../../../../protocol/errors.ts'
 import type { WorkTransfer } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { mayDo } from '../../../../src/security/acl/index.ts'
-import { notFound } from '../../core/reasons.ts'
+import { invalid, notFound } from '../../core/reasons.ts'
 import type { DataState } from '../../data/state.ts'
 import { nameOf } from '../../data/subjects.ts'
 import { partsOf, subjectOf, type Transfer } from '../../data/transfer.ts'
 import { continueTransfer, startTransfer } from '../../transfers/lifecycle.ts'
+import { holdersOfRequest } from '../../transfers/parts.ts'
+import { stopProblem } from '../file-owners.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 
 export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRANSFER'> = {
@@ -17,6 +19,10 @@ export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRA
     if (start_transfer.kind === 'chown' && !asker.isTrusted) {
       const action = 'hand storage to another user, which only an admin can'
       return answer.refused(failure('DENIED', { principal: asker.by ?? '', action }))
+    }
+    if (start_transfer.kind === 'save' && start_transfer.unattended) {
+      const problem = stopProblem(state, holdersOfRequest(state, start_transfer))
+      if (problem !== undefined) return answer.refused(invalid(problem))
     }
     const started = startTransfer(state, start_transfer, asker)
     if (started.ok) answer.done({ start_transfer: { transfer: transferState(started.value) } })
