@@ -6,9 +6,8 @@ import type { Static, TSchema, TUnsafe } from 'typebox'
 import { compile, type Predicate } from './compile.ts'
 import type { Result } from './result.ts'
 import {
-  asTypeBox,
+  checkable,
   type InputOf,
-  ignoredPartOf,
   isStandard,
   type OutputOf,
   type StandardSchema,
@@ -63,10 +62,7 @@ export type Payload<M extends Message> = Static<M['body']>
 /** The type of the answer to a message; undefined if there is none. */
 export type Reply<M extends Message> = M['reply'] extends TSchema ? Static<M['reply']> : undefined
 
-/**
- * Declares a message, with schemas of TypeBox or any Standard Schema. Its check is compiled on first use.
- * @throws TypeError if a part of a schema would check nothing
- */
+/** Declares a message, with schemas of TypeBox or any Standard Schema. Its check is compiled on first use. */
 export function message<const Name extends string, Body extends StandardSchema>(
   name: Name,
   doc: string,
@@ -103,18 +99,11 @@ export function message(name: string, doc: string, body: TSchema, reply?: TSchem
   return Object.freeze({
     name,
     doc,
-    body: usable(name, body),
-    reply: reply && usable(`${name}.reply`, reply),
+    body: checkable(name, body),
+    reply: reply && checkable(`${name}.reply`, reply),
     check: checker(name, body),
     ...(isStandard(body) && { parse: (value: unknown) => validate(name, body, value) }),
   })
-}
-
-function usable(name: string, schema: TSchema): TSchema {
-  if (isStandard(schema)) return asTypeBox(schema)
-  const problem = ignoredPartOf(schema)
-  if (problem === undefined) return schema
-  throw new TypeError(`a part of the schema of ${name} would check nothing: ${problem}`)
 }
 
 /** A declared document that is not a message itself: a file, a record of the registry, a reply. */
@@ -138,9 +127,9 @@ export function checker(name: string, schema: TSchema): Check {
     }
   let isValid: Predicate | undefined
   return (value) => {
-    isValid ??= compile(usable(name, schema))
+    isValid ??= compile(checkable(name, schema))
     if (isValid(value)) return undefined
-    const problem = firstProblem(schema, value)
+    const problem = firstProblem(checkable(name, schema), value)
     return problem ? sentence(name, problem) : `${name}: is not valid`
   }
 }

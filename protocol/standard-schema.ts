@@ -59,8 +59,9 @@ export function validate(
 }
 
 /** Wraps the schema, so that code which knows only TypeBox checks it too. */
-export function asTypeBox(schema: StandardSchema): TUnsafe<unknown> {
-  const wrapper = Type.Refine(Type.Unsafe({}), (value) => validate('', schema, value).ok)
+function asTypeBox(schema: StandardSchema): TUnsafe<unknown> {
+  const isValid = (value: unknown) => validate('', schema, value).ok
+  const wrapper = Type.Refine(Type.Unsafe({}), isValid, () => 'does not match its schema')
   return Object.defineProperty(wrapper, '~standard', { value: schema['~standard'] })
 }
 
@@ -93,36 +94,78 @@ const PART_KEYWORDS = new Set([
   ...['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else'],
 ])
 const MAP_KEYWORDS = new Set(['properties', 'patternProperties', 'dependentSchemas', '$defs'])
-const sound = new WeakSet<object>()
 
-/** JSON Schema ignores what it does not know. This finds the parts of a schema that would check nothing. */
-export function ignoredPartOf(schema: unknown): string | undefined {
-  if (Object(schema) !== schema || sound.has(schema as object)) return undefined
-  const fields = schema as Record<string, unknown>
-  if (isForeign(fields))
-    return 'write the whole schema with Type, or with one library that implements Standard Schema, such as Zod from 3.24 on'
-  for (const key in fields) {
-    const field = fields[key]
-    if (Object(field) !== field) continue
-    if (MAP_KEYWORDS.has(key) || PART_KEYWORDS.has(key)) {
-      const parts = MAP_KEYWORDS.has(key) || Array.isArray(field) ? Object.values(field!) : [field]
-      for (const part of parts) {
-        const problem = ignoredPartOf(part)
-        if (problem !== undefined) return problem
-      }
-    } else if (typeof fields.type !== 'string' && !('~kind' in fields) && isSchema(field!))
-      return `wrap its fields, as in z.object({ ${key}: ... }) or Type.Object({ ${key}: ... })`
+type Fields = Record<string, unknown>
+
+const converted = new WeakMap<object, object>()
+
+/**
+ * JSON Schema ignores what it does not know. This returns a schema in which the parts from other libraries, and
+ * fields without an object around them, are checked too. It warns of a part for which that is impossible.
+ * @param name of the message or document
+ */
+export function checkable(name: string, schema: TSchema): TSchema {
+  if (Object(schema) !== schema) return schema
+  let result = converted.get(schema)
+  if (result === undefined) {
+    result = convert(name, schema as Fields)
+    converted.set(schema, result).set(result, result)
   }
-  sound.add(fields)
-  return undefined
+  return result
 }
 
-function isSchema(value: object): boolean {
-  return '~kind' in value || isForeign(value as Record<string, unknown>)
+function convert(name: string, schema: Fields): object {
+  if (isStandard(schema)) return asTypeBox(schema)
+  const isBare = hasBareField(schema)
+  if (isForeign(schema) || (isBare && !Object.values(schema).every(isSchema))) {
+    console.warn(
+      `warning: a part of the schema of ${name} is not fully checked. Write the whole schema with Type, or with one library that implements Standard Schema, such as Zod from 3.24 on.`,
+    )
+    return schema
+  }
+  const ofPart = (part: object) => checkable(name, part)
+  if (isBare) {
+    const required = Object.keys(schema).filter((key) => !isOptional(schema[key] as object))
+    return { type: 'object', properties: mapParts(schema, ofPart), required }
+  }
+  return mapParts(schema, (field, key) => {
+    if (MAP_KEYWORDS.has(key)) return mapParts(field, ofPart)
+    if (!PART_KEYWORDS.has(key)) return field
+    return Array.isArray(field) ? mapParts(field, ofPart) : ofPart(field)
+  })
+}
+
+/** Copies the object or array only if a part changes. A copy keeps the hidden properties of TypeBox. */
+function mapParts(whole: object, change: (part: object, key: string) => object): object {
+  let copy: PropertyDescriptorMap | undefined
+  for (const key in whole) {
+    const part = (whole as Fields)[key]
+    const value = Object(part) === part ? change(part as object, key) : part
+    if (Object.is(value, part)) continue
+    copy ??= Object.getOwnPropertyDescriptors(whole)
+    copy[key] = { ...copy[key], value }
+  }
+  return copy ? Object.defineProperties(Array.isArray(whole) ? [] : {}, copy) : whole
+}
+
+/** As in `{ cents: Type.Number() }`. */
+function hasBareField(schema: Fields): boolean {
+  if (typeof schema.type === 'string' || '~kind' in schema) return false
+  return Object.keys(schema).some(
+    (key) => !MAP_KEYWORDS.has(key) && !PART_KEYWORDS.has(key) && isSchema(schema[key]),
+  )
+}
+
+function isOptional(schema: object): boolean {
+  return '~optional' in schema || (isStandard(schema) && validate('', schema, undefined).ok)
+}
+
+function isSchema(value: unknown): boolean {
+  return Object(value) === value && ('~kind' in (value as object) || isForeign(value as Fields))
 }
 
 /** `Type.Optional` copies a schema without its methods. Zod then keeps `_zod`, and a function its `length`. */
-function isForeign(schema: Record<string, unknown>): boolean {
+function isForeign(schema: Fields): boolean {
   if ('~kind' in schema || '~refine' in schema) return false
   const method = schema.validate ?? schema.parse ?? schema.decode
   if (typeof schema === 'function' || typeof method === 'function') return true

@@ -12,7 +12,7 @@
  */
 
 import type { Static, TObject } from 'typebox'
-import { ignoredPartOf, isStandard } from '../../protocol/standard-schema.ts'
+import { isStandard } from '../../protocol/standard-schema.ts'
 import type { ChildSpec } from './actor/context.ts'
 import type { SupervisorOptions } from './actor/supervisor.ts'
 import type { Vouched } from './node.ts'
@@ -87,7 +87,7 @@ export interface NodeModule<Options extends TObject = TObject> {
 export function nodeModule<Options extends TObject>(
   module: NodeModule<Options>,
 ): NodeModule<Options> {
-  if (isStandard(module.options) || ignoredPartOf(module.options) !== undefined)
+  if (isStandard(module.options))
     throw new TypeError(
       `the options of the module ${module.name} become flags, so write them with Type.Object`,
     )

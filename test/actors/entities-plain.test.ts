@@ -100,15 +100,20 @@ for (const [library, schema] of Object.entries(schemas)) {
     await w.stop()
   })
 
-  test(`a schema of ${library} is refused where it would check nothing`, () => {
-    const misplaced = [
-      { schema },
-      { type: schema },
-      Type.Array(schema),
-      Type.Object({ a: Type.Optional(schema) }),
-    ]
-    for (const body of misplaced)
-      assert.throws(() => message('A', 'B.', body), /would check nothing/)
+  test(`a schema of ${library} also checks as a part of another schema`, () => {
+    for (const [body, around] of [
+      [{ a: schema, note: z.string().optional() }, (a) => ({ a })],
+      [{ type: schema, note: Type.Optional(Type.String()) }, (type) => ({ type })],
+      [Type.Array(schema), (a) => [a]],
+      [Type.Object({ a: Type.Union([Type.Null(), schema]) }), (a) => ({ a })],
+    ]) {
+      const { check } = message('A', 'B.', body)
+      assert.is(check(around({ cents: '1' })), undefined)
+      assert.match(check(around({ cents: 1 })), /^A\.\w+: does not match its schema$/)
+    }
+  })
+
+  test(`a schema of ${library} is refused where it would be ignored`, () => {
     assert.throws(() => message('A', schema), /description/)
     assert.throws(() => entity(till, { label: 'till', events: schema }), /a schema for each event/)
     assert.throws(() => entity(till, { label: 'till', output: schema }), /no option output/)
@@ -155,9 +160,25 @@ test('a date does not hide the other fields from JSON Schema', () => {
     assert.equal(jsonSchemaOf(schema).properties.cents, { type: 'number' })
 })
 
-test('other validators and bare fields are refused, and an asynchronous schema accepts nothing', () => {
-  for (const body of [() => true, { validate() {} }, { cents: Type.Number() }])
-    assert.throws(() => message('A', 'B.', body), /would check nothing/)
+test('a declaration warns once of a part that it cannot check, and still works', () => {
+  const { warn } = console
+  const warnings = []
+  const bodies = [
+    { validate() {} },
+    { a: Type.String(), b: { c: Type.String() } },
+    Type.Object({ a: Type.Optional(z.string()) }),
+  ]
+  console.warn = (text) => warnings.push(text)
+  try {
+    for (const body of bodies) assert.is(message('A', 'B.', body).check({ a: '' }), undefined)
+  } finally {
+    console.warn = warn
+  }
+  assert.is(warnings.length, bodies.length)
+  assert.match(warnings[0], 'schema of A is not fully checked')
+})
+
+test('an asynchronous schema accepts nothing', () => {
   assert.match(
     message(
       'A',
