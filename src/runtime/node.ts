@@ -36,6 +36,8 @@ export type { Interceptor }
 
 /** Mailboxes can always use an eighth of the process's memory, up to this. They borrow the rest. */
 const MAILBOX_MEMORY_MAX = 128 * 2 ** 20
+/** A test's clock skips ahead after 20 s of upkeep. A node that takes longer than this to notice a dead peer prevents that. */
+const SKIPPABLE_SILENCE_MS = 15_000
 
 /**
  * If each node has its own login, the subject of a frame can name its sender, and the broker
@@ -159,16 +161,18 @@ export class Node {
       schedule: () => this.turns.schedule(),
     })
     const heartbeatMs = options.heartbeatMs ?? 2000
-    this.peers = new Peers(this, { heartbeatMs, silenceMs: options.silenceMs ?? 5 * heartbeatMs })
+    const silenceMs = options.silenceMs ?? 5 * heartbeatMs
+    this.peers = new Peers(this, { heartbeatMs, silenceMs })
+    const upkeep = silenceMs + heartbeatMs <= SKIPPABLE_SILENCE_MS
     const beat = () => {
-      this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep: true })
+      this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep })
       this.steadyClock.now()
       this.deadLetters.warn()
       if (this.peers.beat() || this.#crashed) return
       clock.clearTimeout(this.#heartbeat)
       this.#heartbeat = clock.setTimeout(beat, 0)
     }
-    this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep: true })
+    this.#heartbeat = clock.setTimeout(beat, heartbeatMs, { upkeep })
   }
 
   /** @throws what a child's init threw. */

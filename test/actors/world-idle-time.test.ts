@@ -62,6 +62,18 @@ test('a crash is noticed before time is skipped, and the other nodes keep the ti
   assert.ok(w.clock.skipping.totalMs > 2 * HOUR)
 })
 
+test('a patient node notices a partition too', async () => {
+  const w = world()
+  const far = await w.probe(await w.start('far'))
+  const near = await w.probe(await w.start('near', { silenceMs: 120_000 }))
+  await near.turn((cx) => cx.monitor(far.pid))
+  await w.advance(1000)
+  w.broker.partition(['near'], ['far'])
+  await w.advance(HOUR)
+  assert.is(near.take('@down').length, 1)
+  await w.stop()
+})
+
 test('a condition that reads the clock is not overshot', async () => {
   const w = world()
   await w.start('a')
