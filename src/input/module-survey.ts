@@ -6,7 +6,7 @@
  */
 import { readFileSync, realpathSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
-import { dirname, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from 'esbuild'
 import { findPackage, packageOf } from './packages.ts'
 import { SHARED } from './shared-packages.ts'
@@ -21,6 +21,7 @@ import {
   sourceFor,
   TYPESCRIPT,
 } from './typescript.ts'
+import { warnOnce } from './warn-once.ts'
 
 /** Where a module will run: in its project, with the installed packages, or on an agent, without them. */
 export type Destination = 'project' | 'agent'
@@ -103,6 +104,11 @@ function relativeFile({
     return undefined
   const exact = resolve(dirname(importer), path.replace(/[?#].*/, ''))
   const source = TYPESCRIPT.test(importer) ? sourceFor(exact) : undefined
+  if (source !== undefined && isFile(exact))
+    warnOnce(
+      'hidden JavaScript',
+      `${exact} is ignored, because in TypeScript its name means ${basename(source)}. Delete such files if tsc wrote them, or else rename them.`,
+    )
   return source ?? (isFile(exact) ? exact : undefined)
 }
 

@@ -32,6 +32,8 @@ interface Entry extends Omit<PackedEntry, 'path'> {
 
 const LINES_MAX = 100
 const LINE_LENGTH_MAX = 200
+/** It changes with the bundle, and nobody can read its lines. */
+const MODULE_SOURCE_MAP = /^module\/.*\.[cm]?[jt]s\.map$/
 
 /**
  * Replaces the differences between addresses by one for each file, also inside folders.
@@ -89,8 +91,10 @@ async function fileChanges(
     const path = JSON.parse(key) as string[]
     for (const below of keysOf(old, next)) {
       const change = changeOf(old.get(below), next.get(below))
-      if (change !== undefined)
-        changes.push({ path: path.with(-1, posix.join(path.at(-1) ?? '', below)), ...change })
+      if (change === undefined) continue
+      const file = posix.join(path.at(-1) ?? '', below)
+      const lines = MODULE_SOURCE_MAP.test(file) ? [] : change.lines
+      changes.push({ path: path.with(-1, file), ...change, lines })
     }
   }
   return changes

@@ -1,8 +1,10 @@
 /** What agents get for the entry file of a module: its own files if they can run as they are, and otherwise a bundle. */
 import { realpathSync } from 'node:fs'
 import { dirname, relative, sep } from 'node:path'
+import { FILES_BYTES_MAX } from '../../protocol/work/task-files.ts'
 import { bundleModule } from '../input/module-bundle.ts'
 import { survey } from '../input/module-survey.ts'
+import { warnOnce } from '../input/warn-once.ts'
 import { filesBeside, filesNamedBy, type NamedFile } from './named-files.ts'
 
 /** The path of a local file or folder, or the contents of a generated file. */
@@ -20,6 +22,17 @@ export interface ModuleFiles {
  * @throws Error if the module cannot be bundled
  */
 export async function moduleFiles(entry: string, hasPackages: boolean): Promise<ModuleFiles> {
+  try {
+    return await collect(entry, hasPackages)
+  } catch (error) {
+    // The module may never reach a `require` or an `import()`, or its hosts may have that package.
+    const files = await collect(entry, true)
+    warnOnce(entry, `${entry} is sent without its packages: ${(error as Error).message}`)
+    return files
+  }
+}
+
+async function collect(entry: string, hasPackages: boolean): Promise<ModuleFiles> {
   const sources = new Map<string, Source>()
   const needsBundle = async (path: string) =>
     (await survey(path, 'agent', (name) => hasPackages && !name.startsWith('.'))).needsBundle
@@ -34,6 +47,10 @@ export async function moduleFiles(entry: string, hasPackages: boolean): Promise<
 
   async function addBundle(source: string, path: string, outfile = path): Promise<void> {
     const { code, map = '', inputs } = await bundleModule(source, 'agent', outfile)
+    if (Buffer.byteLength(code) + Buffer.byteLength(map) > FILES_BYTES_MAX)
+      throw new Error(
+        `the bundle of ${source} exceeds the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB of files; import fewer packages`,
+      )
     sources.set(path, Buffer.from(code)).set(`${path}.map`, Buffer.from(map))
     for (const input of inputs) for (const named of await filesBeside(input)) await addFile(named)
   }

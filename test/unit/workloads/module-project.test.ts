@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { unpackEntries } from '../../../protocol/work/task-files.ts'
+import { withFileChanges } from '../../../src/submit/file-changes.ts'
 import { packFiles } from '../../../src/submit/local-files.ts'
 import { readWork } from '../../../src/submit/reading.ts'
 import {
@@ -26,7 +27,13 @@ async function pack(module: string, files: Files) {
     const args = ['--enable-source-maps', documents.service.shop!.module!]
     return execFileSync(process.execPath, args, options).trim()
   }
-  return { sha256, paths: entries.map(({ path }) => path), run }
+  return {
+    document: documents.service.shop!,
+    sent,
+    sha256,
+    paths: entries.map(({ path }) => path),
+    run,
+  }
 }
 
 const refusal = (module: string, files: Files) => pack(module, files).then(() => '', String)
@@ -98,6 +105,16 @@ test('each feature that Node lacks is enough for a bundle', async () => {
   }
 })
 
+test('a change shows the lines of a bundle, but not those of its source map', async () => {
+  const old = await pack('main.ts', { 'main.ts': 'console.log(__dirname)' })
+  const next = await pack('main.ts', { 'main.ts': 'console.log(__dirname, 2)' })
+  const documents = { before: old.document, after: next.document }
+  const local = [...old.sent, ...next.sent]
+  const [code, map] = await withFileChanges({}, 'shop', [{ path: ['files'] }], documents, local)
+  assert.match(code.lines.join('\n'), /^\+console.*, 2\)/m)
+  assert.equal([map.path, map.lines], [['files', 'module/main.ts.mjs.map'], []])
+})
+
 test('CommonJS and workers get their packages too', async () => {
   const files = {
     ...padFromPnpm,
@@ -121,6 +138,21 @@ test('a native addon is refused by name, unless its package can do without it', 
   }
   assert.match(await refusal('fast.ts', files), /fast.ts:2: fast is a native addon.*folder/)
   assert.is((await pack('either.ts', files)).run(), 'slow')
+})
+
+test('a module whose unused branch cannot be bundled is sent as it is', async () => {
+  for (const [path, text] of [
+    ['binding.gyp', ''],
+    ['index.js', `console.log('${'x'.repeat(2 ** 23)}')`],
+  ] as const) {
+    const { paths } = await pack('main.mjs', {
+      'main.mjs': `if (process.env.DEBUG) await import('tool')`,
+      'node_modules/tool/package.json': '{}',
+      'node_modules/tool/index.js': '',
+      [`node_modules/tool/${path}`]: text,
+    })
+    assert.equal(paths, ['main.mjs'])
+  }
 })
 
 test('a missing package or wrong syntax is refused with its file and line', async () => {
