@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { chmodSync, existsSync } from 'node:fs'
+import { chmodSync, existsSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { cachedBroker, downloadBroker, fromRelease } from '../../src/adapters/nats/broker-cache.mjs'
@@ -60,9 +60,11 @@ withCurl('a broker that is too old is not kept', async () => {
   assert.is(cachedBroker(), undefined)
 })
 
-test("tasks get the user's Node, but no other program from its folder", () => {
+test("tasks get the Node behind the user's shim, but no other program from its folder", () => {
   const own = project({ node: '-> /bin/echo', true: '-> /bin/false' })
-  const env = { PATH: pathWithOwnNode(`${own}:/usr/bin`, project({})) }
+  const shims = project({})
+  writeFileSync(join(shims, 'node'), `#!/bin/sh\necho ${own}/node`, { mode: 0o755 })
+  const env = { PATH: pathWithOwnNode(`${shims}:/usr/bin`, project({}), () => {}) }
   assert.is(`${execFileSync('sh', ['-c', 'env true && node own'], { env })}`, 'own\n')
 })
 

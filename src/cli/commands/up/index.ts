@@ -141,7 +141,7 @@ async function up(options: UpOptions, terminal: Terminal, sources: Sources): Pro
     terminal.note(`warning: --resources: ${warning}`)
   const directory = workDirectory(options.work_dir)
   refuseOccupied(directory.path)
-  giveTasksOwnNode(directory.path, sources)
+  giveTasksOwnNode(directory.path, sources, terminal)
   await notePort(options, terminal)
   await noteHttpPort(options, terminal)
   const secured = options.secure ? await secure(options, directory.path, terminal) : undefined
@@ -246,11 +246,11 @@ function sharesProcess({ processes, masters, work_dir }: UpOptions): boolean {
 }
 
 /** The agents inherit the setting, unless the user has chosen the variables of tasks. */
-function giveTasksOwnNode(directory: string, sources: Sources): void {
+function giveTasksOwnNode(directory: string, sources: Sources, terminal: Terminal): void {
   const setting = Type.Object({ executor_environment_variables: option.text('', 'JSON') })
   if (resolveSettings(section('agent', setting), sources).executor_environment_variables !== '')
     return
-  const PATH = pathWithOwnNode(sources.env.PATH ?? '', directory)
+  const PATH = pathWithOwnNode(sources.env.PATH ?? '', directory, (line) => terminal.note(line))
   if (PATH !== undefined)
     process.env.MESETA_AGENT_EXECUTOR_ENVIRONMENT_VARIABLES = JSON.stringify({ PATH })
 }
