@@ -68,20 +68,23 @@ async function askScheduler(
 /** A display of the scheduler's state must also work while no master leads. */
 const glanceMs = 2000
 
-/**
- * Ids of the agents that the leader has no contact with, and has not given up yet. The scheduler
- * still counts their tasks as running. Empty if no leader tells.
- */
-export async function silentAgents({
-  request,
-  subjects,
-}: Pick<ClusterClient, 'request' | 'subjects'>): Promise<ReadonlySet<string>> {
-  const glance: AskMaster = <M extends Message>(call: M) => {
+type Glancing = Pick<ClusterClient, 'request' | 'subjects'>
+
+/** Asks the leading master once, and waits only briefly. */
+export function glanceAt({ request, subjects }: Glancing): AskMaster {
+  return <M extends Message>(call: M) => {
     const page = (paging: object) =>
       request(subjects.masterCall, { type: call.name, ...paging }, glanceMs) as Promise<object>
     return (isList(call) ? readList(page) : page({})) as Promise<Reply<M>>
   }
-  const { agents = [] } = (await readAgents(glance).catch(ignoreRefusal)) ?? {}
+}
+
+/**
+ * Ids of the agents that the leader has no contact with, and has not given up yet. The scheduler
+ * still counts their tasks as running. Empty if no leader tells.
+ */
+export async function silentAgents(client: Glancing): Promise<ReadonlySet<string>> {
+  const { agents = [] } = (await readAgents(glanceAt(client)).catch(ignoreRefusal)) ?? {}
   const silent = agents.filter(({ state }) => state === 'disconnected' || state === 'awaited')
   return new Set(silent.map(({ id }) => id))
 }

@@ -4,6 +4,7 @@ import { posix } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import {
   DestroyVolumes,
+  GetAgents,
   GetFlags,
   GetHealth,
   UnreserveResources,
@@ -30,7 +31,9 @@ import { isUnknownCall } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { agentsOf, idOf } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import { ignoreRefusal } from '../cluster/refusals.ts'
 import { partOf, reservationsOf, volumesOf } from '../cluster/reserved.ts'
+import { glanceAt } from '../cluster/work-health.ts'
 import { volumePath } from '../resources/service-storage.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { callScheduler, roleOf, unlessMissing } from './client.ts'
@@ -63,6 +66,23 @@ export async function readNamedStorage(client: ClusterClient) {
       namespaceOf(roleOfName(given) ?? roleOf(client), (answer ?? {}) as Namespaces),
     )
   return { all: [...(answer?.get_named_storage.storage ?? [])], fullName }
+}
+
+/** A warning for each storage whose agent the master has given up. None if no master tells. */
+export async function lostStorageWarnings(
+  client: ClusterClient,
+  all: readonly WorkStorage[],
+): Promise<string[]> {
+  if (!all.some(({ location }) => location)) return []
+  const answer = await glanceAt(client)(GetAgents).catch(ignoreRefusal)
+  if (answer === undefined) return []
+  const { agents, recovered_agents = [] } = answer.get_agents
+  const known = new Set([...agents.map(idOf), ...recovered_agents.map(({ id }) => id?.value)])
+  return all.flatMap(({ name, location }) =>
+    location && !known.has(location.agent_id)
+      ? `warning: the agent on ${location.hostname} that has the data of ${name} is unreachable or gone. If the data is lost, use "meseta storage restore" or "meseta storage wipe".`
+      : [],
+  )
 }
 
 /** @throws CommandError NOT_FOUND */

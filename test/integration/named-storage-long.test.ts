@@ -220,4 +220,13 @@ withImages('a restore warns if what mounts the storage can run on no host', slow
   assert.match(stderr, /warning: the data is on .*not nowhere for shop.stray/)
 })
 
+withImages('the list warns of storage whose agent is gone', slow, async () => {
+  const warnings = async () => (await meseta(['storage', 'ls'], env())).stderr
+  assert.is(await warnings(), '')
+  const all = JSON.parse(await run('storage', 'ls', '-o', 'json'))
+  const { location } = all.find(({ name }) => name === 'shop/pages')
+  await run('agent', 'gone', location.agent_id, '--yes')
+  assert.match(await warnings(), 'the data of shop/pages is unreachable or gone')
+})
+
 test.run()

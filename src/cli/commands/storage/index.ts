@@ -10,6 +10,7 @@ import {
   findNamedStorage,
   listNamedStorage,
   locationOf,
+  lostStorageWarnings,
   pathsOf,
 } from '../../../submit/storage.ts'
 import { sizeText } from '../../../terminal/amounts.ts'
@@ -31,6 +32,7 @@ const ls = viewCommand({
   own: roleSetting,
   async render({ client, options, terminal }) {
     const all = await listNamedStorage(client)
+    for (const warning of await lostStorageWarnings(client, all)) terminal.note(warning)
     const placed = all.flatMap((each) => {
       const location = locationOf(each)
       return location === undefined ? [] : { ...location, role: each.role }
