@@ -47,12 +47,7 @@ export function followHosts(state: ServicesState, service: Service, record: stri
   const { surveyor, cx } = state.placement
   const survey = surveyor.last
   const pauseMs = (survey?.agents.length ?? 0) <= QUICK_AGENTS_MAX ? QUICK_MS : FRESH_MS
-  if (!surveyor.isFresh(pauseMs)) {
-    surveyor.refresh(() => {
-      // Nothing would ever evaluate a service that was removed meanwhile.
-      markDirty(state, record)
-    })
-  }
+  if (!surveyor.isFresh(pauseMs)) surveyor.refresh(() => markDirty(state, record))
   const given = [survey, service.document, versionToLaunch(service)]
   const isKnown =
     service.hosts !== undefined && inputs.get(service)?.every((each, at) => each === given[at])
