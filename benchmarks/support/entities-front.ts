@@ -11,7 +11,8 @@ const behaviour = table<unknown, [], number>({
   handlers: {},
   init(port, cx) {
     const notes = entitiesOf(cx, Note)
-    return createServer((request, response) => {
+    // A connection that the server closes as idle may just have got a request.
+    return createServer({ keepAliveTimeout: 0 }, (request, response) => {
       let body = ''
       request.setEncoding('utf8').on('data', (chunk) => {
         body += chunk
