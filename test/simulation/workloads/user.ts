@@ -71,7 +71,7 @@ export class User {
   async change(type: string, fields: object): Promise<Answer> {
     const call = { type, [type.toLowerCase()]: fields, request_id: `request-${++this.#ids}` }
     this.waiting++
-    // Faults rarely lose just the answer, so the user also ignores that to every other submission.
+    // Faults rarely lose just the answer, so the user also sends every other submission twice.
     if (type === 'START_JOB' && this.submissions.length % 2 === 1) await this.#send(call)
     let answer = await this.#send(call)
     while (answer === undefined) {
