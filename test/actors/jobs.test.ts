@@ -17,6 +17,16 @@ async function ends(w: WorkWorld, name: string): Promise<string[]> {
   return (await runs(w, name)).map(({ number, state }) => `${number} ${state}`).reverse()
 }
 
+test('applying a paused job announces no next run', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const job = { tick: { command: 'true', schedule: '* * * * *' } }
+  await w.apply({ job })
+  await w.call({ type: 'PAUSE_JOB', pause_job: { name: 'tick', paused: true } })
+  const [{ name, next }] = await w.apply({ job })
+  assert.equal([name, next], ['tick', undefined])
+  await w.stop()
+})
+
 test('a job runs when it is due, once each time', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const [change] = await w.apply({ job: { tick: { command: 'sleep 5', schedule: '* * * * *' } } })

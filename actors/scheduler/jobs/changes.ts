@@ -80,7 +80,7 @@ export function jobChanges(
       )
     const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
     return {
-      summary: { ...fixed, ...(next.length > 0 && { next }) },
+      summary: { ...fixed, ...(next.length > 0 && !job.paused && { next }) },
       warnings,
       workload,
       document: job,
