@@ -11,6 +11,9 @@ export function webAddress(host: Host): string {
   const scheme = configured(host, 'gateway', 'tls_cert') ? 'https' : 'http'
   const { address } = host.requireServer()
   const isAny = ['', '0.0.0.0', '[::]'].includes(name)
+  const [allowed] = String(configured(host, 'gateway', 'allowed_hosts') ?? '').split(',')
+  // A certificate is for a name, so browsers would refuse the address.
+  if (scheme === 'https' && allowed && !isLoopback(name)) return `https://${allowed.trim()}:${port}`
   const url = `${scheme}://${isAny ? hostPortText(address, port) : `${name}:${port}`}`
   if (!isLoopback(name) || isLoopback(address)) return url
   return `${url} (from another machine: ssh -L ${port}:${name}:${port} ${address})`
