@@ -112,7 +112,7 @@ async function addData(
   } catch (error) {
     if (!(error instanceof CommandError) || error.code === 'INTERRUPTED') throw error
     // The other parts need no leading scheduler, and are all the more valuable without one.
-    const reason = `the services are unknown: ${error.message}`
+    const reason = `the scheduler could not list the services: ${error.message}`
     return [{ name: serviceData.kind, reason, failed: true }]
   }
 }

@@ -46,7 +46,7 @@ export async function warnOfUnservedPorts(
   // The list of the scheduler also respects other kinds of proxy, but is empty while it is new.
   if (proxies === 0 && (own.some(isRerouted) || (await lacksProxy(client))))
     terminal.note(
-      `warning: the scheduler knows of no proxy for the routes of ${own.map(({ name }) => name).join(', ')}. If there is none, run "meseta init --proxy" on the host where clients connect ("meseta up" starts its own)`,
+      `warning: the scheduler knows of no proxy for the routes of ${own.map(({ name }) => name).join(', ')}. If there is none, an admin adds one where clients connect: with "meseta init --proxy" on a server, or "meseta join-token create agent --proxy" for an agent ("meseta up" starts its own)`,
     )
   for (const port of unserved)
     if (own.some(({ name }) => name === port.service))
