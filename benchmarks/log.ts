@@ -4,7 +4,7 @@
  *
  * The limit is the bare disk: a file that gets as many bytes as are in flight, then an fdatasync. Three
  * replicas on one disk pay for that three times. A real etcd with three processes gets the same values, in
- * turns with the log, if it is installed (Debian: etcd-server).
+ * turns with the log, if it is installed with h2load (Debian: etcd-server, nghttp2-client).
  *
  * Then it measures how long a replica takes to recover a log of a million small entries, from its disk and from
  * the other replicas.
@@ -25,7 +25,7 @@ import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
 import { connectAsker } from '../src/framework/asking.ts'
 import { installedFile } from '../src/installed.ts'
 import { type ChildSpec, type Context, child, pid, startNode, table } from '../src/runtime/index.ts'
-import { type EtcdCluster, etcdVersion, startEtcd } from './support/etcd.ts'
+import { type EtcdCluster, hasEtcd, startEtcd } from './support/etcd.ts'
 import { inWindows, median, percentile, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
@@ -53,7 +53,7 @@ if (loads.length === 0) {
   process.exit(2)
 }
 /** Long enough for the compilation of everything that runs often. */
-const warmUpMs = quick ? 0 : 5000
+const warmUpMs = quick ? 100 : 5000
 const electionRetryMs = 200
 
 interface Load {
@@ -195,14 +195,14 @@ async function measure(size: number, etcd?: EtcdCluster): Promise<Line[]> {
   }
   const lines: Line[] = []
   await under({ inFlight: 64, bytes: 100 }, warmUpMs)
-  if (etcd !== undefined) await putsPerSecond(etcd, { inFlight: 64, bytes: 100 }, warmUpMs)
+  await etcd?.putsPerSecond({ inFlight: 64, bytes: 100 }, warmUpMs)
   for (const load of loads) {
     state.latenciesMs = []
     const rates: number[] = []
     const peer: number[] = []
     for (let turn = 0; turn < turns; turn++) {
       rates.push(await under(load, window.ms))
-      if (etcd !== undefined) peer.push(await putsPerSecond(etcd, load, window.ms))
+      if (etcd !== undefined) peer.push(await etcd.putsPerSecond(load, window.ms))
     }
     const { latenciesMs } = state
     const [p50Ms, p99Ms] = [percentile(latenciesMs, 50), percentile(latenciesMs, 99)]
@@ -298,27 +298,11 @@ async function measureRecovery(): Promise<Recovery> {
   }
 }
 
-async function putsPerSecond(etcd: EtcdCluster, load: Load, spentMs: number): Promise<number> {
-  let done = 0
-  let stopping = false
-  const one = async (): Promise<void> => {
-    while (!stopping) {
-      await etcd.put(Buffer.alloc(load.bytes))
-      done++
-    }
-  }
-  const all = Array.from({ length: load.inFlight }, one)
-  const rates = await inWindows({ ...window, ms: spentMs }, () => done)
-  stopping = true
-  await Promise.all(all)
-  return median(rates)
-}
-
 /** Three replicas beside an etcd, if that is installed. */
 async function measureBesideEtcd(): Promise<Line[]> {
-  if (etcdVersion() === undefined) {
+  if (!hasEtcd()) {
     process.stderr.write(
-      'etcd is not installed (Debian: etcd-server): there is no peer to compare with\n',
+      'etcd or h2load is not installed (Debian: etcd-server, nghttp2-client): there is no peer to compare with\n',
     )
     return measure(3)
   }

@@ -116,6 +116,7 @@ function installForTests() {
     'mpiexec.hydra': 'mpich',
     'dask-scheduler': 'python3-distributed',
     etcd: 'etcd-server',
+    h2load: 'nghttp2-client',
     etcdctl: 'etcd-client',
     'linux.uml': 'user-mode-linux',
     busybox: 'busybox-static',

@@ -1,28 +1,31 @@
 /**
  * A real etcd with three processes on this machine, for comparison: the same disk, the same
- * loopback, and an fsync for each member. Used if `etcd` is installed (Debian: etcd-server).
+ * loopback, and an fsync for each member. The client is h2load, because gRPC in Node would limit the rate.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { Etcd3 } from 'etcd3'
+import { promisify } from 'node:util'
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 
 export interface EtcdCluster {
-  readonly version: string
-  /** Resolves when the value is committed. */
-  put(value: Buffer): Promise<void>
+  putsPerSecond(load: { inFlight: number; bytes: number }, ms: number): Promise<number>
   stop(): Promise<void>
 }
 
 const startTimeoutMs = 20_000
 
-/** Undefined if etcd is not installed. */
-export function etcdVersion(): string | undefined {
-  const { stdout, status } = spawnSync('etcd', ['--version'], { encoding: 'utf8' })
-  return status === 0 ? /Version: (\S+)/.exec(stdout)?.[1] : undefined
+interface Status {
+  readonly leader?: string
+  readonly header: { readonly member_id: string; readonly revision: string }
 }
 
-/** Starts the members below a directory, and a client connected to their leader. */
+export function hasEtcd(): boolean {
+  return ['etcd', 'h2load'].every((program) => spawnSync(program, ['--version']).status === 0)
+}
+
+/** Starts the members below a directory. */
 export async function startEtcd(directory: string): Promise<EtcdCluster> {
   const names = ['etcd-0', 'etcd-1', 'etcd-2']
   const ports = await freePorts(2 * names.length)
@@ -45,15 +48,14 @@ export async function startEtcd(directory: string): Promise<EtcdCluster> {
     )
   })
   try {
-    const client = new Etcd3({ hosts: await leaderOf(names.map((_, index) => url(index))) })
-    const key = Buffer.from('benchmark')
+    const leader = await leaderOf(names.map((_, index) => url(index)))
+    const request = join(directory, 'etcd-request')
     return {
-      version: etcdVersion() ?? '',
-      put: async (value) => void (await client.put(key).value(value)),
-      async stop() {
-        client.close()
-        await stopAll(members)
+      async putsPerSecond({ inFlight, bytes }, ms) {
+        writeFileSync(request, putRequest(bytes))
+        return ((await countPuts(leader, request, inFlight, ms)) * 1000) / ms
       },
+      stop: () => stopAll(members),
     }
   } catch (error) {
     await stopAll(members)
@@ -61,20 +63,41 @@ export async function startEtcd(directory: string): Promise<EtcdCluster> {
   }
 }
 
+/** A PutRequest behind gRPC's prefix, which has a flag for compression and the length. */
+function putRequest(bytes: number): Buffer {
+  const writer = new BinaryWriter().tag(1, WireType.LengthDelimited).string('benchmark')
+  const message = writer.tag(2, WireType.LengthDelimited).bytes(Buffer.alloc(bytes)).finish()
+  const frame = Buffer.concat([Buffer.alloc(5), message])
+  frame.writeUInt32BE(message.length, 1)
+  return frame
+}
+
+async function countPuts(url: string, file: string, inFlight: number, ms: number): Promise<number> {
+  const revision = async () => Number((await statusOf(url)).header.revision)
+  const before = await revision()
+  const { stdout } = await promisify(execFile)('h2load', [
+    ...[`--max-concurrent-streams=${inFlight}`, `--duration=${ms}ms`, `--data=${file}`],
+    ...['--header=content-type: application/grpc', `${url}/etcdserverpb.KV/Put`],
+  ])
+  const answered = Number(/(\d+) succeeded/.exec(stdout)?.[1])
+  // gRPC also answers errors with the status 200, which h2load counts as a success.
+  if ((await revision()) - before >= answered) return answered
+  throw new Error(`etcd did not store all puts:\n${stdout}`)
+}
+
+async function statusOf(url: string): Promise<Status> {
+  const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
+  return (await answer.json()) as Status
+}
+
 /** Followers forward requests to the leader, which answers direct ones sooner. */
 async function leaderOf(urls: readonly string[]): Promise<string> {
   const deadline = performance.now() + startTimeoutMs
   for (;;) {
     for (const url of urls) {
-      const client = new Etcd3({ hosts: url })
-      try {
-        const { leader, header } = await client.maintenance.status()
-        if (leader !== '0' && leader === header.member_id) return url
-      } catch {
-        // Not up yet.
-      } finally {
-        client.close()
-      }
+      // The member may not listen yet.
+      const status = await statusOf(url).catch(() => undefined)
+      if (status?.leader && status.leader === status.header.member_id) return url
     }
     if (performance.now() > deadline) throw new Error('etcd has no leader')
     await new Promise((resolve) => setTimeout(resolve, 100))
