@@ -98,7 +98,7 @@ export class Instance {
     if (record.version < version && migrate !== undefined) {
       const migrated = migrate(decodeData(stored, turn.cx), record.version)
       if (typeof migrated !== 'object' || migrated === null || migrated instanceof Promise)
-        throw new TypeError('migrate must return the new state')
+        throw new TypeError('migrate must return the new state, and cannot be async')
       turn.snapshot = encodeData(migrated)
     }
     logic.adopt(turn, record.version < version)

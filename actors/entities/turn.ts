@@ -177,7 +177,7 @@ export function requireDelay(delayMs: number): number {
   // The bound keeps the names of timers in order.
   if (typeof delayMs === 'number' && delayMs < 1e15) return Math.max(0, delayMs)
   throw new RangeError(
-    `the delay of a timer must be a finite number of milliseconds, not ${delayMs}`,
+    `the delay of a timer must be a finite number of milliseconds below 1e15, not ${delayMs}`,
   )
 }
 
@@ -339,9 +339,11 @@ class TurnContext implements EntityContext {
   #eventOf(to: EntityAddress, message: Message, body: unknown, from?: EntityAddress): Uint8Array {
     const type = this.#around.types.get(to?.entity)
     if (type === undefined)
-      throw new TypeError(`this node has no entity ${to?.entity}: send to { entity: LABEL, id }`)
+      throw new TypeError(
+        `this node has no entity ${to?.entity}: add its type to entities([...]), and send to { entity: LABEL, id }`,
+      )
     if (!type.declared.has(message?.name))
-      throw new TypeError(`${message?.name} is not in the messages of ${to.entity}`)
+      throw new TypeError(`${message?.name} is not in the messages or events of ${to.entity}`)
     requireValid(idProblem(to.id) ?? message.check(body))
     const stamp = stampOf(type, message.name)
     const event = encodeFor(type, {

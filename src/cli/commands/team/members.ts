@@ -226,7 +226,7 @@ async function printLogin(
     http_token: token,
     ...(host && { web: webAddress(host) }),
   })
-  terminal.note('Send her this line privately. It logs her in, on her own machine:')
+  terminal.note('Send this line privately. The member runs it on their own machine to log in:')
   terminal.out(`meseta join ${line}\n`)
 }
 
