@@ -38,7 +38,7 @@ const notForMembers = [
   [
     /\.framework\./,
     'run or watch a framework, as this command does',
-    'To run a task: meseta job run --wait NAME -- COMMAND. For a shell: meseta run -it -- bash',
+    'To run a task: meseta job run --wait NAME -- COMMAND. For a shell: meseta run -it -- bash. For a framework of your own: meseta framework run',
   ],
   [
     /\.pid\./,

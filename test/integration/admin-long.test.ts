@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { GetAgent } from '../../protocol/operator/index.ts'
 import { clusterFor, mesetaCommand, userEnvironment } from '../support/cluster.ts'
-import { type Ended, meseta } from '../support/meseta.ts'
+import { type Ended, meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -56,6 +56,20 @@ test('draining kills tasks within the grace period and survives the master', slo
   assert.is(await done('agent', 'activate', 'agent-1'), 'agent-1 is active\n')
   assert.is((await waiting).code, 0)
   assert.is(await state(), 'active')
+})
+
+test('a drain says that it waits for an agent that is down', slow, async () => {
+  const task = run('run', '--', 'sleep', '600')
+  await until(async () => (await done('task', 'ls')).includes('TASK_RUNNING'), { what: 'the task' })
+  await cluster().kill('agent-1')
+  const env = { MESETA_NATS_URL: cluster().natsUrl }
+  const drain = new Running(['agent', 'drain', 'agent-1', '--wait'], env)
+  await drain.says(/the agent is disconnected/)
+  await cluster().start('agent-1')
+  assert.is((await drain.ended).stdout, 'agent-1 is drained\n')
+  await task
+  await done('agent', 'activate', 'agent-1')
+  await until(async () => (await state()) === 'active', { what: 'the agent' })
 })
 
 test('a quota limits the resources of a role', slow, async () => {

@@ -9,10 +9,13 @@ import {
 } from '../../../../protocol/operator/index.ts'
 import { agentNamed, agentsOf, idOf } from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { volumesOf } from '../../../cluster/reserved.ts'
+import { readAgents } from '../../../health/facts.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../resources/service-storage.ts'
 import * as option from '../../../settings/option.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
+import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
@@ -56,7 +59,7 @@ const drain = clusterCommand({
     })
     if (wait) {
       terminal.note(`waiting for the tasks on ${agent.name} to move or end`)
-      await drained(client, agent.id.value)
+      await drained(client, agent.id.value, terminal)
     }
     terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
     for (const line of storage) terminal.note(line)
@@ -78,9 +81,15 @@ async function storageAdvice(client: ClusterClient, id: string, gone: boolean): 
 }
 
 /** Waits until no agent drains under that id: it is drained, or gone. */
-async function drained(client: ClusterClient, id: string): Promise<void> {
+async function drained(client: ClusterClient, id: string, terminal: Terminal): Promise<void> {
+  let former: string | undefined
   for (;;) {
     const { get_agents } = await client.master(GetAgents)
+    const health = await readAgents(client.master).catch(ignoreRefusal)
+    const state = health?.agents.find((agent) => agent.id === id)?.state
+    if (state !== former && (state === 'disconnected' || state === 'unreachable'))
+      terminal.note(`warning: the agent is ${state}. Its tasks may run until it is back`)
+    former = state
     const found = get_agents.agents.find(({ agent_info }) => agent_info.id?.value === id)
     const away = get_agents.recovered_agents.some((info) => info.id?.value === id)
     if (!away && found?.drain_info?.state !== 'DRAINING') return
