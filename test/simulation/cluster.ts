@@ -98,14 +98,12 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
   })
   const streams = new InstanceHistory()
   const offers = new WholeOffers(mark)
+  const isEvent = (subject: string) =>
+    subject.startsWith(frameworkSubjects) && subject.endsWith('.event')
   const traceMessages = () =>
     broker.drop(({ from, to, subject, data }) => {
       happened.note(from, 'says', `${subject} to ${to}`, data)
-      if (subject.startsWith(frameworkSubjects) && subject.endsWith('.event')) {
-        reporting(() => streams.said(subject, data))
-        const host = hosts.get(from)
-        offers.published(host && stateOf<MasterState>(host, 'master'), data)
-      }
+      if (isEvent(subject)) reporting(() => streams.said(subject, data))
       return false
     })
   traceMessages()
@@ -136,6 +134,9 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
       log: logOf(name),
       commitMs: () => (air.isBad ? disk.next() * plan.weather.commitMs : 0),
       arrived: (subject, data) => air.arrived(name, subject, data),
+      sent(subject, data) {
+        if (isEvent(subject)) offers.published(stateOf<MasterState>(host, 'master'), data)
+      },
       diskMs: () => (air.isBad ? disk.next() * plan.weather.diskMs : 0),
       onLife(of) {
         for (const begun of lives) begun(of)

@@ -18,6 +18,7 @@ export function hostTransport(
   clock: HostClock,
   power: HostPower,
   arrived: (subject: string, data: Uint8Array) => Uint8Array,
+  sent?: (subject: string, data: Uint8Array) => void,
 ): Transport {
   return {
     async connect(options) {
@@ -35,7 +36,11 @@ export function hostTransport(
         get connected() {
           return inner.connected
         },
-        publish: (subject, data, reply) => orderly(() => inner.publish(subject, data, reply)),
+        publish: (subject, data, reply) =>
+          orderly(() => {
+            inner.publish(subject, data, reply)
+            sent?.(subject, data)
+          }),
         subscribe(subject, handler, queue) {
           const deliver = (delivery: Parameters<typeof handler>[0]) =>
             clock.whenRunning(() => {

@@ -36,6 +36,8 @@ export interface HostOptions {
   readonly diskMs: () => number
   /** What the host receives of a message. */
   readonly arrived: (subject: string, data: Uint8Array) => Uint8Array
+  /** Called at the end of the turn that publishes a message. The broker gets it some turns later. */
+  readonly sent?: (subject: string, data: Uint8Array) => void
   /** The program; called at each start. */
   readonly program: (ports: Ports) => readonly ChildSpec[] | Promise<readonly ChildSpec[]>
   /** Connections to the broker besides the one for messages between actors. */
@@ -105,6 +107,7 @@ export class SimulatedHost {
         this.clock,
         this.#power,
         options.arrived,
+        options.sent,
       ),
       disk: this.disk,
       storage: this.storage,
