@@ -53,6 +53,15 @@ test('with logins, a framework gets only its own roles, and may not run tasks as
   await m.stop()
 })
 
+test("a refusal of the framework's user says that a second SUBSCRIBE does not change it", async () => {
+  const m = await secured()
+  await m.agent('a')
+  await m.framework(shop({ user: 'root' }), { login: 'shop' })
+  const errors = await launched(m, 'shop', 'shop', [''])
+  assert.match(errors.get('as-')?.message, /run_tasks root.*keeps the user of its first SUBSCRIBE/)
+  await m.stop()
+})
+
 /** The framework's user, the command's, and the user that the master then refuses. */
 const asRoot: ReadonlyArray<[string, string | undefined, string | undefined]> = [
   ['web', undefined, undefined],

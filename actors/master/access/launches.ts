@@ -38,5 +38,7 @@ function refused({ state, framework, agent, cx }: Acceptance, task: TaskInfo): s
   ]
   const acls = inTeamOf(state.access.acls, framework.info.principal, allocatedRole(task))
   const guarded = acls === state.access.acls ? state : { access: { ...state.access, acls } }
-  return refusalOf(guarded, askerOf(framework), permissions, cx)?.message
+  const refusal = refusalOf(guarded, askerOf(framework), permissions, cx)
+  if (refusal?.details?.action !== `run_tasks ${framework.info.user}`) return refusal?.message
+  return `${refusal.message} A framework keeps the user of its first SUBSCRIBE, but a command can name another.`
 }
