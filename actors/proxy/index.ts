@@ -33,6 +33,7 @@ import {
   table,
 } from '../../src/runtime/index.ts'
 import type { HttpListener } from '../../src/runtime/ports.ts'
+import { isLoopback } from '../../src/security/servers/server.ts'
 import { CertificateLoader } from './certificates.ts'
 import { proxyFamilies } from './metrics.ts'
 import { type AskScheduler, schedulerAsker } from './requests.ts'
@@ -265,6 +266,11 @@ export default nodeModule({
       async start(handover) {
         const port = await withListenHint('listen', server.start(handover))
         ports.log.write('info', `serving services on port ${port}`)
+        if (isLoopback(shared.host))
+          ports.log.write(
+            'info',
+            `only this host can connect; for others, use --listen 0.0.0.0:${port}`,
+          )
       },
     }
     await (startRestartable?.(restartable) ?? restartable.start())

@@ -54,7 +54,7 @@ export function* serverProblems(picture: Picture, hasQuorum: boolean): Generator
         name,
         `the server ${name} does not answer`,
         // A server that has lost its address cannot report that.
-        `Start its host, and check its network and its firewall. If it runs, see ${log} there. If it has a new address, run ${onHost('init --address ADDRESS')} there, and on other hardware ${onHost('host adopt --yes')}.${hasQuorum ? ifLost(picture, server) : ''}`,
+        `Start its host, and check its network and its firewall. If it has just restarted, wait a moment. If it runs, see ${log} there. If it has a new address, run ${onHost('init --address ADDRESS')} there, and on other hardware ${onHost('host adopt --yes')}.${hasQuorum ? ifLost(picture, server) : ''}`,
       )
     if (!down)
       yield* silent.map((node) => silentNodeProblem(picture, { node, kind: 'gateway', logs: [] }))
