@@ -1,4 +1,5 @@
 /** Sets disks back to old copies. */
+import { isDeepStrictEqual } from 'node:util'
 import { positionOf } from '../../actors/log/replica/records.ts'
 import { heardOf, isBehind } from '../../actors/log/replica/stale-disk.ts'
 import type { RegistrarState } from '../../actors/registrar/state.ts'
@@ -20,7 +21,11 @@ import { agentIdIn, agentIdOf, agentStateOf, agentStore, leaderOf, stateOf } fro
 export function setBack(cluster: Cluster, host: SimulatedHost, backup: Backup): void {
   const { name, storage } = host
   const ids = Object.keys(logPaths) as LogId[]
-  const changed = ids.filter((id) => backup.changes(logPaths[id]) !== storage.changes(logPaths[id]))
+  // A wiped disk counts its changes from zero, so equal counts are not enough.
+  const differs = (path: string) =>
+    backup.changes(path) !== storage.changes(path) ||
+    !isDeepStrictEqual(backup.contents(path), storage.contents(path))
+  const changed = ids.filter((id) => differs(logPaths[id]))
   const copies = changed.map((id) => [id, votesOn(name, backup.contents(logPaths[id]))] as const)
   const others = cluster.masters.filter((other) => other !== host)
   const isKnown = copies.every(([id, copy]) =>
