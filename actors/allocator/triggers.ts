@@ -10,7 +10,7 @@ import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Cluster } from './cluster.ts'
 import { drawNext } from './draw.ts'
-import { reviewLending } from './lending/review.ts'
+import { rescindBeforeGrant, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
 import { pauseAfterRun } from './pacing.ts'
@@ -114,7 +114,10 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   }
   const run = new Run(cluster, queuedMs, isGeneral)
   if (cluster.preemption !== undefined)
-    grantRooms(cluster, cluster.preemption, beganMs, run.grant.bind(run))
+    grantRooms(cluster, cluster.preemption, beganMs, (agent, client, room, exclusiveMs) => {
+      rescindBeforeGrant(agent, client, state.master, cx)
+      run.grant(agent, client, room, exclusiveMs)
+    })
   const { agents, shuffled } = orderOf(cluster, candidates)
   const stages = run.stages(candidates === 'all')
   state.current = {

@@ -1,7 +1,8 @@
-/** The review of slow clients before each periodic run. */
+/** The review of slow clients before a run. */
 import { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
+import type { Agent, Client } from '../model.ts'
 import { beyondQuota } from './lent.ts'
 import { reviewProtection } from './protection.ts'
 
@@ -18,5 +19,18 @@ export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void 
     const agent_ids = beyondQuota(cluster, client).map(({ id }) => id)
     const body = { framework_id: client.framework.id, role: client.role, agent_ids }
     if (agent_ids.length > 0) cx.send(master, RescindLent, body)
+  }
+}
+
+/** The room of a preemption can overlap with lent offers, and a framework must not see it twice. */
+export function rescindBeforeGrant(
+  agent: Agent,
+  { framework }: Client,
+  master: Pid,
+  cx: Context,
+): void {
+  for (const { lent, role } of framework.clients.values()) {
+    if (lent.has(agent))
+      cx.send(master, RescindLent, { framework_id: framework.id, role, agent_ids: [agent.id] })
   }
 }
