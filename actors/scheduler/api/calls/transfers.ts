@@ -4,7 +4,7 @@ import { failure } from '../../../../protocol/errors.ts'
 import type { WorkTransfer } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { mayDo } from '../../../../src/security/acl/index.ts'
-import { conflict, notFound } from '../../core/reasons.ts'
+import { invalid, notFound } from '../../core/reasons.ts'
 import type { DataState } from '../../data/state.ts'
 import { nameOf } from '../../data/subjects.ts'
 import { partsOf, subjectOf, type Transfer } from '../../data/transfer.ts'
@@ -22,7 +22,7 @@ export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRA
     }
     if (start_transfer.kind === 'save' && start_transfer.unattended) {
       const problem = stopProblem(state, holdersOfRequest(state, start_transfer))
-      if (problem !== undefined) return answer.refused(conflict(problem))
+      if (problem !== undefined) return answer.refused(invalid(problem))
     }
     const started = startTransfer(state, start_transfer, asker)
     if (started.ok) answer.done({ start_transfer: { transfer: transferState(started.value) } })
