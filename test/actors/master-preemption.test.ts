@@ -96,6 +96,25 @@ test('tasks are preempted on the same agent again after a time without waiting t
   await c.master.stop()
 })
 
+test('a framework that keeps a lent offer is not offered its CPU again with the room', async () => {
+  const c = await BusyCluster.start(guarantees, 4)
+  const batch = await c.occupant('batch', ...ones(3))
+  const prod = await c.tenant('prod')
+  const offered = () => prod.framework.offers.map(({ resources }) => resources[0].scalar.value)
+  prod.answer = 'hold'
+  batch.answer = 'decline'
+  await prod.want(1)
+  await c.pass(1000)
+  await batch.want(1)
+  await c.pass(2000)
+  assert.equal(offered(), [1])
+  await c.quota('prod', 2)
+  await prod.want(2)
+  await c.pass(ROUND_MS)
+  assert.equal([c.kills, offered()], [['batch-3 for prod'], [2]])
+  await c.master.stop()
+})
+
 test('victims that end by themselves count as released', async () => {
   const { c, batch, prod } = await contested()
   for (const id of ['batch-3', 'batch-4']) await c.end(batch, id, 'TASK_FINISHED')
