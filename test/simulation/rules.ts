@@ -3,6 +3,9 @@
  * simulated second. `history.ts` has the rules about tasks as clients see them.
  */
 import { agentShares } from '../../actors/master/books/shares.ts'
+import type { Agent } from '../../actors/master/books/state.ts'
+import type { Resource } from '../../protocol/v1/index.ts'
+import { contains, merge } from '../../src/resources/index.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'
 import { checkOver } from './instance-rules.ts'
@@ -13,6 +16,7 @@ import {
   checkInService,
   checkReserved,
   type Hand,
+  isFree,
   type Offered,
   usableTogether,
 } from './offer-rules.ts'
@@ -87,6 +91,18 @@ function checkStores(cluster: Cluster): void {
   }
 }
 
+/**
+ * An agent that failed to store a reservation returns without it. A task that needs it cannot start,
+ * but stays in the books until the agent has said so (seed preemption:51).
+ */
+function lostReservations({ tasks, total, reregisteredMs }: Agent): Resource[] {
+  if (reregisteredMs === undefined) return []
+  return [...tasks]
+    .filter(({ state }) => state === 'TASK_STAGING')
+    .flatMap(({ resources }) => resources.map(({ allocation_info, ...resource }) => resource))
+    .filter((resource) => !isFree(resource) && !contains(total, merge([resource])))
+}
+
 /** A1, A2, A5-A7, M1, M3, T5: the leader's records of agents and frameworks. */
 function checkBooks(cluster: Cluster): void {
   const leader = leaderOf(cluster)
@@ -106,7 +122,7 @@ function checkBooks(cluster: Cluster): void {
       ...share,
     }))
     for (const set of usableTogether(onOffer).values())
-      checkHands(info.hostname, total, [...inUse, ...set])
+      checkHands(info.hostname, [...total, ...lostReservations(agent)], [...inUse, ...set])
     for (const hand of onOffer) checkReserved(info.hostname, hand)
     updates.known(tasks)
     used.push(...inUse)
