@@ -60,9 +60,9 @@ if (RESTATE !== undefined && Number.parseInt(process.versions.node, 10) < 22)
   throw new Error("Restate's SDK needs Node 22 or later; run this benchmark with such a Node")
 if (RESTATE !== undefined && Object.keys(networkInterfaces()).length > 1) {
   const again = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...process.argv]
-  process.exit(
-    spawnSync('unshare', ['--map-root-user', '--net', ...again], { stdio: 'inherit' }).status ?? 1,
-  )
+  // PostgreSQL needs a user other than root, and a user namespace has only one.
+  const user = process.getuid?.() === 0 ? [] : ['--map-current-user', '--keep-caps']
+  process.exit(spawnSync('unshare', [...user, '--net', ...again], { stdio: 'inherit' }).status ?? 1)
 }
 
 const fail = (error: unknown) => {
