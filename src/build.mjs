@@ -215,7 +215,7 @@ function entryPoints() {
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
     'src/containers/volumes/main.ts',
-    'src/input/shared-packages.ts',
+    'src/modules/shared-packages.ts',
     'src/names/main.ts',
     'src/bench/peer-main.ts',
     'src/bench/publisher-main.ts',

@@ -1,11 +1,11 @@
 /**
  * Modules named in options: a file or folder relative to the user's directory, a package, or a URL.
  */
+import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { importFile, importModule } from '../bundled.ts'
-import { isFile } from './typescript.ts'
 
 /** Files that represent a directory, in order of preference. */
 const indexNames = ['index.js', 'index.mjs', 'index.ts', 'index.mts']
@@ -32,4 +32,12 @@ export async function importDefault(name: string, workingDirectory?: string): Pr
     readonly default?: unknown
   }
   return loaded.default
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile()
+  } catch {
+    return false
+  }
 }

@@ -11,7 +11,9 @@ import {
 } from '../../protocol/work/task-files.ts'
 import { usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { isFile } from '../input/typescript.ts'
+import { type ModuleFiles, moduleFiles, type Source } from '../modules/files.ts'
+import { runningPart } from '../modules/folder.ts'
+import { isFile } from '../modules/typescript.ts'
 import { localModuleOf } from '../workloads/module.ts'
 import { mapDocuments } from '../workloads/sources.ts'
 import type {
@@ -23,8 +25,6 @@ import type {
 import { substituteAll, type Variables } from '../workloads/substitution.ts'
 import { isLocal, mapFiles } from '../workloads/task-files.ts'
 import { tomlKey } from '../workloads/toml-text.ts'
-import { type ModuleFiles, moduleFiles, type Source } from './module-files.ts'
-import { runningPart } from './module-folder.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
 
 type Document = ServiceDocument | JobDocument

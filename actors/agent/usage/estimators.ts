@@ -3,7 +3,7 @@
  * estimator is a module whose default export is a `ResourceEstimator`.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { importDefault } from '../../../src/input/module-file.ts'
+import { importDefault } from '../../../src/modules/find.ts'
 import { quantitiesOf, type Resources, resources, subtract } from '../../../src/resources/index.ts'
 import type { AgentOptions } from '../options.ts'
 import type { AgentUsage } from './usage.ts'

@@ -2,7 +2,7 @@
  * QoS controllers decide which executors on revocable resources must end, so that others get their
  * resources back. A custom controller is a module whose default export is a `QosController`.
  */
-import { importDefault } from '../../../src/input/module-file.ts'
+import { importDefault } from '../../../src/modules/find.ts'
 import { isRevocable, quantitiesOf } from '../../../src/resources/index.ts'
 import type { AgentOptions } from '../options.ts'
 import type { AgentUsage, ExecutorUsage } from './usage.ts'

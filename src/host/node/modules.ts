@@ -5,11 +5,11 @@
 
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { importFile } from '../../bundled.ts'
-import { findModuleFile } from '../../input/module-file.ts'
-import { importUserModule } from '../../input/module-import.ts'
-import { NEWER_MESETA } from '../../input/shared-packages.ts'
 import { nearest } from '../../input/suggestions.ts'
 import { installedData, installedFile } from '../../installed.ts'
+import { findModuleFile } from '../../modules/find.ts'
+import { importUserModule } from '../../modules/import.ts'
+import { NEWER_MESETA } from '../../modules/shared-packages.ts'
 import type { NodeModule } from '../../runtime/index.ts'
 
 /** The components that an operator starts. */

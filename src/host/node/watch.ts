@@ -7,8 +7,8 @@ import { spawn } from 'node:child_process'
 import { realpathSync } from 'node:fs'
 import { inOrder } from '../../base/in-order.ts'
 import { nextSignal } from '../../base/signals.ts'
-import { watchModule } from '../../input/module-bundle.ts'
 import { installedCommand } from '../../installed.ts'
+import { watchModule } from '../../modules/bundle.ts'
 
 /** The child gets the same arguments, and this variable. */
 const WATCHER_VARIABLE = '_MESETA_WATCHER'

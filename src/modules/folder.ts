@@ -1,9 +1,9 @@
 /** The part of a project's folder that runs: its own files and its dependencies, without the packages that agents provide. */
 import { readdirSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
-import { findPackage, packageAt, packageFolders } from '../input/packages.ts'
-import { replacement } from '../input/shared-packages.ts'
-import type { ModuleFiles } from './module-files.ts'
+import type { ModuleFiles } from './files.ts'
+import { findPackage, packageAt, packageFolders } from './packages.ts'
+import { replacement } from './shared-packages.ts'
 
 /** Far more than a service can send. A cycle of conflicting versions would nest for ever. */
 const PACKAGES_MAX = 2000

@@ -2,10 +2,10 @@
 import { realpathSync } from 'node:fs'
 import { dirname, relative, sep } from 'node:path'
 import { FILES_BYTES_MAX } from '../../protocol/work/task-files.ts'
-import { bundleModule } from '../input/module-bundle.ts'
-import { survey } from '../input/module-survey.ts'
 import { warnOnce } from '../input/warn-once.ts'
+import { bundleModule } from './bundle.ts'
 import { filesBeside, filesNamedBy, type NamedFile } from './named-files.ts'
+import { survey } from './survey.ts'
 
 /** The path of a local file or folder, or the contents of a generated file. */
 export type Source = string | Buffer

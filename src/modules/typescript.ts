@@ -19,7 +19,7 @@ export function esbuild(): Esbuild {
   // Without this variable, a synchronous call leaves a thread and a process behind for the node's whole life.
   const wasSet = 'ESBUILD_WORKER_THREADS' in process.env
   process.env.ESBUILD_WORKER_THREADS ??= '0'
-  loaded = createRequire(installedFile('src/input/shared-packages'))('esbuild') as Esbuild
+  loaded = createRequire(installedFile('src/modules/shared-packages'))('esbuild') as Esbuild
   if (!wasSet) delete process.env.ESBUILD_WORKER_THREADS
   return loaded
 }

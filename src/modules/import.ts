@@ -2,9 +2,9 @@
 import { realpathSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { importFile, importModule } from '../bundled.ts'
-import { bundleModule } from './module-bundle.ts'
-import { survey } from './module-survey.ts'
+import { bundleModule } from './bundle.ts'
 import { hasCompiler, sharePackages } from './shared-packages.ts'
+import { survey } from './survey.ts'
 import { ANY_TYPESCRIPT, esbuild, isFile } from './typescript.ts'
 
 /** Node refuses these imports before it runs any code, while a bundler takes them. The survey does not look into packages. */

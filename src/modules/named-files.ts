@@ -1,9 +1,9 @@
 /** Finds the files that code names by a relative path, including those that a bundler does not follow. */
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { USES_LOCATION } from '../input/module-bundle.ts'
-import { requiredFile } from '../input/module-survey.ts'
-import { CODE, esbuild, isFile, loaderOf, sourceFor, TYPESCRIPT } from '../input/typescript.ts'
+import { USES_LOCATION } from './bundle.ts'
+import { requiredFile } from './survey.ts'
+import { CODE, esbuild, isFile, loaderOf, sourceFor, TYPESCRIPT } from './typescript.ts'
 
 export interface NamedFile {
   readonly path: string

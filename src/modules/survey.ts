@@ -8,6 +8,7 @@ import { readFileSync, realpathSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from 'esbuild'
+import { warnOnce } from '../input/warn-once.ts'
 import { findPackage, packageOf } from './packages.ts'
 import { SHARED } from './shared-packages.ts'
 import {
@@ -21,7 +22,6 @@ import {
   sourceFor,
   TYPESCRIPT,
 } from './typescript.ts'
-import { warnOnce } from './warn-once.ts'
 
 /** Where a module will run: in its project, with the installed packages, or on an agent, without them. */
 export type Destination = 'project' | 'agent'

@@ -14,9 +14,9 @@ import type {
   OnResolveResult,
   PluginBuild,
 } from 'esbuild'
-import type { Destination } from './module-survey.ts'
 import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
 import { replacement } from './shared-packages.ts'
+import type { Destination } from './survey.ts'
 import { ANY_TYPESCRIPT, CODE, esbuild, loaderOf, messagesOf, sourceFor } from './typescript.ts'
 
 export interface ModuleBundle {

@@ -12,7 +12,7 @@ import { findPackage, packageFolders } from './packages.ts'
 import { compile, isEsModule, sourceFor, TYPESCRIPT } from './typescript.ts'
 
 export const SHARED = /^(meseta|xstate|typebox)(\/.*)?$/
-const ownFile = installedFile('src/input/shared-packages')
+const ownFile = installedFile('src/modules/shared-packages')
 const ownUrl = pathToFileURL(ownFile).href
 
 /** The user has chosen a compiler, which may know more of the project. */
