@@ -109,7 +109,7 @@ export const commandGroups: readonly CommandGroup[] = [
     name: 'data',
     title: 'Backups and replicated data',
     commands: {
-      backup: async () => (await import('./commands/backup.ts')).backupCommand,
+      backup: async () => (await import('./commands/backup/index.ts')).backupCommand,
       registry: async () => (await import('./commands/registry.ts')).registryCommand,
       log: async () => (await import('./commands/log/index.ts')).logCommand,
       store: async () => (await import('./commands/store.ts')).storeCommand,

@@ -1,47 +1,35 @@
 /** `meseta backup`: one file with all that a cluster cannot learn again. */
 import { resolve } from 'node:path'
 import Type from 'typebox'
-import { partName, type SavedData, serviceData } from '../../backup/data/part.ts'
-import { restoreData } from '../../backup/data/restore.ts'
-import { markRestore, unfinishedRestore } from '../../backup/data/unrestored.ts'
-import type { Backup, Part } from '../../backup/file.ts'
+import { type SavedData, serviceData } from '../../../backup/data/part.ts'
+import type { Backup, Part } from '../../../backup/file.ts'
 import {
-  checkNames,
   formatOf,
   isData,
   openBackup,
   readPassphrase,
   restoreBackup,
-  selector,
   withBackup,
   withNodes,
-} from '../../backup/index.ts'
-import { gapsOf, reportOf, uncoveredBy } from '../../backup/report.ts'
-import { saveBackup } from '../../backup/save.ts'
-import { lastRestore } from '../../backup/scheduler.ts'
-import { checkSection } from '../../backup/sections.ts'
-import { CommandError, usage } from '../../base/command-error.ts'
-import { untilStopped } from '../../base/signals.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { namesIn } from '../../cluster/ids.ts'
-import { ignoreRefusal } from '../../cluster/refusals.ts'
-import { restoreProblems } from '../../health/backups.ts'
-import { dataTimeoutSetting, scheduleSection } from '../../host/daemon/backups.ts'
-import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
-import { listServices } from '../../submit/client.ts'
-import { exactWorkload } from '../../submit/names.ts'
-import { renderFacts, renderJson } from '../../terminal/listing.ts'
-import { timestamp } from '../../terminal/times.ts'
-import { type CliCommand, command, noun } from '../options/command.ts'
-import { outputFile } from '../options/output-file.ts'
+} from '../../../backup/index.ts'
+import { gapsOf, reportOf, uncoveredBy } from '../../../backup/report.ts'
+import { saveBackup } from '../../../backup/save.ts'
+import { lastRestore } from '../../../backup/scheduler.ts'
+import { checkSection } from '../../../backup/sections.ts'
+import { CommandError, usage } from '../../../base/command-error.ts'
+import { namesIn } from '../../../cluster/ids.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
+import { restoreProblems } from '../../../health/backups.ts'
+import { dataTimeoutSetting, scheduleSection } from '../../../host/daemon/backups.ts'
+import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
+import { listServices } from '../../../submit/client.ts'
+import { renderFacts, renderJson } from '../../../terminal/listing.ts'
+import { timestamp } from '../../../terminal/times.ts'
+import { type CliCommand, command, noun } from '../../options/command.ts'
+import { outputFile } from '../../options/output-file.ts'
 
-const passphraseSetting = {
-  passphrase_file: Type.String({
-    description: 'file with the passphrase of the backup',
-    default: '',
-    placeholder: 'FILE',
-  }),
-}
+import { passphraseSetting } from './passphrase.ts'
+import { accept, restoreDataCommand } from './restore-data.ts'
 
 const selectionSettings = {
   only: Type.String({
@@ -202,66 +190,6 @@ const restore = command({
       force: options.force,
     })
   },
-})
-
-const restoreDataCommand = command({
-  name: 'restore-data',
-  operands: '<file> [services...]',
-  summary: 'Give services the data that they have lost, from a backup.',
-  about:
-    'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
-    'A service with a state or a dump first starts empty, so keep its clients away until the command has ended. If it is interrupted, repeat it.',
-  examples: [
-    ['meseta backup restore-data cluster.backup --passphrase-file passphrase', 'all lost data'],
-    ['meseta backup restore-data cluster.backup shop/db --force', 'take one service back'],
-  ],
-  shared: connectionSettings,
-  own: {
-    ...passphraseSetting,
-    force: Type.Boolean({ description: 'replace the data of the named services', default: false }),
-  },
-  run({ options, operands: [file = '', ...services], terminal }) {
-    const { force, passphrase_file } = options
-    const only = namesIn(services).map((name) => partName(name.replace(/^data:(?!\d+$)/, '')))
-    if (force && only.length === 0) throw usage('--force: name the services whose data it replaces')
-    return withBackup(file, passphrase_file, async (backup, descriptor) => {
-      for (const line of gapsOf(backup)) terminal.note(line)
-      const all = backup.parts.filter(isData)
-      checkNames(
-        { only },
-        all.map(({ name }) => name),
-      )
-      if (all.length === 0) return terminal.out('The backup has no data of services.\n')
-      const parts = all.filter(({ name }) => selector({ only })(name))
-      const failed = await withCluster(options, (client) =>
-        untilStopped((signal) =>
-          restoreData(parts, { client, terminal, options, signal, descriptor, force }),
-        ),
-      )
-      if (failed.length === 0) return
-      const next = 'Remove the cause, and repeat the command.'
-      throw new CommandError('INCOMPLETE', `not restored: ${failed.join(', ')}`, next)
-    })
-  },
-})
-
-const accept = command({
-  name: 'accept',
-  operands: '<service>',
-  summary: 'Keep the data of a service as it is, although its restore has not finished.',
-  about:
-    'Backups then save that data again, and in time displace the older copies. Use it if you have repaired the data in another way.',
-  examples: [['meseta backup accept shop/db', 'after you have loaded a dump by hand']],
-  shared: connectionSettings,
-  run: ({ options, operands: [given = ''], terminal }) =>
-    withCluster(options, async (client) => {
-      const service = await exactWorkload(client, 'service', given)
-      const data = { client, service, index: undefined }
-      if ((await unfinishedRestore(data)) === undefined)
-        return terminal.out(`${service} has no unfinished restore\n`)
-      await markRestore(data, 'done')
-      terminal.out(`accepted the data of ${service}\n`)
-    }),
 })
 
 const status = command({
