@@ -20,6 +20,10 @@ import { project } from './selection.ts'
 /** How much of the end of a process's output is kept, in bytes. */
 const outputKept = 1_000_000
 
+/** Tests in memory make much garbage, and no core is free for a collector's threads. This saves a tenth of their CPU time. */
+const heapFlags = ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc']
+const isInMemory = (path: string): boolean => /^test\/(unit|actors|simulation)\//.test(path)
+
 const scratch = mkdtempSync(join(tmpdir(), 'meseta-tests-'))
 // Tasks that run as other users must be able to reach their sandboxes.
 chmodSync(scratch, 0o711)
@@ -46,7 +50,8 @@ export async function runInProcess(
   const outputPath = join(directory, 'output')
   mkdirSync(temporary, { recursive: true })
   const outputFd = openSync(outputPath, 'a')
-  const child = spawn(process.execPath, ['--conditions=development', ...argumentsFor(paths)], {
+  const flags = ['--conditions=development', ...(paths.every(isInMemory) ? heapFlags : [])]
+  const child = spawn(process.execPath, [...flags, ...argumentsFor(paths)], {
     cwd: project,
     detached: true,
     env: {
