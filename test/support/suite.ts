@@ -19,7 +19,7 @@ import { suite as uvuSuite } from 'uvu'
 import { fairTimeout } from './fair-time.ts'
 import { partialVariable, type Report, reportVariable } from './report.ts'
 
-export * as assert from 'uvu/assert'
+export * as assert from './assert.ts'
 
 /** The body of a test or a hook. It fails by throwing or rejecting. */
 type Body = () => unknown

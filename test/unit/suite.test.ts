@@ -1,25 +1,35 @@
 import { spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
 import { type Report, reportVariable } from '../support/report.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('suite')
-const harness = pathToFileURL(join(import.meta.dirname, '../support/suite.ts')).href
 const directory = temporaryDirectory()
 let cases = 0
 
+// Compiled once, because a loader of TypeScript would cost each case more than all that it does.
+test.before(() =>
+  build({
+    entryPoints: [join(import.meta.dirname, '../support/suite.ts')],
+    outfile: join(directory, 'harness.mjs'),
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+  }),
+)
+
 /** Runs a test file with the given body and returns its exit code, output and journal. */
 async function run(body: string, env: NodeJS.ProcessEnv = {}) {
-  const path = join(directory, `case-${++cases}.mts`)
+  const path = join(directory, `case-${++cases}.mjs`)
   const journal = `${path}.report`
   writeFileSync(
     path,
-    `import { suite, assert } from '${harness}'\nconst test = suite('s')\n${body}\n`,
+    `import { suite, assert } from './harness.mjs'\nconst test = suite('s')\n${body}\n`,
   )
-  const child = spawn(process.execPath, ['--import', 'tsx', path], {
+  const child = spawn(process.execPath, [path], {
     env: { ...process.env, CI: '', ...env, [reportVariable]: journal },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
@@ -142,6 +152,14 @@ test('whatever keeps the process alive after the last test is named', async () =
     test.run()`)
   assert.equal([result.code, result.failed], [1, ['process']])
   assert.match(result.message, 'Timeout')
+})
+
+test('assert.throws refuses an expectation that any error would meet', () => {
+  const fail = () => JSON.parse('')
+  for (const expected of ['other words', RangeError, Error, { code: 'other' }]) {
+    assert.throws(() => assert.throws(fail, expected), /would accept any error/)
+  }
+  assert.throws(fail, (error) => error instanceof SyntaxError)
 })
 
 test.run()

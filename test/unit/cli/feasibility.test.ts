@@ -81,7 +81,7 @@ test('a volume elsewhere, or of another role, rules out an agent', () => {
 test('a missing volume ends a run, unless agents are still expected', () => {
   const agents = [agent('a', 'cpus:4', ['db'])]
   const wish = { ...placement, volume: ['nope'] }
-  assert.throws(() => requireVolumes({ agents, awaited: 0 }, wish), 'role eng has no volume nope')
+  assert.throws(() => requireVolumes({ agents, awaited: 0 }, wish), /role eng has no volume nope/)
   requireVolumes({ agents, awaited: 1 }, wish)
   requireVolumes({ agents, awaited: 0 }, { ...placement, volume: ['db'] })
 })

@@ -166,7 +166,7 @@ test('a filter includes everything that its word can mean, and refuses a meaning
   assert.equal(passing('3fb'), ['3fb-S1', '3fb-S10'])
   assert.equal(passing('3fb-S1'), ['3fb-S1'])
   assert.equal(passing('host-b'), ['3fb-S1', '3fb-S10'])
-  assert.throws(() => passing('hots-a'), 'There is no agent hots-a')
+  assert.throws(() => passing('hots-a'), /There is no agent hots-a/)
 })
 
 test('an unknown name is reported with the nearest one', () => {

@@ -13,7 +13,11 @@ test('comments and trailing commas are ignored, strings stay unchanged', () => {
 
 test('other deviations from JSON are refused', () => {
   for (const text of ['', '{', '[1,,2]', '{"a": 1', "{'a': 1}", '{"a": "b}', '/* open', ',']) {
-    assert.throws(() => parseJsonText(text), SyntaxError, text)
+    assert.throws(
+      () => parseJsonText(text),
+      (error) => error instanceof SyntaxError,
+      text,
+    )
   }
 })
 

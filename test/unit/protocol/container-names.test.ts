@@ -1,6 +1,5 @@
-import * as assert from 'uvu/assert'
 import { containerIdOf, containerName, containerPath } from '../../../protocol/container-names.ts'
-import { suite } from '../../support/suite.ts'
+import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('names of containers')
 

@@ -136,7 +136,10 @@ test('a cluster name is one plain token', () => {
   }
   for (const name of ['', 'a.b', '*', '>', 'a b', 'ü', 'x'.repeat(65), 'a\n']) {
     assert.match(clusterNameProblem(name) ?? '', /a cluster name is/)
-    assert.throws(() => subjects(name), RangeError)
+    assert.throws(
+      () => subjects(name),
+      (error) => error instanceof RangeError,
+    )
   }
 })
 

@@ -35,7 +35,7 @@ test('a text that is not an amount is refused', () => {
   for (const cpus of ['12x', '1,5', '-1', 'Infinity'])
     assert.throws(
       () => changedQuota(role(), texts, { ...texts, limits: { cpus } }),
-      'not an amount',
+      /not an amount/,
     )
 })
 
