@@ -18,6 +18,6 @@ export function throws(body: () => unknown, expected?: Expected, message?: strin
   uvuThrows(body, expected, message)
 }
 
-function isErrorClass(value: { readonly prototype?: unknown }): boolean {
-  return value === Error || value.prototype instanceof Error
+function isErrorClass(value: object): boolean {
+  return value === Error || ('prototype' in value && value.prototype instanceof Error)
 }
