@@ -1,8 +1,8 @@
 /** Makes a host the first server of a new cluster, or of one that a backup restores. */
 import type { Generation } from '../../../protocol/servers.ts'
 import { usage } from '../../base/command-error.ts'
-import { sleep } from '../../base/time.ts'
 import { checkCluster } from '../../cluster/connection.ts'
+import { agrees } from '../../cluster/ids.ts'
 import { reservedClusterNames } from '../../security/broker/roles.ts'
 import { issueAgent } from '../../security/servers/agents.ts'
 import { generationOf, provenTo } from '../../security/servers/generations.ts'
@@ -91,14 +91,12 @@ function inPlaceOf(former: ServerFile, host: Host, given: Founding): Founding {
   return { ...given, name, address: given.address || address, port, agent: !!host.file?.agent }
 }
 
-/** Time to interrupt a restore that would retire running servers. */
-const warningMs = 10_000
-
+/** @throws CommandError USAGE if the restore would retire live servers, and the user does not confirm that */
 async function meetOldServers(
   host: Host,
   saved: SharedAuthority,
   { yes }: Founding,
-  { note }: Terminal,
+  { note, ask }: Terminal,
 ): Promise<Generation[]> {
   const met = provenTo(
     saved,
@@ -106,12 +104,16 @@ async function meetOldServers(
     host.ports,
   )
   const [latest] = met
-  if (latest === undefined || yes || generationOf(latest.list) < generationOf(saved)) return met
-  note(
-    `warning: at least one server of this cluster answers, or a retired one that knows them. The restore retires all of them for good, also those that are off: ${latest.list.servers.map(addressText).join(', ')}. ` +
-      `If this is only a test, press Ctrl-C within ${warningMs / 1000} s, and use a host that cannot reach them.`,
-  )
-  await sleep(host.ports.clock, warningMs)
+  if (latest === undefined || generationOf(latest.list) < generationOf(saved)) return met
+  const consequence =
+    'at least one server of this cluster answers, or a retired one that knows them. ' +
+    `The restore retires all of them for good, also those that are off: ${latest.list.servers.map(addressText).join(', ')}. ` +
+    'The cluster then goes back to the time of the backup'
+  const next = 'Nothing was changed. To rehearse a restore, use a host that can never reach them.'
+  if (yes) note(`warning: ${consequence}.`)
+  else if (ask === undefined) throw usage(`--yes: is required, because ${consequence}`, next)
+  else if (!(await agrees(ask, `warning: ${consequence}.\nRetire them?`)))
+    throw usage('not confirmed', next)
   return met
 }
 
