@@ -11,6 +11,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { isNoSpace } from '../adapters/storage/disk.ts'
 import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { writeFully } from '../containers/volumes/files.ts'
 import { formatWithData, isBackup } from './file.ts'
@@ -86,6 +87,11 @@ export class Draft {
     if (isOutput) fs.rmSync(path)
     return this.#descriptor
   }
+}
+
+/** Whether a write of this process has found no room. A refusal from the cluster has no `syscall`. */
+export function isOwnDiskFull(error: unknown): boolean {
+  return isNoSpace(error) && (error as NodeJS.ErrnoException).syscall !== undefined
 }
 
 export interface Archive {

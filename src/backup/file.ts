@@ -42,6 +42,8 @@ const MissingPart = Type.Object({
   reason: Type.String(),
   /** False if that is expected, as for a suspended service. */
   failed: Type.Boolean(),
+  /** The backup's own disk had no room for it, so the service is not at fault. */
+  disk_full: Type.Optional(Type.Boolean()),
 })
 export type MissingPart = Static<typeof MissingPart>
 

@@ -6,7 +6,7 @@ import type { ConnectionOptions } from '../cluster/connection.ts'
 import { listServices } from '../submit/client.ts'
 import { listNamedStorage } from '../submit/storage.ts'
 import { version } from '../version.ts'
-import { Draft, withArchive } from './archive.ts'
+import { Draft, isOwnDiskFull, withArchive } from './archive.ts'
 import { readDocuments, storageWithoutService, uncoveredIn } from './data/coverage.ts'
 import { serviceData, standsFor } from './data/part.ts'
 import { type DataOptions, saveData } from './data/save.ts'
@@ -140,7 +140,9 @@ async function replaceFile(
     await draft.finish(index)
   } catch (error) {
     if (error instanceof CommandError) throw error
-    throw usage(`could not write the file: ${(error as Error).message}`, '')
+    const problem = `could not write the file: ${(error as Error).message}`
+    const details = { disk_full: isOwnDiskFull(error) }
+    throw new CommandError('USAGE', problem, '', { details })
   }
 }
 

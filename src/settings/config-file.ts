@@ -89,6 +89,11 @@ function read(given: string, unreadable: (problem: string) => void): ConfigFile 
     if (code !== 'ENOENT' && code !== 'ENOTDIR') unreadable(message)
     return undefined
   }
+  return parseConfigFile(path, bytes)
+}
+
+/** @throws CommandError USAGE if the bytes are not TOML */
+export function parseConfigFile(path: string, bytes: Uint8Array): ConfigFile {
   const text = decodeText(bytes)
   if (!text.ok) {
     const content = despiteComments(bytes)

@@ -13,8 +13,9 @@ import { sizeText } from '../../terminal/amounts.ts'
 import { oneLine } from '../../terminal/plain-text.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
-import type { Draft } from '../archive.ts'
+import { type Draft, isOwnDiskFull } from '../archive.ts'
 import type { MissingPart, Part } from '../file.ts'
+import { reportToParent } from '../progress.ts'
 import type { SectionWriter } from '../sections.ts'
 import { asksForBackup, type Documents, namedStorageOf } from './coverage.ts'
 import { saveDump } from './dump.ts'
@@ -69,11 +70,15 @@ export async function saveData(
       if (spentMs >= timeoutsPerTeam * timeoutMs)
         throw new Error(`the other services of ${team} have used up its time`)
       note(`saving ${name}`)
+      await reportToParent({ type: 'copying', part: name })
       parts.push({ name, kind: serviceData.kind, content: await saveUnit(unit, settings) })
     } catch (error) {
       signal.throwIfAborted()
       const { message, advice = '' } = error as CommandError
-      missing.push({ name, reason: oneLine(message).slice(0, reasonLengthMax), failed: true })
+      const cause = isOwnDiskFull(error)
+        ? { reason: 'the disk of the backup is full', disk_full: true }
+        : { reason: oneLine(message).slice(0, reasonLengthMax) }
+      missing.push({ name, ...cause, failed: true })
       for (const line of advice.split(/[\r\n]/).filter(Boolean)) note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
