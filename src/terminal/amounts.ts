@@ -1,5 +1,7 @@
 /** Resources as numbers for people. */
 import type { Resource, ValueScalar } from '../../protocol/v1/resources.ts'
+import { mebibyte } from '../base/bytes.ts'
+import { counted } from '../base/counted.ts'
 import {
   addQuantities,
   filter,
@@ -55,6 +57,13 @@ export function sizeText(megabytes: number): string {
     unit++
   }
   return `${Math.round(value * 100) / 100} ${sizeUnits[unit]}`
+}
+
+/** The size of a file: `12 bytes`, `3.4 KB`, `1.25 MB`. */
+export function bytesText(bytes: number): string {
+  if (bytes < 1024) return counted(bytes, 'byte')
+  const kilobytes = Math.round(bytes / 102.4) / 10
+  return kilobytes < 1024 ? `${kilobytes} KB` : sizeText(bytes / mebibyte)
 }
 
 /** An amount with its unit, if the resource has one: `2`, `512 MB`. */

@@ -2,9 +2,8 @@
 import Type, { type Static } from 'typebox'
 import { checker } from '../../../protocol/message.ts'
 import { Uint32 } from '../../../protocol/schema.ts'
-import { mebibyte } from '../../base/bytes.ts'
 import type { ClusterClient, ConnectionOptions } from '../../cluster/connection.ts'
-import { sizeText } from '../../terminal/amounts.ts'
+import { bytesText } from '../../terminal/amounts.ts'
 import type { PartFormat } from '../parts.ts'
 import { Section, type SectionWriter } from '../sections.ts'
 
@@ -20,8 +19,7 @@ export type SavedData = Static<typeof SavedData>
 export const serviceData: PartFormat<SavedData> = {
   kind: 'data',
   check: checker('data', SavedData),
-  describe: ({ source, section }) =>
-    `its ${source}, ${sizeText(Math.ceil(section.length / mebibyte))}`,
+  describe: ({ source, section }) => `its ${source}, ${bytesText(section.length)} compressed`,
 }
 
 export function partName(service: string, index?: number): string {

@@ -13,7 +13,7 @@ import * as option from '../../settings/option.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import { describeService, roleSetting } from '../../submit/client.ts'
 import { findProject } from '../../submit/projects.ts'
-import { sizeText } from '../../terminal/amounts.ts'
+import { bytesText } from '../../terminal/amounts.ts'
 import { LiveLines } from '../../terminal/live.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
@@ -232,10 +232,6 @@ function matchVolumes(saved: readonly string[], own: readonly string[]): Map<str
   )
 }
 
-export function bytesText(bytes: number): string {
-  return sizeText(Math.ceil(bytes / 2 ** 20))
-}
-
 function summary(done: string, { stopped_seconds: seconds, notes }: WorkTransfer): string[] {
   return [
     seconds === undefined ? done : `${done}; it was held for ${seconds.toFixed(1)} s`,
@@ -286,7 +282,7 @@ export async function withProgress(
   }
 }
 
-function fileError(error: unknown): unknown {
+export function fileError(error: unknown): unknown {
   const { code, syscall, message } = error as NodeJS.ErrnoException
   if (syscall === undefined) return error
   return code === 'ENOSPC' || code === 'EDQUOT'

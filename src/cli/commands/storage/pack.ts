@@ -4,9 +4,10 @@ import { dirname, join } from 'node:path'
 import { pack } from '../../../backup/storage/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import * as option from '../../../settings/option.ts'
+import { bytesText } from '../../../terminal/amounts.ts'
 import { command } from '../../options/command.ts'
 import { outputFile } from '../../options/output-file.ts'
-import { bytesText, pathOf, withProgress } from '../../transfers/commands.ts'
+import { pathOf, withProgress } from '../../transfers/commands.ts'
 
 export const packCommand = command({
   name: 'pack',
