@@ -1,0 +1,133 @@
+/** Writes the data of one service out of a backup, in the form that other commands and tools read. */
+import { createReadStream, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { unpack } from '../../protocol/codec.ts'
+import { syncToDisk } from '../adapters/storage/whole-file.ts'
+import { CommandError, usage } from '../base/command-error.ts'
+import { notFound } from '../cluster/ids.ts'
+import { itemsOf } from '../containers/volumes/items.ts'
+import { partName, type SavedData, standsFor } from './data/part.ts'
+import { servicesIn } from './documents.ts'
+import type { Backup } from './file.ts'
+import { isData } from './index.ts'
+import { checkSection, readSection } from './sections.ts'
+import { encodeState, type NamedValue } from './state-file.ts'
+import { ArchiveWriter, removeAbandoned } from './storage/writing.ts'
+
+export interface Extraction {
+  readonly data: SavedData
+  /** Of the open backup. */
+  readonly descriptor: number
+  readonly signal: AbortSignal
+}
+
+type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+
+/** @throws CommandError NOT_FOUND or USAGE, which says why the backup has no such data */
+export function findData(backup: Backup, service: string, index: number | undefined): SavedData {
+  const all = backup.parts.filter(isData).map(({ content }) => content as SavedData)
+  const own = all.filter((each) => each.service === service)
+  const matching = own.filter((each) => index === undefined || (each.index ?? index) === index)
+  const gaps = (backup.missing ?? []).filter(
+    ({ name }) =>
+      standsFor(name, partName(service, index)) || standsFor(partName(service, index), name),
+  )
+  const [found] = matching
+  if (found !== undefined && matching.length === 1 && (gaps.length === 0 || index !== undefined))
+    return found
+  const indexes = own.map((each) => each.index).join(', ')
+  if (found !== undefined)
+    throw usage(`${service} has several instances, so give an index`, `The backup has ${indexes}.`)
+  const lacks = (problem: string, next: string) => new CommandError('NOT_FOUND', problem, next)
+  const [gap] = gaps
+  if (gap !== undefined)
+    throw lacks(`the backup lacks ${gap.name}: ${gap.reason}`, 'Try an older backup.')
+  if (own.length > 0)
+    throw lacks(`the backup has no instance ${index} of ${service}`, `It has ${indexes}.`)
+  const known = servicesIn(backup)
+  if (!known.includes(service))
+    throw unknownService(service, [...known, ...all.map((each) => each.service)])
+  throw lacks(
+    `the backup has no data of ${service}`,
+    'A backup has the data of a service only if its document has the field backup. For the document, add --document.',
+  )
+}
+
+/** A backup needs no login, so a name without its role is not completed. */
+export function unknownService(service: string, known: readonly string[]): CommandError {
+  const error = notFound('service', service, known)
+  const inRole = [...new Set(known.filter((name) => name.endsWith(`/${service}`)))]
+  if (inRole.length === 0) return error
+  return new CommandError(error.code, error.message, `Give the whole name: ${inRole.join(' or ')}.`)
+}
+
+/** Replaces the file only once the new one is whole. */
+export async function extractToFile(extraction: Extraction, path: string): Promise<void> {
+  if (extraction.data.source === 'storage') return writeArchive(extraction, path)
+  return writeFile(path, bytesOf(extraction), extraction.signal)
+}
+
+/** Yields nothing before it has checked all, so that no program loads half of a damaged dump. */
+export async function* extractToStream(extraction: Extraction): AsyncGenerator<Uint8Array> {
+  const { data, descriptor } = extraction
+  if (data.source !== 'storage') {
+    await checkSection(descriptor, data.section)
+    return yield* bytesOf(extraction)
+  }
+  const directory = mkdtempSync(join(tmpdir(), 'meseta-extract-'))
+  const path = join(directory, 'storage.tar')
+  // The file loses its name before the first byte, because a reader that leaves ends the process.
+  const file = await writeArchive(extraction, path)
+    .then(() => open(path))
+    .finally(() => rmSync(directory, { recursive: true, force: true }))
+  yield* createReadStream('', { fd: file })
+}
+
+export async function writeFile(path: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
+  removeAbandoned(path)
+  const draft = `${path}.partial-${process.pid}`
+  const file = await open(draft, 'ax', 0o600)
+  try {
+    for await (const each of bytes) {
+      signal.throwIfAborted()
+      await file.appendFile(each)
+    }
+    await file.sync()
+    renameSync(draft, path)
+    syncToDisk(dirname(path))
+  } finally {
+    rmSync(draft, { force: true })
+    await file.close()
+  }
+}
+
+/** A dump as its command has printed it, or a state as `meseta store save` writes it. */
+function bytesOf({ data, descriptor }: Extraction): Bytes {
+  const frames = () => readSection(descriptor, data.section)
+  if (data.source === 'dump') return frames()
+  async function* pages() {
+    let count = 0
+    for (const frame of frames()) count += (unpack(frame) as NamedValue[]).length
+    for (const frame of frames()) yield { count, variables: unpack(frame) as NamedValue[] }
+  }
+  return encodeState(pages())
+}
+
+/** The tar archive of `meseta service save`. */
+async function writeArchive({ data, descriptor, signal }: Extraction, path: string): Promise<void> {
+  // Signals arrive only between turns.
+  const progress = () => nextTurn().then(() => signal.throwIfAborted())
+  const writer = new ArchiveWriter(path)
+  try {
+    for (const frame of readSection(descriptor, data.section)) {
+      for (const item of itemsOf(frame)) writer.take(item)
+      await progress()
+    }
+    await writer.finish({ service: data.service, index: data.index ?? 0 }, progress)
+  } finally {
+    writer.discard()
+  }
+}
