@@ -76,6 +76,8 @@ const offer = Type.Object({
   domain: Type.Optional(DomainInfo),
   resources: Type.Optional(Type.Array(Resource)),
   attributes: Type.Optional(Type.Array(Attribute)),
+  /** Meseta only, in GET_OFFERS: other frameworks may be offered these resources too. */
+  lent: Type.Optional(Type.Boolean()),
   /** Meseta only: the names of the `features` that the agent lacks. */
   missing_features: Type.Optional(Type.Array(Type.String())),
   /** Meseta only: the `declaredFeatures` that its agent has. It lacks the others. */
