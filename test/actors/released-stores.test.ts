@@ -1,8 +1,9 @@
 /** Stores that earlier releases have written open, and hold what those showed of them (`test/data/release-*`). */
-import { cpSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import Value from 'typebox/value'
 import agentModule, { type AgentOptions } from '../../actors/agent/index.ts'
+import { entities, entitiesOf } from '../../actors/entities/index.ts'
 import { log } from '../../actors/log/index.ts'
 import masterModule, { type MasterOptions } from '../../actors/master/index.ts'
 import schedulerModule from '../../actors/scheduler/index.ts'
@@ -12,6 +13,7 @@ import { FetchVariable, ListVariables } from '../../protocol/state.ts'
 import { levelStorage } from '../../src/adapters/storage/level-store.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'
 import { pid } from '../../src/runtime/index.ts'
+import { EXPIRY_MS, Look, Place, STATE_PATH, types } from '../release/recorded-cluster.ts'
 import { type World, world } from '../support/nodes.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -34,13 +36,22 @@ async function install(w: World, host: string, store: string, path: string): Pro
 // biome-ignore lint/suspicious/noExplicitAny: documents of the wire, looked into by tests
 type Answer = any
 
-async function operate(w: World, type: string, subject = 'master'): Promise<Answer> {
+async function operate(
+  w: World,
+  type: string,
+  subject = 'master',
+  fields?: object,
+): Promise<Answer> {
   const connection = await w.run(w.broker.transport('operator').connect({ name: 'operator' }))
   let answer: Uint8Array | undefined
   connection.subscribe('answer', (delivery) => {
     answer = delivery.data
   })
-  connection.publish(`meseta.${subject}.call`, encode({ type }, 'json'), 'answer')
+  connection.publish(
+    `meseta.${subject}.call`,
+    encode({ type, ...(fields && { [type.toLowerCase()]: fields }) }, 'json'),
+    'answer',
+  )
   await w.until(() => answer !== undefined)
   await w.run(connection.close())
   const decoded = decode(answer as Uint8Array)
@@ -168,5 +179,41 @@ test('teams, services, storage and runs of 0.4.0 are all there', async () => {
   assert.equal(last.progress, { count: 3, finished: 2, failed: 1, running: 0, waiting: 0 })
   await w.stop()
 })
+
+/** The releases that `npm run record-release` has recorded. */
+const recorded = readdirSync(data).filter((name) => existsSync(`${data}/${name}/entities`))
+
+for (const release of recorded) {
+  test(`${release}: the team, the service with its storage, and the run are there`, async () => {
+    const w = await resume(release, 'm', 's1')
+    const [team] = (await operate(w, 'GET_TEAMS')).teams
+    const [service] = (await operate(w, 'GET_SERVICES', 'work')).services
+    const [{ last }] = (await operate(w, 'GET_JOBS', 'work')).jobs
+    const [instance] = (await operate(w, 'GET_INSTANCES', 'work', { name: 'db' })).instances
+
+    assert.equal([team.name, service.name, instance.hostname], ['lab', 'db', 'a1'])
+    assert.equal((await operate(w, 'GET_WEIGHTS')).weight_infos, [{ role: 'lab', weight: 2 }])
+    assert.equal(last.progress, { count: 3, finished: 3, failed: 0, running: 0, waiting: 0 })
+    await w.stop()
+  })
+
+  test(`${release}: entities keep their states, data, keys and timers`, async () => {
+    const w = world()
+    await install(w, 'a', `${release}/entities`, STATE_PATH)
+    await w.start('a', { children: [entities(types, { replicas: ['a'], path: STATE_PATH })] })
+    const probe = await w.probe(await w.start('client'))
+    const [orders, tills] = await probe.turn((cx) => types.map((type) => entitiesOf(cx, type)))
+    await w.advance(10_000)
+
+    assert.is(await w.run(tills.get('main').ask(Look, {})), 700)
+    assert.is(await w.run(orders.get('paid').ask(Look, {})), 'paid')
+    const repeat = orders.get('paid').ask(Place, { cents: 700 }, { key: 'placed' })
+    assert.is(await w.run(repeat), 'unpaid', 'a repeat gets its first answer')
+    assert.is(await w.run(orders.get('unpaid').ask(Look, {})), 'unpaid')
+    await w.advance(EXPIRY_MS + 10_000)
+    assert.is(await w.run(orders.get('unpaid').ask(Look, {})), 'expired')
+    await w.stop()
+  })
+}
 
 test.run()

@@ -1,13 +1,10 @@
 /**
  * Lists everything that programs and scripts can rely on, one item a line: entry points and their
  * exports, commands and flags, subjects, messages with their fields, and error codes. Read from the
- * sources.
- *
- * For each release: `node --import tsx test/support/offered.ts >test/data/released-VERSION.txt`.
+ * sources. `npm run record-release` keeps the list of each release.
  */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Command } from 'commander'
 import { asyncApiDocument } from '../../docs/generate/asyncapi.ts'
 import { errors } from '../../protocol/errors.ts'
@@ -129,8 +126,4 @@ function fields(path: string, schema: Schema): string[] {
     ...(typeof members === 'object' ? fields(`${path}.*`, members) : []),
     ...(schema.anyOf ?? []).flatMap((each, index) => fields(`${path}|${index}`, each)),
   ]
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  process.stdout.write(`${(await offered()).join('\n')}\n`)
 }

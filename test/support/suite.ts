@@ -118,7 +118,7 @@ export function suite(name: string): Suite {
       report({ type: 'passed', name: fullName })
     } catch (error) {
       fail(fullName, error)
-      throw error instanceof Error ? error : new Error(String(error))
+      throw printable(error)
     } finally {
       ended()
     }
@@ -231,6 +231,14 @@ function fail(name: string, error: unknown): void {
 function failAloud(name: string, error: unknown): void {
   process.stderr.write(`${name}: ${show(error)}\n`)
   fail(name, error)
+}
+
+/** uvu takes the `details` of any error for text, and ends the file in silence if they are not. */
+function printable(error: unknown): Error {
+  if (!(error instanceof Error)) return new Error(String(error))
+  const { details = '' } = error as { details?: unknown }
+  if (typeof details === 'string') return error
+  return Object.assign(new Error(error.message), { stack: error.stack })
 }
 
 function show(error: unknown): string {

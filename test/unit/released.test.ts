@@ -1,5 +1,5 @@
 /** What a release has offered stays: programs, scripts and stored commands rely on it. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { offered } from '../support/offered.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -13,6 +13,15 @@ function lines(path: string): string[] {
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'))
 }
+
+test('every version that the changelog dates has its list and its stores', () => {
+  const changelog = readFileSync(join(tests, '../docs/CHANGELOG.md'), 'utf8')
+  const versions = [...changelog.matchAll(/^## (\d+\.\d+\.\d+) \(\d/gm)].map(([, each]) => each)
+  assert.ok(versions.includes('0.6.0'))
+  const records = versions.flatMap((version) => [`released-${version}.txt`, `release-${version}`])
+  const missing = records.filter((name) => !existsSync(join(tests, 'data', name)))
+  assert.equal(missing, [], 'Run npm run record-release.')
+})
 
 test('every export, command, flag, subject, message, field and error of a release still exists', async () => {
   assert.ok(releases.length > 0)

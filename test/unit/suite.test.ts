@@ -154,6 +154,15 @@ test('whatever keeps the process alive after the last test is named', async () =
   assert.match(result.message, 'Timeout')
 })
 
+test('an error with details fails its test alone', async () => {
+  const result = await run(`
+    test('a', () => { throw Object.assign(new Error('refused'), { details: { code: 1 } }) })
+    test('b', () => {})
+    test.run()`)
+  assert.equal([result.failed, result.passed], [['s: a'], ['s: b']])
+  assert.match(result.output, 'refused')
+})
+
 test('assert.throws refuses an expectation that any error would meet', () => {
   const fail = () => JSON.parse('')
   for (const expected of ['other words', RangeError, Error, { code: 'other' }]) {
