@@ -53,8 +53,13 @@ test('an agent that starts on a full disk frees space before it opens its store'
   const lab = await filled()
   await lab.world.crash(lab.agent)
   await lab.world.advance(2000)
-  const { storage } = lab.world.ports('a')
-  storage.setFull(false)
+  const { disk, storage } = lab.world.ports('a')
+  const open = storage.open.bind(storage)
+  // The store opens only if the disk has room by then.
+  storage.open = async (...args) => {
+    storage.setFull((await disk.space('/a')).free <= capacity / 20)
+    return open(...args)
+  }
   await lab.startAgent()
   await lab.world.advance(5000)
   assert.not(await lab.exists(`${sandboxOf('hog')}/big`))
