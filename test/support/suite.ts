@@ -171,11 +171,13 @@ export function suite(name: string): Suite {
         if (planned + skipped === 0) failAloud(name, new Error('the suite holds no tests'))
         // One more for the `after` hooks, so that the end of the file comes after them.
         outstanding += (onlyCount || planned) + 1
+        // Hooks need what their tests need, so they do not run if all tests are skipped.
+        const needed = (hooks: Body[]) => (planned > 0 ? hooks : [])
         inner.before(async () => {
-          setUpFailure = await outcome(before, hooksTimeoutMs)
+          setUpFailure = await outcome(needed(before), hooksTimeoutMs)
         })
         inner.after(async () => {
-          const error = await outcome(after, hooksTimeoutMs)
+          const error = await outcome(needed(after), hooksTimeoutMs)
           if (error) failAloud(`${name}: after`, error)
           ended()
         })

@@ -60,6 +60,16 @@ test('passing tests are reported and the file ends with 0', async () => {
   assert.equal([result.code, result.passed, result.failed], [0, ['s: a', 's: b'], []])
 })
 
+test('hooks do not run if all tests are skipped', async () => {
+  const result = await run(`
+    test.before(() => console.log('set up'))
+    test.after(() => assert.unreachable())
+    test.skip('a')
+    test.run()`)
+  assert.equal([result.code, result.failed], [0, []])
+  assert.not.match(result.output, 'set up')
+})
+
 test('in CI, a skipped test fails', async () => {
   const result = await run(`test('a', () => {}); test.skip('b'); test.run()`, { CI: 'true' })
   assert.equal([result.code, result.passed, result.failed], [1, ['s: a'], ['s: b']])
