@@ -27,6 +27,8 @@ export interface Version {
   readonly images?: Digests
   /** Agents ask the registry for the images that have no digest yet. */
   readonly fresh?: boolean
+  /** The versions of its types of entities, by label. Known once an instance has reported them. */
+  readonly entity_versions?: Readonly<Record<string, number>>
   /** Absent until its update has ended, and if a newer one came first. */
   readonly outcome?: VersionOutcome
 }

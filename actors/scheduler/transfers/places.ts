@@ -118,7 +118,10 @@ function takeRoom(
   const reason = room.placementFailure(request)
   if (reason !== undefined) return reason.text
   const { spread } = constraints
-  const near = siblings.filter(({ places }) => places[spread] === room.valueOf(spread)).length
+  const { state_replicas: replicas = 0 } = whole
+  // A replica of a state minds only the other replicas, which must not be lost together.
+  const rivals = siblings.filter(({ index }) => part.index >= replicas || index < replicas)
+  const near = rivals.filter(({ places }) => places[spread] === room.valueOf(spread)).length
   const { binding, operations } = room.take(request)
   return { binding: binding as VolumeBinding, operations, near }
 }
