@@ -12,22 +12,23 @@ import {
   withBackup,
   withNodes,
 } from '../../../backup/index.ts'
+import { reportOutcome } from '../../../backup/progress.ts'
 import { gapsOf, reportOf, uncoveredBy } from '../../../backup/report.ts'
 import { saveBackup } from '../../../backup/save.ts'
+import { dataTimeoutSetting, scheduleSection } from '../../../backup/schedule.ts'
 import { lastRestore } from '../../../backup/scheduler.ts'
 import { checkSection } from '../../../backup/sections.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { namesIn } from '../../../cluster/ids.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { restoreProblems } from '../../../health/backups.ts'
-import { dataTimeoutSetting, scheduleSection } from '../../../host/daemon/backups.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { listServices } from '../../../submit/client.ts'
 import { renderFacts, renderJson } from '../../../terminal/listing.ts'
 import { timestamp } from '../../../terminal/times.ts'
 import { type CliCommand, command, noun } from '../../options/command.ts'
 import { outputFile } from '../../options/output-file.ts'
-
+import { extract } from './extract.ts'
 import { passphraseSetting } from './passphrase.ts'
 import { accept, restoreDataCommand } from './restore-data.ts'
 
@@ -88,17 +89,17 @@ const save = command({
     if (unencrypted && passphrase_file !== '')
       throw usage('give only one of --passphrase-file and --unencrypted')
     if (file === '-' && terminal.live) throw usage('a backup is not text: redirect it to a file')
-    const passphrase = passphrase_file === '' ? undefined : readPassphrase(passphrase_file)
-    const path = file === '-' ? file : resolve(outputFile(file))
-    const contents = await saveBackup(options, terminal, {
-      ...selectionOf(options),
-      path,
-      passphrase,
-      unencrypted,
-      stale,
-      force,
-      dataTimeoutMs: options.data_timeout_ms,
-    })
+    const contents = await reportOutcome(() =>
+      saveBackup(options, terminal, {
+        ...selectionOf(options),
+        passphrase: passphrase_file === '' ? undefined : readPassphrase(passphrase_file),
+        path: file === '-' ? file : resolve(outputFile(file)),
+        unencrypted,
+        stale,
+        force,
+        dataTimeoutMs: options.data_timeout_ms,
+      }),
+    )
     if (file !== '-')
       terminal.out(`saved to ${file}\n${renderFacts(contents.parts.map(factOf), terminal)}`)
     for (const line of gapsOf(contents)) terminal.note(line)
@@ -216,6 +217,7 @@ const status = command({
 const verbs = noun('backup', 'Back up and restore the whole cluster.', [
   save,
   show,
+  extract,
   restore,
   restoreDataCommand,
   accept,
