@@ -3,7 +3,7 @@
  * or frameworks of one role. A custom policy is a module whose default export is a `Policy`.
  */
 import { MesetaError } from '../../protocol/errors.ts'
-import { importDefault } from '../../src/input/module-file.ts'
+import { importDefault } from '../../src/modules/find.ts'
 
 /** What a preemption could end: a command task, an executor with all of its tasks, or a gang. */
 interface Victim {
