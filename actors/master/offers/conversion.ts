@@ -45,6 +45,7 @@ import {
   sendOperation,
 } from '../tasks/operations.ts'
 import type { Acceptance } from './accept-state.ts'
+import { OPERATIONS_PER_ACCEPT_MAX } from './operations.ts'
 import { isMember, partProblem } from './team-reservations.ts'
 
 /**
@@ -52,9 +53,6 @@ import { isMember, partProblem } from './team-reservations.ts'
  * examines all of them.
  */
 const RESOURCES_MAX = 1000
-
-/** Maximum number of operations on resources in one ACCEPT, which is processed in one turn. */
-const OPERATIONS_PER_ACCEPT_MAX = 100
 
 /** Applies one operation of an ACCEPT. If it fails, the others continue. */
 export function convert(acceptance: Acceptance, operation: OfferOperation): void {
