@@ -5,7 +5,7 @@ import { assert, suite } from '../support/suite.ts'
 
 const test = suite('lent offers')
 
-const AGENT = 'cpus:4;mem:1024;gpus:2;ports:[31000-31099]'
+const AGENT = 'cpus:4;mem:1024;disk:1024;gpus:2;ports:[31000-31099]'
 const DROPPED = 'TASK_LOST/REASON_INVALID_OFFERS'
 
 const cpusOf = (offers) =>
@@ -146,6 +146,24 @@ for (const [cpus, expected, fates] of [
   })
 }
 
+test('a late ACCEPT that reserves, creates a volume and launches needs only what it uses', async () => {
+  const { m, agent, holder, held, other, borrowed, tasks } = await lent()
+  await other.call('SUPPRESS')
+  await run(other, 'quick', borrowed, 1)
+  const mine = { role: 'holder', reservation: {} }
+  const [cpus, disk] = documents('cpus:3;disk:64').map((each) => ({ ...each, ...mine }))
+  const mount = { persistence: { id: 'orders' }, volume: { mode: 'RW', container_path: 'data' } }
+  const volume = { ...disk, disk: mount }
+  await holder.accept(held, [
+    { type: 'RESERVE', reserve: { resources: [cpus, disk] } },
+    { type: 'CREATE', create: { volumes: [volume] } },
+    launch(task('late', held, [cpus, volume])),
+  ])
+  assert.equal([await tasks(), holder.fates], [['late', 'quick'], []])
+  assert.equal(agent.commands, ['RUN_TASKS', 'APPLY_OPERATION', 'APPLY_OPERATION', 'RUN_TASKS'])
+  await m.stop()
+})
+
 test('an offer that an operator has rescinded cannot be accepted', async () => {
   const { m, holder, held, other } = await lent()
   await other.call('SUPPRESS')
@@ -179,6 +197,37 @@ test('if both want the same port, the prompt framework gets it', async () => {
   await other.accept(borrowed, [launch(task('quick', borrowed, needs))])
   await world.advance(1000)
   assert.equal([await tasks(), holder.fates], [['quick'], [DROPPED]])
+  await m.stop()
+})
+
+test('frameworks that take the first port of their offers take different ones', async () => {
+  const { m, holder, held, other, borrowed, tasks } = await lent()
+  const rangesOf = ({ resources }) => resources.find(({ name }) => name === 'ports').ranges.range
+  const runOnFirstPort = (framework, id, offer) => {
+    const port = rangesOf(offer)[0].begin
+    return framework.accept(offer, [
+      launch(task(id, offer, documents(`cpus:1;ports:[${port}-${port}]`))),
+    ])
+  }
+  await decline(holder, [held])
+  const late = await holder.offer()
+  const [first, second] = rangesOf(late)
+  assert.equal([second.begin, second.end + 1, first.end], [31_000, first.begin, 31_099])
+  await other.call('SUPPRESS')
+  await runOnFirstPort(other, 'quick', borrowed)
+  await runOnFirstPort(holder, 'late', late)
+  assert.equal([await tasks(), holder.fates], [['late', 'quick'], []])
+  await m.stop()
+})
+
+test('a task may repeat the ports of a lent offer as they are listed', async () => {
+  const { m, holder, held, other, borrowed, tasks } = await lent()
+  await other.call('SUPPRESS')
+  await decline(other, [borrowed])
+  await decline(holder, [held])
+  const offer = await holder.offer()
+  await holder.accept(offer, [launch(task('all', offer, offer.resources))])
+  assert.equal([await tasks(), holder.fates], [['all'], []])
   await m.stop()
 })
 
