@@ -170,7 +170,10 @@ function carryOut(
         get_offers: {
           offers: entries(seenOffers(state.offers.values(), may), (offer) =>
             // The framework's own copy names the role only if it has MULTI_ROLE.
-            extended(offerDocument(offer), { allocation_info: { role: offer.share.role } }),
+            extended(offerDocument(offer), {
+              allocation_info: { role: offer.share.role },
+              ...(offer.share.lent && { lent: true }),
+            }),
           ),
         },
       })

@@ -18,6 +18,7 @@ import { watchCommand } from './watch.ts'
 const ls = viewCommand({
   name: 'ls',
   summary: 'List the pending offers.',
+  about: 'A lent offer is valid, but other frameworks may be offered its resources too.',
   examples: [
     ['meseta offer ls', 'with framework, role and resources'],
     ['meseta offer ls --watch', 'refreshed every two seconds'],
@@ -94,5 +95,6 @@ const listing: Listing<Offer> = {
     { title: 'ROLE', value: ({ allocation_info }) => allocation_info?.role ?? '*' },
     { title: 'RESOURCES', value: ({ resources }) => amountsText(resources) },
     { title: 'AGENT', value: ({ agent_id }) => agent_id.value, wide: true },
+    { title: 'LENT', value: ({ lent }) => (lent ? 'yes' : 'no') },
   ],
 }

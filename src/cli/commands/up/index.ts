@@ -65,6 +65,9 @@ const own = {
     'TEXT',
   ),
   ...preemptionOverrides,
+  exclusive_offers: option.flag(
+    'allocate as Mesos does: an offer blocks its resources until it is answered',
+  ),
   secure: option.flag(
     'use TLS, and credentials with minimal permissions for each node; requires openssl',
   ),
@@ -272,7 +275,10 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
     masters: options.masters,
     agents: options.agents,
     resources: options.resources,
-    masterFlags: preemptionFlags(options),
+    masterFlags: [
+      ...preemptionFlags(options),
+      ...(options.exclusive_offers ? [['--exclusive-offers', 'true'] as const] : []),
+    ],
     // With `--once` there is no time to use it.
     scheduler: !options.once,
     sharesProcess: sharesProcess(options),
