@@ -6,7 +6,7 @@ import { ExecutorInfo } from './command.ts'
 import { ContainerStatus } from './container.ts'
 import { FrameworkInfo, OfferConstraints } from './framework.ts'
 import { AgentId, ContainerId, ExecutorId, FrameworkId, TimeInfo } from './ids.ts'
-import { InverseOffer, Offer } from './offer.ts'
+import { InverseOffer, Offer, OperationType } from './offer.ts'
 import { QuotaState } from './quota.ts'
 import { Resource, ValueScalar } from './resources.ts'
 
@@ -46,7 +46,14 @@ const frameworkState = Type.Object({
   offered_resources: resources,
   offer_constraints: Type.Optional(OfferConstraints),
   /** Meseta only: the offers that it has not answered in time, and the age of the oldest. */
-  held_offers: Type.Optional(Type.Object({ count: Type.Integer(), seconds: Double })),
+  held_offers: Type.Optional(
+    Type.Object({
+      count: Type.Integer(),
+      seconds: Double,
+      /** How many of them stay exclusive even if another framework wants their resources. */
+      blocking: Type.Optional(Type.Integer()),
+    }),
+  ),
   /** Meseta only: what others may use, or have used, of its offers because it was slow to answer. */
   lending: Type.Optional(
     Type.Object({
@@ -67,6 +74,10 @@ const frameworkState = Type.Object({
         }),
       ),
     }),
+  ),
+  /** Meseta only: its last ten operations without an id that failed, oldest first. */
+  failed_operations: Type.Optional(
+    Type.Array(Type.Object({ type: OperationType, message: Type.String(), time: TimeInfo })),
   ),
 })
 /** A framework as the master sees it. */

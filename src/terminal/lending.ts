@@ -1,4 +1,4 @@
-/** Describes what others may use, or have used, of a slow framework's offers. */
+/** Describes what became of a framework's offers: what others took, and which operations failed. */
 import type { FrameworkState } from '../../protocol/v1/state.ts'
 import { counted } from '../base/counted.ts'
 import { amountsText } from './amounts.ts'
@@ -23,4 +23,12 @@ export function lendingFacts(
     ['lent', `${counted(offers_lent, 'offer')} that others may use, because it was slow to answer`],
     ['taken', [`${counted(offers_taken, 'offer')} that others have used`, ...latest].join('\n')],
   ]
+}
+
+/** The failed operations of which no status has told the framework, latest first. */
+export function failureFacts({ failed_operations = [] }: FrameworkState): Array<[string, string]> {
+  const lines = failed_operations.map(
+    ({ type, message, time }) => `${type}, ${age(timeMs(time))} ago: ${oneLine(message)}`,
+  )
+  return lines.length === 0 ? [] : [['failed', lines.reverse().join('\n')]]
 }

@@ -42,6 +42,13 @@ async function cluster(rules: object = {}, exclusive_offers = true) {
   return { w, doctor, submit, reasons }
 }
 
+test('the doctor has nothing against it while others can get its resources', async () => {
+  const { w, doctor } = await cluster({}, false)
+  await w.world.advance(15_000)
+  assert.equal(await doctor(), [])
+  await w.stop()
+})
+
 test('services and jobs start beside it', async () => {
   const { w, submit } = await cluster({}, false)
   await submit()

@@ -1,7 +1,7 @@
 /** What operators see of offers that a slow framework has lost. */
 import { clusterFamilies, metricValues } from '../../actors/gateway/metrics/cluster-families.ts'
 import { exposition } from '../../src/metrics/prometheus.ts'
-import { lendingFacts } from '../../src/terminal/lending.ts'
+import { failureFacts, lendingFacts } from '../../src/terminal/lending.ts'
 import { documents } from '../support/allocation.ts'
 import { launch, masterWorld, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -28,6 +28,23 @@ test('the command and the metrics say what was taken from whom', async () => {
     'meseta_offers_taken_total 1',
     'meseta_framework_offers_taken_total{framework="holder"} 1',
   ])
+  await m.stop()
+})
+
+test('a failed operation without an id shows in the log and in the command', async () => {
+  const m = await masterWorld()
+  await m.agent('a0')
+  const framework = await m.framework({ role: 'db' })
+  const resources = [{ ...documents('cpus:9')[0], role: 'db', reservation: {} }]
+  await framework.accept(await framework.offer(), [{ type: 'RESERVE', reserve: { resources } }])
+
+  const [state] = (await m.operate({ type: 'GET_FRAMEWORKS' })).get_frameworks.frameworks
+  assert.match(failureFacts(state)[0]![1], /^RESERVE, .* ago: .*needs cpus:9/)
+  assert.match(
+    JSON.stringify(m.world.ports('m').log.lines),
+    /without an id has failed.*needs cpus:9/,
+  )
+  assert.equal(framework.of('ERROR'), [])
   await m.stop()
 })
 

@@ -126,8 +126,17 @@ export class FilteredMirror extends Mirror {
         })
     for (const frameworks of [contents.frameworks, contents.completedFrameworks])
       for (const [id, framework] of frameworks)
-        frameworks.set(id, this.#withSeenLosses(framework, contents))
+        frameworks.set(id, this.#withSeenLosses(this.#withSeenFailures(framework), contents))
     return contents
+  }
+
+  /** The message of a failed operation may name resources of any of the framework's roles. */
+  #withSeenFailures(framework: FrameworkState): FrameworkState {
+    const { failed_operations, ...rest } = framework
+    if (failed_operations === undefined) return framework
+    const { roles, role = '*' } = framework.framework_info
+    const isSeen = (roles?.length ? roles : [role]).every((each) => this.#may('use_role', each))
+    return isSeen ? framework : rest
   }
 
   /** Hides the taken offers of other teams' roles, and the takers that the login does not see. */

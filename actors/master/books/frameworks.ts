@@ -59,6 +59,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     promptAccepts: 0,
     offersTaken: 0,
     losses: [],
+    failedOperations: [],
     acquiring: undefined,
     probe: undefined,
     rounds: 0,

@@ -33,6 +33,7 @@ import {
   type TimeInfo,
   type Unavailability,
 } from '../../../protocol/v1/index.ts'
+import type { OperationType } from '../../../protocol/v1/offer.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
 import type { FairMap } from '../../../src/base/fair.ts'
 import type { Durations } from '../../../src/metrics/percentiles.ts'
@@ -115,6 +116,13 @@ export interface Loss {
   readonly timeMs: number
   /** The framework that has used the resources. Undefined: they no longer fit into a quota. */
   readonly by: FrameworkInfo | undefined
+}
+
+export interface FailedOperation {
+  readonly type: OperationType
+  readonly message: string
+  /** In ms since the Unix epoch. */
+  readonly timeMs: number
 }
 
 /** The offers of one event, before they are booked. Their ids count from `Offers.nextSerial`. */
@@ -226,6 +234,8 @@ export interface Framework {
   readonly offersTaken: number
   /** The last of those, oldest first. */
   readonly losses: readonly Loss[]
+  /** Its last operations without an id that failed, oldest first. */
+  readonly failedOperations: readonly FailedOperation[]
   /** Its ACCEPT that waits for the allocator, and its calls since then. Owned by offers/acquisition.ts. */
   acquiring: { readonly agent: Agent; calls: Array<() => void> } | undefined
   /** The event that checks whether it listens. Owned by frameworks/liveness.ts. */

@@ -142,7 +142,8 @@ function dropOperations(
       } as const
       sendStatus(state, framework, status, cx)
     }
-    if (!isLaunch(operation)) operationError(state, framework, operation, message, cx)
+    if (isLaunch(operation) || (isRepeated && operation.id === undefined)) continue
+    operationError(state, framework, operation, message, cx)
   }
 }
 

@@ -82,8 +82,9 @@ export function* frameworksDocument(
     frameworks: entries([...state.frameworks.values()].filter(sees), (framework) => ({
       ...frameworkDocument(framework),
       ...(holdings.get(framework.id) ?? NOTHING),
-      ...heldOffers(seenOffers(framework.offers, may), nowMs),
+      ...heldOffers(state, seenOffers(framework.offers, may), nowMs),
       ...lendingOf(framework, may),
+      ...failedOperationsOf(framework, may),
       ...(!paged && {
         offers: seenOffers(framework.offers, may).map(offerDocument),
         inverse_offers: inverse.get(framework) ?? [],
@@ -97,11 +98,21 @@ export function* frameworksDocument(
 }
 
 /** @param nowMs monotonic */
-function heldOffers(offers: readonly Offer[], nowMs: number): Pick<FrameworkState, 'held_offers'> {
-  const ages = offers.map(({ createdMs }) => nowMs - createdMs).filter((ms) => ms >= HELD_OFFER_MS)
-  if (ages.length === 0) return {}
-  const oldestMs = ages.reduce((a, b) => Math.max(a, b))
-  return { held_offers: { count: ages.length, seconds: oldestMs / 1000 } }
+function heldOffers(
+  { options }: MasterState,
+  offers: readonly Offer[],
+  nowMs: number,
+): Pick<FrameworkState, 'held_offers'> {
+  const held = offers.filter(({ createdMs }) => nowMs - createdMs >= HELD_OFFER_MS)
+  if (held.length === 0) return {}
+  const oldestMs = held.reduce((most, { createdMs }) => Math.max(most, nowMs - createdMs), 0)
+  const blocking = held.filter(
+    ({ share: { lent, exclusive_ms = 0 } }) =>
+      options.exclusive_offers || (!lent && exclusive_ms >= HELD_OFFER_MS),
+  )
+  return {
+    held_offers: { count: held.length, seconds: oldestMs / 1000, blocking: blocking.length },
+  }
 }
 
 function lendingOf(framework: Framework, may: May): Pick<FrameworkState, 'lending'> {
@@ -118,6 +129,20 @@ function lendingOf(framework: Framework, may: May): Pick<FrameworkState, 'lendin
       ...(by?.id && seesFramework(may, by) && { by: { framework_id: by.id, name: by.name } }),
     }))
   return { lending: { offers_lent, offers_taken: framework.offersTaken, taken } }
+}
+
+/** A message may name resources of any of the framework's roles. */
+function failedOperationsOf(
+  { failedOperations, roles }: Framework,
+  may: May,
+): Pick<FrameworkState, 'failed_operations'> {
+  if (failedOperations.length === 0 || !roles.every((role) => may('use_role', role))) return {}
+  const failed_operations = failedOperations.map(({ type, message, timeMs }) => ({
+    type,
+    message,
+    time: toTimeInfo(timeMs),
+  }))
+  return { failed_operations }
 }
 
 const NOTHING: Holdings = { allocated_resources: [], offered_resources: [] }

@@ -26,6 +26,7 @@ import type { Context } from '../../../src/runtime/index.ts'
 import { ownerOfFramework, shareOf } from '../../../src/security/acl/owners.ts'
 import { count } from '../books/counters.ts'
 import { sendOperationStatus } from '../books/events.ts'
+import { recordFailedOperation } from '../books/failed-operations.ts'
 import {
   addOperation,
   hasEnded,
@@ -80,12 +81,12 @@ export function operationIdProblem(
 export function operationError(
   state: MasterState,
   framework: Framework,
-  { id: operation_id }: OfferOperation,
+  { id: operation_id, type = 'UNKNOWN' }: OfferOperation,
   message: string,
   cx: Context,
 ): void {
   count(state, 'master/operations_error')
-  if (operation_id === undefined) return
+  if (operation_id === undefined) return void recordFailedOperation(framework, type, message, cx)
   const status = { operation_id, state: 'OPERATION_ERROR', message: clipped(message) } as const
   sendOperationStatus(state, framework, status, cx)
 }

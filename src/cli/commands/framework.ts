@@ -24,7 +24,7 @@ import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
 import { runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
-import { lendingFacts } from '../../terminal/lending.ts'
+import { failureFacts, lendingFacts } from '../../terminal/lending.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
@@ -105,6 +105,7 @@ const info = clusterCommand({
       ['used', amountsText(framework.allocated_resources)],
       ['offered', amountsText(framework.offered_resources)],
       ...lendingFacts(framework),
+      ...failureFacts(framework),
       ['tasks', tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-'],
     ])
   },
@@ -115,7 +116,7 @@ const why = clusterCommand({
   operands: '<id>',
   summary: 'Explain why agents are or are not offered to a framework.',
   about:
-    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. If the framework is slow to answer, it also shows which offers others have taken.',
+    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. It also shows which of its offers others have taken, and which of its operations without an id have failed.',
   examples: [
     ['meseta framework why 3f', 'all agents'],
     ['meseta framework why 3f --agent host7', 'one agent'],
@@ -139,10 +140,10 @@ const why = clusterCommand({
     if (forPeople && explanations.length > 0) {
       terminal.out(terminal.color.dim(`${summaryOf(explanations)}\n`))
     }
-    const lending = lendingFacts(row.framework, agent_id?.value)
-    if (forPeople && lending.length > 0) {
+    const facts = [...lendingFacts(row.framework, agent_id?.value), ...failureFacts(row.framework)]
+    if (forPeople && facts.length > 0) {
       terminal.out('\n')
-      printFacts(terminal, lending)
+      printFacts(terminal, facts)
     }
   },
 })

@@ -5,9 +5,14 @@ import { expectsScheduler } from '../../client/work-scheduler.ts'
 import { durationText } from '../../terminal/times.ts'
 import type { Finding } from './finding.ts'
 
-/** The scheduler of services and jobs keeps offers for the first in its queue, and says so there. */
+/**
+ * Many frameworks keep offers by design, so only offers that others cannot get are a finding. The
+ * scheduler of services and jobs keeps offers for the first in its queue, and says so there.
+ */
 export function checkOffers(frameworks: readonly FrameworkState[]): Finding[] {
-  const holders = holdersAmong(frameworks).filter((each) => !expectsScheduler([each]))
+  const holders = holdersAmong(frameworks).filter(
+    (each) => each.held_offers?.blocking !== 0 && !expectsScheduler([each]),
+  )
   return holders.map((holder) => {
     const age = durationText(Math.round(holder.held_offers?.seconds ?? 0) * 1000)
     const id = holder.framework_info.id?.value
@@ -15,7 +20,7 @@ export function checkOffers(frameworks: readonly FrameworkState[]): Finding[] {
       check: 'offers',
       level: 'warn',
       what: `${heldOffersText(holder)} (for ${age})`,
-      next: `If it hangs, restart it or end it with "meseta framework teardown ${id}". Other work can use these resources unless the masters have --exclusive-offers; then take them back with "meseta offer rescind --framework ${id}".`,
+      next: `If it hangs, restart it or end it with "meseta framework teardown ${id}". Take the offers back with "meseta offer rescind --framework ${id}".`,
     }
   })
 }
