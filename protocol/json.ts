@@ -7,7 +7,7 @@
 
 import type { TSchema } from 'typebox'
 import { isObject } from './is-object.ts'
-import { bytesEncoding } from './schema.ts'
+import { bytesEncoding, saturatesAt } from './schema.ts'
 
 /** Converts a value towards its schema. Undefined means that the field counts as not set. */
 type Normaliser = (value: unknown) => unknown
@@ -16,6 +16,7 @@ type Normaliser = (value: unknown) => unknown
 interface Shape {
   readonly type?: string
   readonly contentEncoding?: string
+  readonly [saturatesAt]?: number
   readonly enum?: readonly unknown[]
   readonly items?: Shape
   readonly required?: readonly string[]
@@ -72,6 +73,8 @@ function normaliserOf(shape: Shape, outerDefs: Readonly<Record<string, Shape>>):
   const defs = shape.$defs ?? outerDefs
   if (shape.$ref !== undefined) return referenceNormaliser(shape.$ref, defs)
   if (shape.contentEncoding === bytesEncoding) return bytesOf
+  const ceiling = shape[saturatesAt]
+  if (ceiling !== undefined) return (value) => atMost(ceiling, numberOf(value))
   switch (shape.type) {
     case 'number':
     case 'integer':
@@ -132,6 +135,10 @@ const numberText = /^\s*[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?\s*$/
 function numberOf(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value)
   return typeof value === 'string' && numberText.test(value) ? Number(value) : value
+}
+
+function atMost(ceiling: number, value: unknown): unknown {
+  return value === 'Infinity' || (typeof value === 'number' && value > ceiling) ? ceiling : value
 }
 
 function booleanOf(value: unknown): unknown {

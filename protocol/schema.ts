@@ -31,6 +31,12 @@ export const Int64 = Type.Integer({
 /** protobuf `uint64`, limited to the integers that a double represents exactly. */
 export const Uint64 = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 
+/**
+ * Keyword of a number whose largest value means "unlimited". Clients write that as the maximum of
+ * their own type, or as "Infinity", so the JSON mapping lowers larger values to this one.
+ */
+export const saturatesAt = 'x-saturates-at'
+
 /** A message without fields, whose presence is its only meaning. */
 export const Empty = Type.Object({})
 

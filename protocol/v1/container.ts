@@ -1,6 +1,6 @@
 /** Containers, their networks and limits, and service discovery. */
 import Type, { type Static } from 'typebox'
-import { named, Uint32, Uint64 } from '../schema.ts'
+import { named, saturatesAt, Uint32 } from '../schema.ts'
 import { ContainerNames } from './container-names.ts'
 import { ContainerId } from './ids.ts'
 import { Image, ImageDigest, Labels, Parameter, Volume } from './resources.ts'
@@ -155,6 +155,9 @@ const linuxInfo = Type.Object({
 export interface LinuxInfo extends Static<typeof linuxInfo> {}
 export const LinuxInfo = named<LinuxInfo>('LinuxInfo', linuxInfo)
 
+const unlimited = Number.MAX_SAFE_INTEGER
+const rlimitValue = Type.Integer({ minimum: 0, maximum: unlimited, [saturatesAt]: unlimited })
+
 const resourceLimit = Type.Object({
   type: Type.Optional(
     Type.Enum([
@@ -177,8 +180,8 @@ const resourceLimit = Type.Object({
       'RLMT_STACK',
     ]),
   ),
-  hard: Type.Optional(Uint64),
-  soft: Type.Optional(Uint64),
+  hard: Type.Optional(rlimitValue),
+  soft: Type.Optional(rlimitValue),
 })
 
 const rlimitInfo = Type.Object({ rlimits: Type.Optional(Type.Array(resourceLimit)) })

@@ -1,6 +1,6 @@
 /** Documents that describe frameworks. */
 import Type, { type Static } from 'typebox'
-import { Empty, mapOf, named } from '../schema.ts'
+import { Empty, mapOf, named, saturatesAt } from '../schema.ts'
 import { AgentId, FrameworkId } from './ids.ts'
 import { Labels, Resource, ValueScalar } from './resources.ts'
 
@@ -94,7 +94,9 @@ export interface OfferConstraints extends Static<typeof offerConstraints> {}
 export const OfferConstraints = named<OfferConstraints>('OfferConstraints', offerConstraints)
 
 /** Seconds for which declined resources are not offered again. */
-const filters = Type.Object({ refuse_seconds: Type.Optional(Type.Number({ default: 5 })) })
+const filters = Type.Object({
+  refuse_seconds: Type.Optional(Type.Number({ default: 5, [saturatesAt]: Number.MAX_VALUE })),
+})
 export interface Filters extends Static<typeof filters> {}
 export const Filters = named<Filters>('Filters', filters)
 
