@@ -12,7 +12,7 @@ import { logFiles } from '../files/logs.ts'
 import { answerOf, checked, empty, operatorAnswer, refusing, text } from '../http/responses.ts'
 import { operatorStatus } from '../http/status-codes.ts'
 import { metricsDocument } from '../metrics/handlers.ts'
-import { type Document, operatorDocument } from './documents.ts'
+import { type Document, mapField, operatorDocument } from './documents.ts'
 import { withoutLegacyQuota } from './legacy-quota.ts'
 import { leadingPid, loggingLevel } from './logging-level.ts'
 import { subscribeOperator } from './operator-stream.ts'
@@ -57,7 +57,8 @@ async function answer(document: RawCall, headers: Headers, context: GatewayConte
     const wire = answerWire(headers)
     return own.type === undefined ? empty(200) : answerOf('master.Response', own, wire)
   }
-  const call = checked(validateMasterCall(await withoutLegacyQuota(document, context.reads)))
+  const current = await withoutLegacyQuota(withGraceSeconds(document), context.reads)
+  const call = checked(validateMasterCall(current))
   const { type } = call
   if (type === 'WATCH_OFFERS') return text(501, 'WATCH_OFFERS is not served over HTTP.')
   const wire = answerWire(headers)
@@ -68,6 +69,13 @@ async function answer(document: RawCall, headers: Headers, context: GatewayConte
     return empty(carriedOutLater.has(type) ? 202 : 200)
   }
   return operatorAnswer('master.Response', type, operatorDocument(answer, context.address()), wire)
+}
+
+/** Protobuf leaves out the 0 seconds of a duration, which the master requires. */
+function withGraceSeconds(call: RawCall): RawCall {
+  return mapField(call, 'drain_agent', (body) =>
+    mapField(body, 'max_grace_period', (period) => ({ seconds: 0, ...period })),
+  )
 }
 
 /** The log of the leading master is its only file. */

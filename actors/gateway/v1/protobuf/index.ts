@@ -1,9 +1,10 @@
 /**
  * Mesos' v1 documents in protobuf. In the program they are the same plain objects as in JSON, with
- * bytes as `Uint8Array`. Undeclared fields are left out, so that no client receives Meseta's own.
+ * bytes as `Uint8Array` or Base64. Undeclared fields are left out, so that no client receives Meseta's own.
  * The library reads and writes the bytes, because code of our own is no faster end to end.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { toJson } from '../../../../protocol/json.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import { executorMessages, schedulerMessages } from './client-messages.ts'
 import type { Field, FieldType, MessageType, Scalar } from './notation.ts'
@@ -127,8 +128,9 @@ const kinds: Readonly<Record<Scalar, WireType>> = {
 
 function writeScalar(writer: BinaryWriter, scalar: Scalar, value: unknown): void {
   if (scalar === 'string') writer.string(String(value))
-  else if (scalar === 'bytes') writer.bytes(value as Uint8Array)
-  // Documents contain "Infinity" as text, because JSON has no such number.
+  // The cluster's events are JSON, which has bytes as Base64 and "Infinity" as text.
+  else if (scalar === 'bytes')
+    writer.bytes(typeof value === 'string' ? Buffer.from(value, 'base64') : (value as Uint8Array))
   else if (scalar === 'double') writer.double(Number(value))
   else writeInteger(writer, Number(value))
 }
@@ -140,6 +142,8 @@ function writeScalar(writer: BinaryWriter, scalar: Scalar, value: unknown): void
 function writeInteger(writer: BinaryWriter, value: number): void {
   const whole = Math.trunc(value) || 0
   if (whole === whole >>> 0) writer.uint32(whole)
+  // Clients write the largest int64 for "for ever". A number rounds it up, which would turn it negative.
+  else if (whole >= 2 ** 63) writer.uint64(2n ** 63n - 1n)
   else writer.uint64(BigInt.asUintN(64, BigInt(whole)))
 }
 
@@ -251,7 +255,8 @@ function readScalar(reader: BinaryReader, scalar: Scalar): unknown {
       // A copy, because a view would keep the whole message in memory.
       return new Uint8Array(reader.bytes())
     case 'double':
-      return reader.double()
+      // As in JSON, which has "Infinity" as text.
+      return toJson(reader.double())
     case 'string':
       return reader.string()
     case 'int32':

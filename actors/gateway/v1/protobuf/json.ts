@@ -7,6 +7,9 @@ import type { Field, FieldType, MessageType } from './notation.ts'
 
 type Document = Readonly<Record<string, unknown>>
 
+/** The largest number whose text fits an int64. Typed clients refuse a document with a larger one. */
+const int64Max = 2 ** 63 - 1024
+
 export function toMesosJson(name: TopMessage, document: object): string {
   return JSON.stringify(mesosDocument(name, document))
 }
@@ -57,7 +60,9 @@ function plainItems(type: FieldType, items: readonly unknown[]): readonly unknow
 function plainValue(type: FieldType, value: unknown): unknown {
   if (type.kind === 'message') return plainMessage(type.message, value as Document)
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
-  if (typeof value === 'bigint') return Number(value)
+  if (typeof value === 'bigint') return plainValue(type, Number(value))
+  if (type.kind === 'scalar' && type.scalar === 'int64' && typeof value === 'number')
+    return Math.max(-int64Max, Math.min(value, int64Max))
   // JSON has no such number, but clients accept its name.
   return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
 }
