@@ -7,6 +7,7 @@ import { type Mount, type Ports, parseGroup, recordSuffixes } from '../../src/ru
 import type { ContainerConfig } from './config.ts'
 import { confinementProblem } from './confinement.ts'
 import { cpuTimesOf } from './group-usage.ts'
+import { hasOwnNetwork } from './host/networks.ts'
 import type { HostSupport } from './host/support.ts'
 import type { Isolator, IsolatorContext, LaunchInfo, Limitation } from './isolator.ts'
 import { account } from './isolators/account.ts'
@@ -254,7 +255,9 @@ function unsupported(container: ContainerInfo | undefined): string | undefined {
   if (stop_signal === 'image') return `the image's stop signal ${imageless}`
   if (workdir !== undefined) return `a workdir ${imageless}`
   const { share_pid_namespace, ipc_mode, shm_size, seccomp } = linux_info
-  if (hostname !== undefined) return `a host name of its own ${imageless}`
+  // In the network of the host, Mesos ignores it.
+  if (hostname !== undefined && (hasOwnNetwork(container) || container.names !== undefined))
+    return `a host name of its own ${imageless}`
   if (share_pid_namespace === false || ipc_mode === 'PRIVATE')
     return `namespaces of its own ${imageless}`
   if (shm_size !== undefined) return `linux_info.shm_size ${imageless}`

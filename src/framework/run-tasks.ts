@@ -383,7 +383,9 @@ function withPorts(
 ): ContainerInfo | undefined {
   if (container === undefined || port_mappings.length === 0) return container
   const [first, ...others] = container.network_infos ?? []
-  return { ...container, network_infos: [{ ...first, port_mappings }, ...others] }
+  // An agent would skip an entry without a name, instead of saying that the ports need a network.
+  const usual = container.type === 'MESOS' && { name: 'host' }
+  return { ...container, network_infos: [{ ...usual, ...first, port_mappings }, ...others] }
 }
 
 function withVariables(check: HealthCheck, environment: Environment | undefined): HealthCheck {

@@ -196,7 +196,7 @@ withNetworks('requests that a network does not support are refused', slow, async
     [{ name: 'own', ip_addresses: [{ ip_address: '10.1.1.1' }] }, /10\.1\.1\.1/],
     [{ name: 'deaf', ip_addresses: [{ ip_address: '10.1.1.1' }] }, /let tasks choose none/],
     [{ name: 'deaf', port_mappings: [{ host_port: 1, container_port: 1 }] }, /leads no ports/],
-    [{ ip_addresses: [{ ip_address: '10.1.1.1' }] }, /IP addresses need a network of the task/],
+    [{ name: 'host', ip_addresses: [{ ip_address: '10.1.1.1' }] }, /IP addresses need a network/],
   ]
   for (const [index, [wanted, reason]] of cases.entries()) {
     const { message } = await (await lab.run(`refused-${index}`, 'true', joined(wanted))).ended()

@@ -1,11 +1,7 @@
 /** Clients that speak protobuf, as those in Java, C++ and Go do. */
-import {
-  fromProtobuf,
-  type TopMessage,
-  toProtobuf,
-} from '../../actors/gateway/v1/protobuf/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { gatewayFor } from '../support/gateway.ts'
+import { formats, readEvents, understood, written } from '../support/mesos-api.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
@@ -18,24 +14,18 @@ const cluster = clusterFor(test)
 const gateway = gatewayFor(test, cluster)
 const protobuf = 'application/x-protobuf'
 
-function send(path: string, message: TopMessage, document: object, headers = {}) {
+function send(path: string, message: string, document: object, headers = {}) {
   return fetch(`http://127.0.0.1:${gateway().port}${path}`, {
     method: 'POST',
     headers: { 'content-type': protobuf, accept: protobuf, ...headers },
-    body: toProtobuf(message, document) as Uint8Array<ArrayBuffer>,
+    body: written(message, protobuf, document),
   })
-}
-
-function parsed(message: TopMessage, bytes: Uint8Array): Document {
-  const read = fromProtobuf(message, bytes)
-  assert.ok(read.ok, JSON.stringify(read))
-  return read.value
 }
 
 async function ask(document: object): Promise<Document> {
   const answer = await send('/api/v1', 'master.Call', document)
   assert.equal([answer.status, answer.headers.get('content-type')], [200, protobuf])
-  return parsed('master.Response', new Uint8Array(await answer.arrayBuffer()))
+  return understood('master.Response', protobuf, new Uint8Array(await answer.arrayBuffer()))
 }
 
 test('operators read every document', slow, async () => {
@@ -48,6 +38,7 @@ test('operators read every document', slow, async () => {
   for (const type of [
     'GET_HEALTH',
     'GET_FLAGS',
+    'GET_LOGGING_LEVEL',
     'GET_VERSION',
     'GET_STATE',
     'GET_FRAMEWORKS',
@@ -64,6 +55,8 @@ test('operators read every document', slow, async () => {
   }
   const metrics = await ask({ type: 'GET_METRICS', get_metrics: {} })
   assert.ok(metrics.get_metrics.metrics.length > 50)
+  const log = await ask({ type: 'READ_FILE', read_file: { path: '/master/log', offset: 0 } })
+  assert.ok(log.read_file.data.length > 0)
 })
 
 test('unreadable bodies, and messages unknown to Mesos, are refused', slow, async () => {
@@ -75,22 +68,32 @@ test('unreadable bodies, and messages unknown to Mesos, are refused', slow, asyn
   assert.is(await post(offers, { 'content-type': 'application/json', accept: protobuf }), 501)
 })
 
-test('a scheduler runs a task', slow, async () => {
+/** An operator's stream of events. */
+async function watch(accept: string) {
+  const answer = await send('/api/v1', 'master.Call', { type: 'SUBSCRIBE' }, { accept })
+  const events: Document[] = []
+  // It lasts until the gateway stops.
+  readEvents(answer, 'master.Event', events).catch((error) => events.push({ error }))
+  return events
+}
+
+test('a scheduler runs a task, which operators follow in both formats', slow, async () => {
+  const watchers = await Promise.all(formats.map(watch))
   const info = { user: 'root', name: 'käse 🧀', failover_timeout: 60 }
   const call = (document: object, headers = {}) =>
     send('/api/v1/scheduler', 'scheduler.Call', document, headers)
   const answer = await call({ type: 'SUBSCRIBE', subscribe: { framework_info: info } })
   assert.equal([answer.status, answer.headers.get('content-type')], [200, protobuf])
   const events: Document[] = []
-  const reading = readRecords(answer, (record) => events.push(parsed('scheduler.Event', record)))
+  const reading = readEvents(answer, 'scheduler.Event', events)
   const event = (type: string) =>
     until(() => events.find((each) => each.type === type), { what: type })
   // On a busy machine a status comes again before it is acknowledged.
   const seen = new Set<string>()
   const nextStatus = async () => {
-    const isNew = ({ update }: Document) => update && !seen.has(update.status.uuid.join())
+    const isNew = ({ update }: Document) => update && !seen.has(update.status.uuid)
     const { status } = (await until(() => events.find(isNew), { what: 'a new status' })).update
-    seen.add(status.uuid.join())
+    seen.add(status.uuid)
     return status
   }
   const { framework_id, heartbeat_interval_seconds } = (await event('SUBSCRIBED')).subscribed
@@ -104,6 +107,11 @@ test('a scheduler runs a task', slow, async () => {
     agent_id: offer.agent_id,
     resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } }],
     command: { value: 'exit 3' },
+    // Mesos skips a network without a name.
+    container: {
+      type: 'MESOS',
+      network_infos: [{ port_mappings: [{ host_port: 31_000, container_port: 8888 }] }],
+    },
   }
   const launch = { type: 'LAUNCH', launch: { task_infos: [task] } }
   const accept = { offer_ids: [offer.id], operations: [launch] }
@@ -111,7 +119,7 @@ test('a scheduler runs a task', slow, async () => {
   for (const state of ['TASK_STARTING', 'TASK_RUNNING', 'TASK_FAILED']) {
     const status = await nextStatus()
     assert.is(status.state, state)
-    assert.is(status.uuid.length, 16)
+    assert.is(Buffer.from(status.uuid, 'base64').length, 16)
     const { agent_id, task_id, uuid } = status
     const acknowledge = { agent_id, task_id, uuid }
     const acknowledged = await call({ type: 'ACKNOWLEDGE', framework_id, acknowledge }, stream)
@@ -119,22 +127,12 @@ test('a scheduler runs a task', slow, async () => {
   }
   assert.is((await call({ type: 'TEARDOWN', framework_id }, stream)).status, 202)
   await reading
-})
 
-/** Resolves when the stream has ended. */
-async function readRecords(answer: Response, take: (record: Uint8Array) => void): Promise<void> {
-  let rest = Buffer.alloc(0)
-  for await (const chunk of answer.body ?? []) {
-    rest = Buffer.concat([rest, chunk])
-    for (;;) {
-      const line = rest.indexOf('\n')
-      const end = line + 1 + Number(rest.subarray(0, line))
-      if (line === -1 || rest.length < end) break
-      take(new Uint8Array(rest.subarray(line + 1, end)))
-      rest = rest.subarray(end)
-    }
-  }
-  assert.is(rest.length, 0)
-}
+  const hasEnd = (seen: Document[]) => seen.some(({ type }) => type === 'FRAMEWORK_REMOVED')
+  await until(() => watchers.every(hasEnd), { what: 'the end of the framework' })
+  const [ofJson, ofProtobuf] = watchers.map((each) => each.filter(({ type }) => /^TASK/.test(type)))
+  assert.equal(ofProtobuf, ofJson)
+  assert.ok(seen.has(ofProtobuf?.at(-1).task_updated.status.uuid))
+})
 
 test.run()

@@ -3,6 +3,7 @@
  * with an explanation, instead of running the task without them.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import type { RunTasks } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
@@ -174,7 +175,7 @@ function unsupported(
   if (executor !== undefined && executor.command === undefined) {
     return 'a custom executor needs a command'
   }
-  if (executor !== undefined && task.limits !== undefined)
+  if (executor !== undefined && Object.keys(task.limits ?? {}).length > 0)
     return 'limits beyond requests are for tasks without an executor'
   const { command, resources = [] } = executor ?? task
   const container = executor === undefined ? withoutInput(task.container) : executor.container
@@ -189,6 +190,11 @@ export function hasImage(container: ContainerInfo | undefined): boolean {
   return container?.type === 'DOCKER' || container?.mesos?.image !== undefined
 }
 
+/** Fields of its container that a group uses, or that do not reach the group's tasks in Mesos either. */
+const ofDefaultExecutor = 'type network_infos linux_info rlimit_info tty_info mesos docker'.split(
+  ' ',
+)
+
 /** The same for a task in a group of the default executor. */
 function unsupportedMember(
   { container: shared, resources }: ExecutorInfo,
@@ -197,8 +203,10 @@ function unsupportedMember(
   support: AgentState['support'],
 ): string | undefined {
   if (command === undefined) return 'the task has no command'
-  const { type: _, linux_info: __, network_infos: ___, ...asked } = shared ?? {}
-  const [first] = Object.keys(asked)
+  const [first] =
+    Object.entries(shared ?? {}).find(
+      ([name, value]) => !ofDefaultExecutor.includes(name) && !isDeepStrictEqual(value, []),
+    ) ?? []
   if (first !== undefined)
     return `this agent does not support executor.container.${first} for a group; give it to its tasks`
   // Directories of the executor are always available.

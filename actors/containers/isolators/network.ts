@@ -61,11 +61,12 @@ export const natAdvice =
 export const network: Isolator<NetworkIsolatorConfig> = {
   name: program,
   plan({ container }, { missing, networks: { shared, ...networks } }) {
-    const infos = container?.network_infos ?? []
-    const named = infos.filter(({ name }) => name !== undefined && name !== 'host')
+    // Mesos skips an entry without a name, whatever else it asks for.
+    const infos = (container?.network_infos ?? []).filter(({ name }) => name !== undefined)
+    const named = infos.filter(({ name }) => name !== 'host')
     const wanted = named.filter(({ name }) => name !== loopbackOnly)
-    const nameless = infos.filter((info) => !wanted.includes(info)).map(networkFeatureUsed)
-    const [asked] = nameless.filter((each) => each !== undefined)
+    const unusable = infos.filter((info) => !wanted.includes(info)).map(networkFeatureUsed)
+    const [asked] = unusable.filter((each) => each !== undefined)
     if (asked !== undefined)
       return err(`${asked} need a network of the task: name one, as in bridge`)
     const invalid = wanted.flatMap(addressesIn).find((each) => !isIpAddress(withoutPrefix(each)))

@@ -147,7 +147,6 @@ function limitsOf({ rlimits = [] }: RlimitInfo = {}): Result<Rights['limits']> {
   for (const { type = 'UNKNOWN', soft, hard } of rlimits) {
     const name = type.replace('RLMT_', '').toLowerCase()
     if (type === 'UNKNOWN') return err('an rlimit has no known type')
-    if (limits[name] !== undefined) return err(`the rlimit ${type} is given twice`)
     if ((soft === undefined) !== (hard === undefined))
       return err(`the rlimit ${type} needs both soft and hard, or neither for no limit`)
     if (soft !== undefined && hard !== undefined && soft > hard)

@@ -249,7 +249,10 @@ function mountOf(volume: Volume, sandbox: string, hasImage: boolean): Result<Pla
   if (!planned.ok) return planned
   const target = planned.value
   const from = source?.host_path?.path ?? host_path
-  const type = source?.type ?? (from === undefined ? 'UNKNOWN' : 'HOST_PATH')
+  // In Mesos, a relative `host_path` is a folder of the sandbox.
+  const isOwn = host_path !== undefined && !posix.isAbsolute(host_path) && isAbsolute
+  const implied = isOwn ? 'SANDBOX_PATH' : from === undefined ? 'UNKNOWN' : 'HOST_PATH'
+  const type = source?.type ?? implied
   if (type === 'HOST_PATH') {
     const { mode: passing } = source?.host_path?.mount_propagation ?? {}
     if (passing === 'BIDIRECTIONAL' || (passing === 'HOST_TO_CONTAINER' && hasImage))
@@ -260,7 +263,7 @@ function mountOf(volume: Volume, sandbox: string, hasImage: boolean): Result<Pla
     return ok({ source: posix.normalize(from), target, how })
   }
   if (type !== 'SANDBOX_PATH') return err(`has the source ${type}, which this agent does not have`)
-  const { type: whose = 'SELF', path = '' } = source?.sandbox_path ?? {}
+  const { type: whose = 'SELF', path = host_path ?? '' } = source?.sandbox_path ?? {}
   if (whose === 'PARENT') return err('is in the sandbox of a parent, which this task does not have')
   const own = posix.join(sandbox, posix.normalize(path))
   if (!own.startsWith(`${sandbox}/`)) return err('must come from inside the sandbox')

@@ -2,7 +2,7 @@
 import { basename, posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
-import type { ContainerInfo } from '../../../protocol/v1/container.ts'
+import type { ContainerInfo, DockerInfo } from '../../../protocol/v1/container.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import { inRanges, portRanges } from '../../../src/resources/index.ts'
 import { amountIn, type ContainerConfig } from '../config.ts'
@@ -11,19 +11,12 @@ import type { ContainerPaths } from '../paths.ts'
 import { sandboxPath } from './oci-mounts.ts'
 
 /** Options with which the agent finds the container, notices its end and reads its output. */
-const own = [
-  'name',
-  'rm',
-  'restart',
-  'detach',
-  'cidfile',
-  'tty',
-  'interactive',
-  'pull',
-  'entrypoint',
-]
+const own = ['name', 'rm', 'restart', 'detach', 'cidfile', 'tty', 'interactive', 'pull']
 
 const supported = ['type', 'docker', 'volumes', 'hostname', 'network_infos', 'output_max']
+/** Mesos ignores these for docker. They promise the task no protection, so an agent does the same. */
+const ignored = ['rlimit_info', 'tty_info']
+const ignoredOfLinux = ['share_pid_namespace', 'ipc_mode', 'shm_size', 'share_cgroups']
 
 const memoryMinMb = 32
 const periodUs = 100_000
@@ -38,7 +31,7 @@ export function createOptions(
   { command, container, resources: list, limits = {} }: ContainerConfig,
   run: ContainerPaths,
 ): Result<string[]> {
-  const unknownField = Object.keys(container ?? {}).find((name) => !supported.includes(name))
+  const unknownField = container && unsupportedField(container)
   if (unknownField !== undefined)
     return err(`containers of type DOCKER do not have container.${unknownField}`)
   const { docker, hostname } = container ?? {}
@@ -66,8 +59,23 @@ export function createOptions(
     ...(hostname === undefined ? [] : [`--hostname=${hostname}`]),
     ...(docker.privileged ? ['--privileged'] : []),
     ...(docker.volume_driver === undefined ? [] : [`--volume-driver=${docker.volume_driver}`]),
-    ...(docker.parameters ?? []).map(({ key, value }) => `--${key}=${value}`),
+    ...(docker.parameters ?? [])
+      .filter((each) => each !== networkParameter(docker))
+      .map(({ key, value }) => `--${key}=${value}`),
   ])
+}
+
+function unsupportedField({ mesos, linux_info = {}, ...rest }: ContainerInfo): string | undefined {
+  if (mesos?.image !== undefined) return 'mesos.image'
+  const ofLinux = Object.keys(linux_info).find((name) => !ignoredOfLinux.includes(name))
+  if (ofLinux !== undefined) return `linux_info.${ofLinux}`
+  return Object.keys(rest).find((name) => !supported.includes(name) && !ignored.includes(name))
+}
+
+/** As in Mesos, it replaces `docker.network`. Beside a network of the user, docker joins both. */
+function networkParameter({ network, parameters = [] }: Partial<DockerInfo> = {}) {
+  if (network === 'USER') return undefined
+  return parameters.find(({ key }) => key === 'net' || key === 'network')
 }
 
 /**
@@ -90,11 +98,10 @@ function networkOptions(
   const names = (container?.network_infos ?? []).flatMap(({ name }) => name ?? [])
   if (network === 'USER' && names.length !== 1)
     return err('the network USER needs its name in network_infos, and no other')
-  if (network !== 'USER' && names.length > 0)
-    return err('names in network_infos need docker.network USER')
   if (port_mappings.length > 0 && (network === 'HOST' || network === 'NONE'))
     return err('port mappings need docker.network BRIDGE or USER')
-  const options = [`--network=${network === 'USER' ? names[0] : network.toLowerCase()}`]
+  const usual = network === 'USER' ? names[0] : network.toLowerCase()
+  const options = [`--network=${networkParameter(container?.docker)?.value ?? usual}`]
   for (const { host_port, container_port, protocol = 'tcp' } of port_mappings) {
     if (!inRanges(portRanges(list), host_port))
       return err(`the host port ${host_port} is not among the ports of the task`)

@@ -78,6 +78,27 @@ test('a team from a file gains nothing, unless its task runs as root', () => {
   )
 })
 
+test('what Mesos accepts is planned, unless the rules of a team forbid it', () => {
+  const port_mappings = [{ host_port: 31_000, container_port: 8888 }]
+  const rlimits = [0, 1].map((soft) => ({ type: 'RLMT_CORE' as const, soft, hard: 1 }))
+  const volumes = [{ mode: 'RW' as const, container_path: '/var/lib/db', host_path: 'data' }]
+  const accepted: Partial<ContainerInfo>[] = [
+    {
+      network_infos: [{ port_mappings, groups: ['a'], ip_addresses: [{ ip_address: '10.0.0.1' }] }],
+    },
+    { hostname: 'web' },
+    { rlimit_info: { rlimits } },
+    { volumes },
+  ]
+  const outside = { isInTeam: false, users: [] }
+  for (const container of accepted)
+    assert.not.type(rightsOf(outside, { container }), 'string', JSON.stringify(container))
+  const onHost = { network_infos: [{ name: 'host', port_mappings }] }
+  assert.match(String(rightsOf(outside, { container: onHost })), /need a network of the task/)
+  const unnamed = { type: 'MESOS' as const, network_infos: [{ port_mappings }] }
+  assert.match(mappedPortProblem(unnamed, []) ?? '', /31000 is not among the ports/)
+})
+
 test("root in a team has only the team's capabilities", () => {
   const rights = rightsOf(ofTeam({ capabilities: ['SETUID'] }), { user: 'root' })
   assert.equal(rights, { capabilities: { bounding: ['SETUID'] }, noNewPrivileges: true })

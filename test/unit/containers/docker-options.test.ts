@@ -73,6 +73,26 @@ test('a volume of a driver keeps its driver and options', () => {
   assert.equal(found, { ok: true, value: [...always, ...wanted, '--network=host'] })
 })
 
+test('the fields that Mesos ignores for docker are ignored', () => {
+  const ignored: Partial<ContainerInfo>[] = [
+    { rlimit_info: { rlimits: [{ type: 'RLMT_CORE' }] } },
+    { tty_info: {}, mesos: {} },
+    { linux_info: { share_cgroups: true, ipc_mode: 'PRIVATE' } },
+    { network_infos: [{ name: 'mesos-bridge' }] },
+  ]
+  for (const more of ignored)
+    assert.equal(options({ network: 'BRIDGE' }, more), options({ network: 'BRIDGE' }))
+})
+
+test('parameters may choose the network and the entrypoint', () => {
+  const parameters = [
+    { key: 'net', value: 'weave' },
+    { key: 'entrypoint', value: '/start' },
+  ]
+  const value = [...always, '--network=weave', '--entrypoint=/start']
+  assert.equal(options({ parameters }), { ok: true, value })
+})
+
 test('what would be ignored, or is not the task’s, is refused', () => {
   const mapping = { port_mappings: [{ host_port: 80, container_port: 80 }] }
   const refusals = [
@@ -80,7 +100,13 @@ test('what would be ignored, or is not the task’s, is refused', () => {
     [options({ network: 'BRIDGE', ...mapping }, {}, [ports]), /80 is not among the ports/],
     [options({ network: 'USER' }), /needs its name in network_infos/],
     [options({ parameters: [{ key: 'rm', value: 'true' }] }), /sets docker's option --rm itself/],
-    [options({}, { rlimit_info: {} }), /do not have container.rlimit_info/],
+    [options({}, { linux_info: { seccomp: {} } }), /do not have container.linux_info.seccomp/],
+    [
+      options({}, { linux_info: { read_only: true } }),
+      /do not have container.linux_info.read_only/,
+    ],
+    [options({}, { mesos: { image: { type: 'DOCKER' } } }), /do not have container.mesos.image/],
+    [options({}, { workdir: '/' }), /do not have container.workdir/],
     [options({}, { hostname: 'h' }), /a host name needs a network/],
     [options({}, {}, [scalar('gpus', 1)]), /do not get GPUs/],
   ] as const
