@@ -2,7 +2,8 @@
  * The gateway serves Mesos' HTTP APIs. It is a client of the cluster's subjects like any other. It
  * reaches the leading master from anywhere, and has no state that it cannot request again, so any
  * number of gateways may run. Supervised by its node. After a crash it listens again. Open streams
- * have ended then, and their clients subscribe anew.
+ * have ended then, and their clients subscribe anew. It outlives the actors that serve one client,
+ * and restarts those that serve readers, so that no scheduler loses its stream over them.
  */
 
 import { detectorToOwner } from '../../protocol/detector.ts'
@@ -14,9 +15,12 @@ import type { DaemonContext } from '../../src/runtime/daemon-context.ts'
 import {
   type Context,
   child,
+  describe,
   type HostContext,
+  isOrderly,
   nodeModule,
   type Pid,
+  supervisor,
   table,
 } from '../../src/runtime/index.ts'
 import {
@@ -58,9 +62,15 @@ import type { MasterAddress } from './v1/documents.ts'
 const graceMs = 2000
 /** How long it may name a former leader, if it has missed the announcement of the next. */
 const leaderRefreshMs = 10_000
+/** With their pauses between restarts, the mirror and the recorder never reach this limit. */
+const readerRestarts = { intensity: 100, periodMs: 1000 }
+const readerBackoff = { minMs: 100, maxMs: 5000 }
 
 interface State {
   readonly options: GatewayArgs
+  readonly cluster: OwnCluster
+  /** The children without which it cannot work. */
+  readonly vital: Set<Pid>
   leader: Leader | undefined
   listener: HttpListener | undefined
   /** For agents. */
@@ -73,8 +83,16 @@ const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
   label: 'gateway',
   messages: detectorToOwner,
   init(options, cx) {
-    const state: State = { options, leader: undefined, listener: undefined, agentListeners: [] }
-    listen(state, cx.spawn(detector({ owner: cx.self, refreshMs: leaderRefreshMs })), cx)
+    const detectorPid = cx.spawn(detector({ owner: cx.self, refreshMs: leaderRefreshMs }))
+    const state: State = {
+      options,
+      cluster: new OwnCluster(cx, options.call_timeout_ms, detectorPid),
+      vital: new Set([detectorPid]),
+      leader: undefined,
+      listener: undefined,
+      agentListeners: [],
+    }
+    listen(state, detectorPid, cx)
     return state
   },
   handlers: {
@@ -85,6 +103,10 @@ const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
       state.leader = undefined
     },
   },
+  exited({ cluster, vital }, { pid, reason }) {
+    if (vital.has(pid) && !isOrderly(reason)) throw new Error(`${pid} ended: ${describe(reason)}`)
+    cluster.onExit(pid)
+  },
   stopping({ listener, agentListeners }, cx) {
     cx.job(
       () => Promise.all([listener, ...agentListeners].map((each) => each?.close(graceMs))),
@@ -94,11 +116,10 @@ const behaviour = table<State, typeof detectorToOwner, GatewayArgs>({
 })
 
 function listen(state: State, detectorPid: Pid, cx: Context): void {
-  const { options } = state
+  const { options, cluster } = state
   const address = parseListen(options.listen)
-  const cluster = new OwnCluster(cx, options.call_timeout_ms, detectorPid)
-  const mirror = new Mirror()
-  cx.spawn(mirrorFeed({ mirror, timeoutMs: options.call_timeout_ms, detector: detectorPid }))
+  const fault = (error: unknown) => cx.log('error', 'a request failed', { error: String(error) })
+  const mirror = new Mirror(fault)
   const deps = { cluster, subjects: subjects(cx.cluster) }
   const history = new History()
   const ofMasters = masterAcls(deps, options.rules)
@@ -120,9 +141,13 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
     groupDeployments: new GroupDeployments(),
     address: () => advertisedAddress(address, state.listener?.port ?? address.port, cx),
     leader: () => state.leader,
-    fault: (error) => cx.log('error', 'a request failed', { error: String(error) }),
+    fault,
   }
-  cx.spawn(recorder({ history, reads: context.reads }))
+  const readers = [
+    child(mirrorFeed({ mirror, timeoutMs: options.call_timeout_ms, detector: detectorPid })),
+    child(recorder({ history, reads: context.reads })),
+  ].map((spec) => ({ ...spec, restart: 'permanent' as const, backoff: readerBackoff }))
+  state.vital.add(cx.spawn(supervisor('gateway-readers', readers, readerRestarts)))
   const handle = gatewayApp(context, webUiOf(context, history, cx))
   const scheme = options.tls_cert === '' ? 'http' : 'https'
   serve(address, handle, context, cx, (listener, tls) => {

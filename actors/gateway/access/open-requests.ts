@@ -86,7 +86,10 @@ export class OpenRequests implements Pick<GatewayAccess, 'watch' | 'watchAlso'> 
     // Not awaited, because a silent master must not delay a revocation.
     if (this.#open.size > 0) this.#deps.refreshRules()
     for (const each of [...this.#open]) {
-      const why = await this.#reasonToCut(each)
+      const why = await this.#reasonToCut(each).catch((error: unknown) => {
+        each.context.fault(error)
+        return 'its login could not be checked'
+      })
       if (why === undefined || !each.exchange.isOpen) continue
       this.#open.delete(each)
       each.exchange.cut()

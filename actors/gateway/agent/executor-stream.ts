@@ -4,15 +4,14 @@
  */
 
 import { encode } from '../../../protocol/codec.ts'
-import { failure } from '../../../protocol/errors.ts'
 import type { CallOf, Event } from '../../../protocol/executor.ts'
 import type { ExecutorAddress } from '../../../protocol/subjects.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
+import { type ChildSpec, type Context, child, table } from '../../../src/runtime/index.ts'
 import { answerIn, documentIn } from '../cluster/answers.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
-import { CallRefused } from '../http/responses.ts'
+import type { CallRefused } from '../http/responses.ts'
 import type { Wire } from '../v1/protobuf/index.ts'
 
 /** As in Mesos. Heartbeats are so rare that some executors consider one an error. */
@@ -63,14 +62,7 @@ const behaviour = table<State, [], ExecutorStreamArgs>({
       cx.stop()
     })
     cx.job(
-      (signal) => {
-        signal.addEventListener('abort', () => {
-          output.end()
-          // Otherwise the executor would wait for an answer for ever.
-          if (!state.isAccepted) refused(new CallRefused(failure('CONNECTION_CLOSED')))
-        })
-        return output.disconnected
-      },
+      () => output.disconnected,
       () => cx.stop(),
     )
     return state
@@ -118,11 +110,8 @@ function forward(state: State, data: Uint8Array, cx: Context): void {
   }
 }
 
-export function executorStream(
-  id: string,
-  args: ExecutorStreamArgs,
-): ChildSpec<ExecutorStreamArgs> {
-  return { id: `executor-stream-${id}`, behaviour, args, restart: 'temporary' }
+export function executorStream(id: string, args: ExecutorStreamArgs): ChildSpec {
+  return child({ id: `executor-stream-${id}`, behaviour, args })
 }
 
 export interface ExecutorSubscription {

@@ -82,16 +82,10 @@ export class Executors {
     known.output = output
     const { mark } = known
     const marked = mark === undefined ? call : { ...call, subscribe: { ...call.subscribe, mark } }
-    try {
-      await cluster.turn<void>((cx, begun, refused) => {
-        const { call_timeout_ms: timeoutMs } = options
-        const args = { call: marked, wire, known, output, timeoutMs, begun, refused }
-        cx.spawn(executorStream(cx.newId(), args))
-      })
-    } catch (error) {
-      output.end()
-      throw error
-    }
+    const { call_timeout_ms: timeoutMs } = options
+    await cluster.stream<void>(output, (id, begun, refused) =>
+      executorStream(id, { call: marked, wire, known, output, timeoutMs, begun, refused }),
+    )
     return streamResponse(output.body, { 'content-type': wire })
   }
 

@@ -1,16 +1,17 @@
 /**
  * Connects HTTP requests, which are not actors, with the cluster. Each step runs as a turn of the
  * gateway's actor, so that its subscriptions and requests end with that actor. All waiting requests
- * are then refused.
+ * are then refused. A step that throws fails only its own request.
  */
 
 import { encode } from '../../../protocol/codec.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
-import type { Context, Pid } from '../../../src/runtime/index.ts'
+import type { ChildSpec, Context, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type Audit, type AuditEntry, auditOfNode } from '../../../src/security/audit/index.ts'
+import type { ResponseStream } from '../http/response-stream.ts'
 import { CallRefused, refused } from '../http/responses.ts'
 import { TrafficMetrics } from '../metrics/traffic.ts'
 import { AgentAddresses } from './addresses.ts'
@@ -19,7 +20,14 @@ import { redetectLeader } from './redetect-leader.ts'
 import { Retries } from './retries.ts'
 
 /** Access to the cluster, as the gateway itself or on behalf of a login. */
-export type Cluster = Pick<OwnCluster, keyof OwnCluster>
+export type Cluster = Omit<OwnCluster, 'onExit'>
+
+/** Makes the actor of a stream, which calls `begun` or `refused` to answer the request. */
+type StreamActor<T> = (
+  id: string,
+  begun: (value: T) => void,
+  refused: (error: CallRefused) => void,
+) => Omit<ChildSpec, 'restart'>
 
 /** The same access, with the login in all calls. */
 export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster {
@@ -30,6 +38,7 @@ export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster 
       return cluster.underWay
     },
     turn: (step) => cluster.turn(step),
+    stream: (output, actorOf) => cluster.stream(output, actorOf),
     audit: (entry) => cluster.audit({ ...entry, by: principal }),
     call: (subject, call, timeoutMs) =>
       cluster.call(subject, onBehalfOf(call, principal), timeoutMs),
@@ -53,6 +62,8 @@ export class OwnCluster {
   #steps: Array<() => void> = []
   #wake: () => void = () => {}
   readonly #waiting = new Set<(error: CallRefused) => void>()
+  /** What ends each stream, by its actor. */
+  readonly #streams = new Map<Pid, () => void>()
   #ended = false
 
   constructor(cx: Context, timeoutMs: number, detector: Pid) {
@@ -82,7 +93,7 @@ export class OwnCluster {
         reject(ended())
         return
       }
-      const refuse = (error: CallRefused) => {
+      const refuse = (error: unknown) => {
         this.#waiting.delete(refuse)
         reject(error)
       }
@@ -91,9 +102,39 @@ export class OwnCluster {
         resolve(value)
       }
       this.#waiting.add(refuse)
-      this.#steps.push(() => step(this.#cx, settle, refuse))
+      this.#steps.push(() => {
+        try {
+          step(this.#cx, settle, refuse)
+        } catch (error) {
+          refuse(error)
+        }
+      })
       this.#wake()
     })
+  }
+
+  /**
+   * Starts the actor that writes one client's stream. However that actor ends, the stream ends with
+   * it. Rejects with CallRefused if the stream has not begun by then.
+   */
+  async stream<T>(output: ResponseStream, actorOf: StreamActor<T>): Promise<T> {
+    try {
+      return await this.turn<T>((cx, begun, refuse) => {
+        this.#streams.set(cx.spawn(actorOf(cx.newId(), begun, refuse)), () => {
+          output.end()
+          refuse(refused('CONNECTION_CLOSED'))
+        })
+      })
+    } catch (error) {
+      output.end()
+      throw error
+    }
+  }
+
+  /** A child of the gateway has ended. */
+  onExit(child: Pid): void {
+    this.#streams.get(child)?.()
+    this.#streams.delete(child)
   }
 
   /** Records what the gateway does or refuses by itself. Masters and agents record its calls. */
@@ -141,6 +182,7 @@ export class OwnCluster {
   #end(): void {
     this.#ended = true
     for (const refuse of [...this.#waiting]) refuse(ended())
+    for (const child of this.#streams.keys()) this.onExit(child)
   }
 }
 

@@ -1,8 +1,7 @@
 /**
  * Keeps a mirror up to date while somebody reads it. It listens to events of the cluster, and reads
  * the whole state periodically, because events do not cover everything. If events were lost, it
- * reads at once. It is a child of the gateway, which crashes with it. The next one starts from
- * scratch.
+ * reads at once. After a crash, readers are refused until its successor has read the state.
  */
 
 import { encode } from '../../../protocol/codec.ts'
@@ -13,7 +12,7 @@ import type { FrameworkState } from '../../../protocol/v1/index.ts'
 import { type ChildSpec, type Context, type Pid, table } from '../../../src/runtime/index.ts'
 import { answerIn, documentIn } from '../cluster/answers.ts'
 import { redetectLeader } from '../cluster/redetect-leader.ts'
-import type { CallRefused } from '../http/responses.ts'
+import { type CallRefused, refused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 import type { Mirror } from './index.ts'
 import { type EventNumber, Sequence } from './sequence.ts'
@@ -78,7 +77,15 @@ const behaviour = table<State, [], FeedArgs>({
       repaired: 0,
       hasHurried: false,
     }
-    readWhenWanted(state, cx)
+    cx.job(async (signal) =>
+      signal.addEventListener('abort', () => args.mirror.fail(refused('CONNECTION_CLOSED'))),
+    )
+    if (args.mirror.hasFailed) {
+      // Events were lost since its predecessor crashed.
+      state.losses++
+      state.usedMs = cx.monotonic()
+      wakeAndRead(state, cx)
+    } else readWhenWanted(state, cx)
     cx.whenReconnected(() => {
       if (state.isAwake) onEventsLost(state, cx)
     })
@@ -92,13 +99,16 @@ function readWhenWanted(state: State, cx: Context): void {
   cx.job(
     () => state.mirror.wanted(),
     () => {
-      if (pause !== state.pauses || state.reading !== undefined) return
-      if (!state.isAwake)
-        cx.subscribe(state.subjects.events(), ({ data }) => onClusterEvent(state, data, cx))
-      state.isAwake = true
-      read(state, cx)
+      if (pause === state.pauses && state.reading === undefined) wakeAndRead(state, cx)
     },
   )
+}
+
+function wakeAndRead(state: State, cx: Context): void {
+  if (!state.isAwake)
+    cx.subscribe(state.subjects.events(), ({ data }) => onClusterEvent(state, data, cx))
+  state.isAwake = true
+  read(state, cx)
 }
 
 function onClusterEvent(state: State, data: Uint8Array, cx: Context): void {

@@ -32,6 +32,12 @@ export class Mirror {
   #readers: Array<{ resolve(contents: Contents): void; reject(error: CallRefused): void }> = []
   #watchers: Array<() => void> = []
   readonly #listeners = new Map<(event: ClusterEvent) => void, () => void>()
+  readonly #fault: (error: unknown) => void
+
+  /** @param fault reports the error of a listener */
+  constructor(fault: (error: unknown) => void = () => {}) {
+    this.#fault = fault
+  }
 
   /** Increases with every change. */
   get version(): number {
@@ -74,7 +80,8 @@ export class Mirror {
   /**
    * Calls the listener for each event of the cluster, right after the contents were updated.
    * Together with the result of `read` in the same turn, this is complete. Calls `missed` when
-   * events were lost and the contents include them again. Returns a function that stops this.
+   * events were lost and the contents include them again. A listener that throws has missed its
+   * event, and gets no more. Returns a function that stops this.
    */
   listen(listener: (event: ClusterEvent) => void, missed: () => void = () => {}): () => void {
     this.#listeners.set(listener, missed)
@@ -136,12 +143,32 @@ export class Mirror {
       this.#contents.apply(event)
       this.changes()
     }
-    for (const listener of this.#listeners.keys()) listener(event)
+    for (const [listener, missed] of this.#listeners) {
+      if (this.#succeeds(() => listener(event))) continue
+      this.#listeners.delete(listener)
+      this.#succeeds(missed)
+    }
   }
 
   /** Events were lost, and the contents have been read again since. */
   repaired(): void {
-    for (const missed of this.#listeners.values()) missed()
+    for (const missed of this.#listeners.values()) this.#succeeds(missed)
+  }
+
+  /** Listeners run in the turn of the feed, which serves all other readers too. */
+  #succeeds(callback: () => void): boolean {
+    try {
+      callback()
+      return true
+    } catch (error) {
+      this.#fault(error)
+      return false
+    }
+  }
+
+  /** Whether readers are refused. */
+  get hasFailed(): boolean {
+    return this.#problem !== undefined
   }
 
   /** No master answers, so the contents may be wrong. */

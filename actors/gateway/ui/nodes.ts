@@ -1,6 +1,7 @@
 /** Names of the cluster's nodes, as they announce themselves. */
 import { encode } from '../../../protocol/codec.ts'
 import { nodeServiceName } from '../../../protocol/node.ts'
+import { documentIn } from '../cluster/answers.ts'
 import type { Cluster } from '../cluster/client.ts'
 import { byText } from './pagination.ts'
 
@@ -8,6 +9,10 @@ import { byText } from './pagination.ts'
 const answerMs = 400
 const keptMs = 15_000
 const nodesMax = 500
+
+interface Ping {
+  readonly metadata?: { readonly cluster?: unknown; readonly node?: unknown } | null
+}
 
 const answers = new WeakMap<Cluster, { readonly at: number; readonly names: Promise<string[]> }>()
 
@@ -26,10 +31,9 @@ function discover(cluster: Cluster, clusterName: string): Promise<string[]> {
     const names = new Set<string>()
     cx.subscribe(inbox, ({ data, noResponders }) => {
       if (noResponders || names.size >= nodesMax) return
-      const { metadata } = JSON.parse(new TextDecoder().decode(data)) as {
-        metadata?: { cluster?: string; node?: string }
-      }
-      if (metadata?.cluster === clusterName && metadata.node !== undefined) names.add(metadata.node)
+      // Any program may answer, and this runs in the turn of the gateway.
+      const { cluster, node } = documentIn<Ping | null>(data)?.metadata ?? {}
+      if (cluster === clusterName && typeof node === 'string') names.add(node)
     })
     cx.publish(`$SRV.PING.${nodeServiceName}`, encode({}, 'json'), { reply: inbox })
     cx.after(inbox, answerMs, () => {

@@ -1,6 +1,6 @@
 /**
- * Records the cluster's events, metrics and shares for the history of the pages. A child of the
- * gateway, which starts anew after a crash.
+ * Records the cluster's events, metrics and shares for the history of the pages. The history
+ * outlives a crash of this actor.
  */
 
 import { encode } from '../../../protocol/codec.ts'

@@ -6,7 +6,7 @@
 
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { type Context, table } from '../../../src/runtime/index.ts'
+import { type Context, child, table } from '../../../src/runtime/index.ts'
 import { noAcls } from '../../../src/security/acl/index.ts'
 import { ownerOfLogin } from '../../../src/security/acl/owners.ts'
 import type { GatewayContext } from '../context.ts'
@@ -37,6 +37,7 @@ interface StreamArgs {
   readonly mirror: Mirror
   readonly output: ResponseStream
   readonly wire: Wire
+  readonly begun: () => void
 }
 
 /** Answers SUBSCRIBE. Rejects with CallRefused while no master answers. */
@@ -47,11 +48,9 @@ export async function subscribeOperator(
   const { wire, headers: type } = streamWire(headers)
   await mirror.read()
   const output = cluster.traffic.stream('operator', streamsMax, ownerOfLogin(acls, principal))
-  await cluster.turn<void>((cx, settle) => {
-    const args = { mirror, output, wire }
-    cx.spawn({ id: `operator-stream-${cx.newId()}`, behaviour, args, restart: 'temporary' })
-    settle()
-  })
+  await cluster.stream<void>(output, (id, begun) =>
+    child({ id: `operator-stream-${id}`, behaviour, args: { mirror, output, wire, begun } }),
+  )
   return streamResponse(output.body, type)
 }
 
@@ -73,15 +72,13 @@ const behaviour = table<StreamArgs, [], StreamArgs>({
     const stopListening = mirror.listen(hear, () => output.end())
     cx.job(
       (signal) => {
-        signal.addEventListener('abort', () => {
-          stopListening()
-          output.end()
-        })
+        signal.addEventListener('abort', stopListening)
         return output.disconnected
       },
       () => cx.stop(),
     )
     sendHeartbeat(output, () => write({ type: 'HEARTBEAT' }), cx)
+    args.begun()
     return args
   },
   handlers: {},

@@ -9,7 +9,7 @@ import { encode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { CallOf, Event, EventOf, SubscribeReply } from '../../../protocol/scheduler.ts'
 import { newFramework, type Subjects, subjects } from '../../../protocol/subjects.ts'
-import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
+import { type ChildSpec, type Context, child, table } from '../../../src/runtime/index.ts'
 import type { AgentAddresses } from '../cluster/addresses.ts'
 import { answerIn, documentIn } from '../cluster/answers.ts'
 import { encodeRecord } from '../http/recordio.ts'
@@ -70,12 +70,8 @@ const behaviour = table<State, [], SchedulerStreamArgs>({
       args.refused(answer.error)
       cx.stop()
     })
-    // The stream ends with this actor, for whatever reason.
     cx.job(
-      (signal) => {
-        signal.addEventListener('abort', () => args.output.end())
-        return args.output.disconnected
-      },
+      () => args.output.disconnected,
       () => onDisconnect(state, cx),
     )
     return state
@@ -168,9 +164,6 @@ function onDisconnect({ stream, subjects }: State, cx: Context): void {
   cx.stop()
 }
 
-export function schedulerStream(
-  id: string,
-  args: SchedulerStreamArgs,
-): ChildSpec<SchedulerStreamArgs> {
-  return { id: `scheduler-stream-${id}`, behaviour, args, restart: 'temporary' }
+export function schedulerStream(id: string, args: SchedulerStreamArgs): ChildSpec {
+  return child({ id: `scheduler-stream-${id}`, behaviour, args })
 }

@@ -67,11 +67,11 @@ async function subscribe(
   const output = traffic.stream('scheduler')
   try {
     await agents.load(context.reads)
-    const streamId = await context.cluster.turn<string>((cx, begun, refused) => {
+    const streamId = await context.cluster.stream<string>(output, (id, begun, refused) => {
       const { call_timeout_ms: timeoutMs } = context.options
       const master = context.address()
       const args = { call, wire, timeoutMs, output, master, agents, offerIds, begun, refused }
-      cx.spawn(schedulerStream(cx.newId(), args))
+      return schedulerStream(id, args)
     })
     return streamResponse(output.body, { 'content-type': wire, [streamHeader]: toUuid(streamId) })
   } catch (error) {
