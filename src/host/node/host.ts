@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { accessSync, constants, mkdirSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Static, TObject } from 'typebox'
 import { advice } from '../../../protocol/errors.ts'
 import { isCorrupt } from '../../adapters/storage/checksummed-store.ts'
@@ -208,6 +209,30 @@ export function retryingTransport(
         if (!(error instanceof TransportError)) throw error
         report(`waiting for the broker: ${error.message}`)
         return forEver.connect(options)
+      }
+    },
+  }
+}
+
+const refusedPauseMs = 2000
+
+/** Also waits while the brokers refuse the login, or have other keys. Each attempt reads the login again. */
+export function insistentTransport(
+  transport: Transport,
+  report: (problem: string) => void,
+): Transport {
+  let last = ''
+  return {
+    async connect(options) {
+      for (;;) {
+        try {
+          return await transport.connect(options)
+        } catch (error) {
+          if (!(error instanceof TransportError)) throw error
+          if (error.message !== last) report(`waiting for the broker: ${error.message}`)
+          last = error.message
+        }
+        await pause(refusedPauseMs)
       }
     },
   }

@@ -58,6 +58,11 @@ export class HotRestart {
     this.#handover = settings.isSuccessor ? once(process, 'message') : undefined
   }
 
+  /** Whether this process has the ports and the state of an earlier one, which it would lose by ending. */
+  get isSuccessor(): boolean {
+    return this.#handover !== undefined
+  }
+
   /** Resolves when the server runs, and no earlier process is connected to the broker. */
   async start<State>(server: Restartable<State>): Promise<void> {
     if (this.#handover === undefined) {
