@@ -154,6 +154,17 @@ groups:
         annotations:
           summary: A run of the job {{ $labels.job_name }} failed or was missed in the last hour.
           action: See why with `meseta job info {{ $labels.job_name }}`.
+      - alert: MesetaBackupOld
+        # MesetaUnhealthy reports a server that misses its own schedule. This rule also notices that
+        # the server or its schedule is gone. Raise the limit if you save less often than daily.
+        expr: >-
+          min(meseta_backup_age_seconds) > 2 * 86400
+          or count(last_over_time(meseta_backup_age_seconds[7d])) unless count(meseta_backup_age_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The last complete backup is older than two days, or no server reports one any more.
+          action: See `meseta status`, and `[backup.schedule]` in the settings of the servers.
       - alert: MesetaRouteCertificate
         expr: (min by (service, secret) (meseta_proxy_certificate_expiry_timestamp_seconds) - time()) / 86400 < 14
         for: 5m

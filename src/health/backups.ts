@@ -1,12 +1,16 @@
 /** Problems of the regular backups of servers, and of restores. */
+import { type BackupsView, backupCodes, destinationFile } from '../../protocol/operator/backups.ts'
 import type { ServiceState } from '../../protocol/work/index.ts'
+import { defined } from '../base/defined.ts'
+import { shellWord } from '../input/shell.ts'
+import type { Server } from '../security/servers/server.ts'
 import { age } from '../terminal/times.ts'
 import { daemonName, type Picture } from './picture.ts'
 import { type Problem, problem } from './problems.ts'
 import { stepsOn } from './steps.ts'
 
 /** With these errors, a backup has not reached the cluster, so its directory is not the cause. */
-const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT):/
+const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT)$/
 
 export function unrestoredAdvice(service: string): string {
   return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}". To keep the data as it is, run "meseta backup accept ${service}".`
@@ -17,35 +21,72 @@ export function restoreProblems({ name, unrestored }: ServiceState): Problem[] {
   return unrestored ? [problem('data-unrestored', name, cause, unrestoredAdvice(name))] : []
 }
 
-export function* backupProblems(picture: Picture): Generator<Problem> {
-  for (const server of picture.servers) {
-    const { backups } =
-      picture.reports.find(({ node }) => node === daemonName(server))?.server ?? {}
-    if (!backups?.overdue) continue
-    const { name } = server
-    const { dir, age_ms, failure = 'an attempt or a restore has not ended' } = backups
-    if (backups.incomplete) {
-      const last = age_ms === undefined ? '' : `. The last complete one is ${age(0, age_ms)} old`
-      yield problem(
-        'backup-overdue',
-        name,
-        `the newest backup of ${name} is incomplete: ${failure}${last}`,
-        `Check that the service runs, and the field backup of its document. The server tries again, and ${stepsOn(picture, server).log} there shows the errors of a dump command.`,
-      )
-      continue
-    }
-    const state =
-      age_ms === undefined
-        ? `${name} finds no regular backup`
-        : `the newest backup of ${name} is ${age(0, age_ms)} old`
-    const checkDisk =
-      dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
-    const check = clusterFailure.test(failure) ? `Run "meseta doctor" on ${name}. ` : checkDisk
-    yield problem(
-      'backup-overdue',
-      name,
-      `${state}: ${failure}`,
-      `${check}The settings are under [backup.schedule] in its config.toml. It tries again each minute, and ${stepsOn(picture, server).log} there shows the result.`,
-    )
+/** The last complete backup of a server that saves regular ones. */
+export interface LastBackup {
+  readonly server: string
+  /** Absent if it has found none. */
+  readonly age_ms?: number
+}
+
+/** The newest first. */
+export function lastBackups(picture: Picture): LastBackup[] {
+  const order = ({ age_ms = Number.MAX_SAFE_INTEGER }: LastBackup) => age_ms
+  return [...viewsIn(picture)]
+    .map(([{ name }, { age_ms }]) => defined({ server: name, age_ms }))
+    .sort((a, b) => order(a) - order(b))
+}
+
+/** The line of `meseta status`. It has none without a schedule. */
+export function backupFacts([newest]: readonly LastBackup[] = []): Array<[string, string]> {
+  if (newest === undefined) return []
+  const { server, age_ms } = newest
+  const text = age_ms === undefined ? 'none is complete yet' : `${age(0, age_ms)} ago, by ${server}`
+  return [['last backup', text]]
+}
+
+function* viewsIn({ servers, reports }: Picture): Generator<[Server, BackupsView]> {
+  for (const server of servers) {
+    const view = reports.find(({ node }) => node === daemonName(server))?.server?.backups
+    if (view !== undefined) yield [server, view]
   }
+}
+
+export function* backupProblems(picture: Picture): Generator<Problem> {
+  for (const [server, view] of viewsIn(picture)) {
+    if (!view.overdue) continue
+    const { name } = server
+    yield problem('backup-overdue', name, causeOf(name, view), adviceOf(picture, server, view))
+  }
+}
+
+function causeOf(name: string, view: BackupsView): string {
+  const { age_ms, code, failure = 'an attempt or a restore has not ended' } = view
+  const last = age_ms === undefined ? '' : `. The last complete one is ${age(0, age_ms)} old`
+  if (code === backupCodes.unmounted) return `${name} saves no backups, because ${failure}${last}`
+  if (code === backupCodes.moved)
+    return `the backups of ${name} go to another file system: ${failure}`
+  if (view.incomplete) return `the newest backup of ${name} is incomplete: ${failure}${last}`
+  return age_ms === undefined
+    ? `${name} finds no regular backup: ${failure}`
+    : `the newest backup of ${name} is ${age(0, age_ms)} old: ${failure}`
+}
+
+function adviceOf(picture: Picture, server: Server, view: BackupsView): string {
+  const { name } = server
+  const { dir, failure = '', code = /^\w+(?=:)/.exec(failure)?.[0] ?? '' } = view
+  const { log } = stepsOn(picture, server)
+  const settings = 'The settings are under [backup.schedule] in its config.toml.'
+  if (code === backupCodes.unmounted || code === backupCodes.moved) {
+    const { directory = '/var/lib/meseta' } = picture.setupOf(server) ?? {}
+    const record = shellWord(`${directory}/${destinationFile}`)
+    return `Mount the earlier file system on ${name} again; the server notices that within a minute. If the change is intended, run "rm ${record}" there, or change dir. ${settings}`
+  }
+  if (code === backupCodes.full)
+    return `Make room in ${dir} on ${name}. It must hold one backup more than keep, because the server deletes old ones only after it has saved a new one. ${settings} It tries again by itself.`
+  if (view.incomplete)
+    return `Check that the service runs, and the field backup of its document. The server tries again, and ${log} there shows the errors of a dump command.`
+  const checkDisk =
+    dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
+  const check = clusterFailure.test(code) ? `Run "meseta doctor" on ${name}. ` : checkDisk
+  return `${check}${settings} It tries again each minute, and ${log} there shows the result.`
 }

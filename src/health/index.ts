@@ -6,7 +6,7 @@ import type { Verdict } from '../../protocol/operator/index.ts'
 import { nodeProblemCodes } from '../../protocol/work/problems.ts'
 import type { Server } from '../security/servers/server.ts'
 import { agentProblems } from './agents.ts'
-import { backupProblems } from './backups.ts'
+import { backupProblems, type LastBackup, lastBackups } from './backups.ts'
 import { checkProblems, failuresIn } from './checks.ts'
 import type { Facts } from './facts.ts'
 import { clockProblems, diskProblems } from './hosts.ts'
@@ -45,6 +45,7 @@ export interface Health {
   readonly notices: readonly Problem[]
   readonly logs: readonly LogHealth[]
   readonly servers: readonly ServerHealth[]
+  readonly backups: readonly LastBackup[]
 }
 
 export function judge(facts: Facts): Health {
@@ -61,6 +62,7 @@ export function judge(facts: Facts): Health {
     notices: all.filter(({ severity }) => severity === 'notice'),
     logs: picture.logs,
     servers: picture.servers.map((server) => serverHealth(picture, server, problems)),
+    backups: lastBackups(picture),
   }
 }
 

@@ -24,6 +24,7 @@ const mem = '{resource="mem",revocable="false"}'
 const storeP99 = 'meseta_registry_store_seconds{quantile="0.99"}'
 const unreadable = 'meseta_problems{code="entities-unreadable",severity="warning",subject="shop"}'
 const givenUp = 'meseta_problems{code="entities-given-up",severity="notice",subject="shop"}'
+const backupAge = (server: string) => `meseta_backup_age_seconds{server="${server}"}`
 const day = 86_400
 
 const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
@@ -193,6 +194,17 @@ const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
       series: { meseta_master_leading: '1x200', [failures]: '1x69 stale _x19 1x110' },
       quiet: [0, 30, 95, 140],
     },
+  ],
+  MesetaBackupOld: [
+    {
+      series: { [backupAge('a')]: `${2 * day - 600}+60x79 0+60x20` },
+      fires: [75],
+      quiet: [65, 85],
+    },
+    // Another server has a newer one.
+    { series: { [backupAge('a')]: `${9 * day}x90`, [backupAge('b')]: '0+60x90' }, quiet: [85] },
+    // The only server with a schedule is gone.
+    { series: { [backupAge('a')]: '0+60x9 stale _x69 0+60x9' }, fires: [75], quiet: [65, 85] },
   ],
   MesetaRouteCertificate: [
     {

@@ -3,7 +3,7 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import type { Health } from '../../../src/health/index.ts'
 import { type Family, single } from '../../../src/metrics/prometheus.ts'
 
-export function healthFamilies({ healthy, problems, notices, logs }: Health): Family[] {
+export function healthFamilies({ healthy, problems, notices, logs, backups }: Health): Family[] {
   const labelled = [...problems, ...notices].map(({ code, severity, subject = '' }) => {
     return { code, severity, subject }
   })
@@ -32,6 +32,14 @@ export function healthFamilies({ healthy, problems, notices, logs }: Health): Fa
         labels: { log },
         value: Math.min(...same.map(({ voting, quorum }) => voting - quorum)),
       })),
+    },
+    {
+      name: 'meseta_backup_age_seconds',
+      type: 'gauge',
+      help: 'Age of the last complete regular backup of a server.',
+      samples: backups.flatMap(({ server, age_ms }) =>
+        age_ms === undefined ? [] : { labels: { server }, value: Math.round(age_ms / 1000) },
+      ),
     },
   ]
 }
