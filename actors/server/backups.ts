@@ -1,14 +1,25 @@
-/** Looks regularly whether a backup is due. The files hold the schedule, so a restart loses nothing. */
-import { periodic } from '../../src/host/daemon/periodic.ts'
-import type { ChildSpec } from '../../src/runtime/index.ts'
+/** The actor that saves the regular backups of a server. */
+import { daemonActorId, restartBackoff } from '../../src/host/daemon/periodic.ts'
+import { type ChildSpec, child, statechart } from '../../src/runtime/index.ts'
+import { backupsMachine } from './backups/machine.ts'
+import type { BackupsArgs, BackupsState } from './backups/state.ts'
 import type { ServerState } from './state.ts'
 
-const firstLookMs = 5000
+const behaviour = statechart<BackupsState, [], BackupsArgs>({
+  label: 'backups',
+  messages: [],
+  machine: backupsMachine,
+  handlers: {},
+})
 
 export function saveBackups(server: ServerState): ChildSpec {
-  return periodic('backups', firstLookMs, () => {
-    const backups = server.daemon.ports.backups()
-    server.backups = backups
-    return (signal) => backups.look(() => server.waiting === undefined, signal)
-  })
+  const args: BackupsArgs = {
+    daemon: server.daemon,
+    isReady: () => server.waiting === undefined,
+    onStart(state) {
+      server.backups = state
+    },
+  }
+  const id = daemonActorId('backups')
+  return child({ id, behaviour, args, restart: 'permanent', backoff: restartBackoff })
 }

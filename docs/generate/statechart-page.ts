@@ -9,6 +9,7 @@ import { hostMachine } from '../../actors/host/machine.ts'
 import { lifecycle as replica } from '../../actors/log/replica/machine.ts'
 import { lifecycle as master } from '../../actors/master/machine.ts'
 import { lifecycle as registrar } from '../../actors/registrar/machine.ts'
+import { backupsMachine } from '../../actors/server/backups/machine.ts'
 import { serverMachine } from '../../actors/server/machine.ts'
 import { lifecycle as updates } from '../../actors/updates/machine.ts'
 import { lifecycle as framework } from '../../src/framework/scheduler.ts'
@@ -28,6 +29,7 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
   ['Custom executor', 'actors/executor/custom-machine.ts', customMachine(noActions)],
   ['Daemon of a host', 'actors/host/machine.ts', hostMachine],
   ['Server', 'actors/server/machine.ts', serverMachine],
+  ['Regular backups', 'actors/server/backups/machine.ts', backupsMachine],
   ['Scheduler of the SDK', 'src/framework/scheduler.ts', framework],
 ]
 

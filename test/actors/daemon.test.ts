@@ -1,7 +1,11 @@
 /** The supervision of a daemon's actors, on a simulated computer. */
+import { invariant } from '../../src/base/invariant.ts'
 import { auditOnServer, unsentAuditOf } from '../../src/host/daemon/audit.ts'
 import type { DaemonPorts } from '../../src/host/daemon/context.ts'
-import { removeDrafts } from '../../src/security/servers/shared-authority.ts'
+import { found } from '../../src/host/setup/founding.ts'
+import { defaultPort } from '../../src/security/servers/server.ts'
+import { parseShared, removeDrafts } from '../../src/security/servers/shared-authority.ts'
+import { scheduleBackups } from '../simulation/servers/backups.ts'
 import { Computer } from '../simulation/servers/computer.ts'
 import type { Operator } from '../simulation/servers/operator.ts'
 import { runServers } from '../simulation/servers/run.ts'
@@ -33,9 +37,11 @@ async function actorOf({ daemon }: Computer, name: string) {
 const pidsOf = ({ programs }: Computer) => [...programs].map(({ pid }) => pid)
 
 test('a child that keeps crashing is restarted, and no process notices', () => {
-  const backups = () => ({ view: undefined, look: () => Promise.reject(new Error('a bug')) })
+  const bug = async () => invariant(false, 'a bug')
+  const backups = { disk: { fileSystemOf: bug } } as unknown as DaemonPorts['backups']
   return onServer({ backups }, async (server, { world }, crashes) => {
     const before = pidsOf(server)
+    scheduleBackups(server)
     await world.pass(60_000)
     assert.ok(crashes.length >= 4, String(crashes))
     assert.equal(pidsOf(server), before)
@@ -142,5 +148,37 @@ test("init removes the keys of an interrupted command, and none of the user's fi
       assert.equal(left.sort(), ['draft-plan.md', 'draft-report'])
     }),
   ))
+
+test('a restore that finds a live server goes on only with --yes or a typed answer', () =>
+  onServer({}, async (server, { world }) => {
+    const saved = parseShared(server.log!.text)
+    const restore = async (yes: boolean, answer?: string) => {
+      const [spare, said] = [new Computer(world), [] as string[]]
+      const ask = async (question: string) => {
+        said.push(question)
+        return answer
+      }
+      const terminal = {
+        note: (line: string) => said.push(line),
+        ...(answer !== undefined && { ask }),
+      }
+      const options = {
+        name: '',
+        address: '',
+        peers: '',
+        port: defaultPort,
+        agent: false,
+        start: true,
+      }
+      await spare
+        .run((host) => found(host, { ...options, cluster: 'meseta', yes }, terminal, saved))
+        .catch(({ message }) => said.push(message))
+      assert.match(said[0], /retires all of them for good.*10\.0\.0\.1/)
+      return spare.view.server !== undefined
+    }
+    const refused = [await restore(false), await restore(false, ''), await restore(false, 'no')]
+    assert.equal(refused, [false, false, false])
+    assert.equal([await restore(false, 'y'), await restore(true)], [true, true])
+  }))
 
 test.run()

@@ -5,7 +5,7 @@
  *     h1  server, and the agent of db     h3  the agent of web
  *     h2  server                          h4  empty
  */
-import { block, follow, lineFor } from '../support/backup-page.ts'
+import { block, follow, lineFor, scheduleEvery } from '../support/backup-page.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { isClean, tracesOn, tracingService } from '../support/traces.ts'
@@ -75,7 +75,7 @@ onHosts('regular backups keep the last ones, and status says when they stop', sl
   await h1.run(block('Regular backups'))
   await h1.run('mkdir -p /srv/shared/backups && ln -s /srv/shared/backups /mnt/backups')
   await h1.run('echo mine >/mnt/backups/notes && cp /etc/meseta/passphrase /srv/shared')
-  await h1.run(`cat >>${config}`, block('Regular backups', 'toml'))
+  await h1.run(`cat >>${config}`, scheduleEvery('24h'))
   const first = await soon('a backup', async () => (await regular())[0])
 
   await h1.run(`sed -i 's/"24h"/"15s"/; s/keep = 14/keep = 1/' ${config}`)

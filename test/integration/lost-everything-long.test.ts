@@ -5,7 +5,7 @@
  *     h1  server, agent and proxy, lost     h2  the new server     h3  the new agent
  */
 import { existsSync } from 'node:fs'
-import { block, follow } from '../support/backup-page.ts'
+import { block, follow, scheduleEvery } from '../support/backup-page.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { exampleOf } from '../support/hosts/up.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -87,7 +87,7 @@ onHosts('every row, entity and file from before the backup returns', slow, async
   const tasks = await h1.run('meseta task ls -o name')
   await h1.run(block('Regular backups'))
   await h1.run('mkdir /srv/shared/backups && ln -s /srv/shared/backups /mnt/backups')
-  await h1.run(`cat >>${config}`, block('Regular backups', 'toml'))
+  await h1.run(`cat >>${config}`, scheduleEvery('24h'))
   const backup = (await soon('a backup', () => h1.run('ls /srv/shared/backups/*.backup'))).trim()
   assert.not.match(backup, 'incomplete', await h1.journal('--grep', 'backup'))
   assert.is(await h1.run('meseta task ls -o name'), tasks)
@@ -133,12 +133,17 @@ onHosts('a dump that fails raises the alert, until an attempt succeeds', slow, a
   await host.run('meseta init && meseta service update db.toml && mkdir /mnt/backups')
   assert.match((await host.try('meseta doctor')).stdout, /no server makes regular backups.* db/)
   await host.run(block('Regular backups'))
-  await host.run(`cat >>${config}`, block('Regular backups', 'toml').replace('"24h"', '"10s"'))
+  await host.run(`cat >>${config}`, scheduleEvery('10s'))
   const alert = /is incomplete: it lacks data:db \(its dump command exited with 1\)/
   const isRaised = async () => alert.test((await host.try('meseta status')).stdout)
   await soon('the alert', isRaised)
   await host.write('/srv/rows', 'saved')
   await soon('its end', async () => !(await isRaised()))
+  assert.match(await host.run('meseta status'), /last backup +\d+s ago, by /)
+  const extract =
+    'meseta backup extract $(ls /mnt/backups/*.backup | tail -1) db --passphrase-file /etc/meseta/passphrase'
+  assert.is(await host.run(extract), 'saved')
+  assert.match(await host.run(`${extract} --document`), '[service.db]')
   await host.write('/srv/rows', 'through pipes')
   await host.run('meseta backup save - --unencrypted | cat >piped && rm /srv/rows')
   await host.run('cat piped | meseta backup restore-data - db --force')

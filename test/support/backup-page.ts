@@ -13,6 +13,14 @@ export function block(heading: string, language = 'sh'): string {
   return new RegExp(`# ${heading}\n.*?\`\`\`${language}\n(.*?)\`\`\``, 's').exec(page)?.[1] ?? ''
 }
 
+/** The page's schedule, with an interval in place of its time of day. */
+export function scheduleEvery(interval: string): string {
+  return block('Regular backups', 'toml').replace(
+    /^cron .*\nzone .*/m,
+    `interval_ms = "${interval}"`,
+  )
+}
+
 /** Runs each line once, on the hosts that its comment names. */
 export async function follow(
   commands: string,

@@ -1,8 +1,9 @@
 /** Which files the regular backups of a server count, and which they delete. */
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { encodeBackup } from '../../src/backup/file.ts'
 import { BackupFiles } from '../../src/host/daemon/backup-files.ts'
+import { systemBackupPorts } from '../../src/host/ports/backups.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -20,7 +21,7 @@ function backupWith(names: readonly string[], failed: readonly string[] = []): B
 
 function start() {
   const directory = temporaryDirectory('regular')
-  const files = new BackupFiles(directory, 'a-1')
+  const files = new BackupFiles(systemBackupPorts.disk, directory, 'a-1')
   return {
     ...{ directory, files, names: () => readdirSync(directory).sort() },
     save(number: number, bytes = backupWith(usual)) {
@@ -100,6 +101,15 @@ test('the data of a removed service expires with its backups', async () => {
   await save(1, withDump)
   for (const number of [2, 3]) await save(number)
   assert.equal(names(), [nameOn(2), nameOn(3)])
+})
+
+test('a directory is on the same file system through a link, and before it exists', async () => {
+  const { directory } = start()
+  const { fileSystemOf } = systemBackupPorts.disk
+  symlinkSync('/proc/sys', join(directory, 'link'))
+  const { type, mount_point } = await fileSystemOf(join(directory, 'link'))
+  assert.equal([type, mount_point.split('/')[1]], ['proc', 'proc'])
+  assert.equal(await fileSystemOf(join(directory, 'not/yet')), await fileSystemOf(directory))
 })
 
 test.run()

@@ -4,8 +4,8 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Connection, Log, Ports, Transport } from '../../runtime/ports.ts'
 import type { Server } from '../../security/servers/server.ts'
 import type { HostChecks } from '../checks/checks.ts'
+import type { BackupPorts } from '../ports/backups.ts'
 import type { Liveness } from '../processes/liveness.ts'
-import type { RegularBackups } from './backups.ts'
 import type { DaemonStatus, Order } from './control.ts'
 import type { observe, setupOf } from './health.ts'
 import type { Host } from './host.ts'
@@ -22,7 +22,7 @@ export interface DaemonPorts {
   observe(client: BrokerClient, isSuspect: (server: Server) => boolean): ReturnType<typeof observe>
   describeSetup(): ReturnType<typeof setupOf>
   checks(): Pick<HostChecks, 'run' | 'close'>
-  backups(): Pick<RegularBackups, 'look' | 'view'>
+  readonly backups: BackupPorts
   resolver(): ResolverPort
   proxyLaunch(user: FileOwner | undefined): NodeLaunch
   endTasks(): Promise<unknown>

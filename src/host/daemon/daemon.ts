@@ -11,8 +11,8 @@ import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { HostChecks } from '../checks/checks.ts'
 import { serviceManager } from '../node/systemd.ts'
+import { systemBackupPorts } from '../ports/backups.ts'
 import { endTasks } from '../setup/wipe.ts'
-import { RegularBackups } from './backups.ts'
 import type { DaemonOptions, DaemonPorts, RunningDaemon } from './context.ts'
 import type { Order } from './control.ts'
 import { serveControl } from './control.ts'
@@ -56,7 +56,7 @@ export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Pr
   try {
     const daemon = await startDaemon({
       host,
-      ports: systemDaemonPorts(host, log),
+      ports: systemDaemonPorts(host),
       nodePorts: (transport) => systemPorts({ transport, log }),
       hangTimeoutMs,
       // Readiness cannot wait for a quorum: after a power failure, the other servers may take long.
@@ -98,13 +98,13 @@ function openControl(
   )
 }
 
-function systemDaemonPorts(host: Host, log: Log): DaemonPorts {
+function systemDaemonPorts(host: Host): DaemonPorts {
   return {
     connect: async () => connectCluster({ ...host.connection, nats_discovery: false }),
     observe: (client, isSuspect) => observe(host, client, isSuspect),
     describeSetup: () => setupOf(host),
     checks: () => new HostChecks(host),
-    backups: () => new RegularBackups(host, log),
+    backups: systemBackupPorts,
     resolver: () => systemResolver(host),
     proxyLaunch: (user) => proxyLaunch(host, user),
     endTasks: () => endTasks(host),

@@ -1,10 +1,13 @@
 /** What happens to the cluster of a run. Each change begins on a settled cluster, and arms its own faults. */
+import type { Backup } from '../../../src/backup/file.ts'
 import type { Host } from '../../../src/host/daemon/host.ts'
 import { changeAddress } from '../../../src/host/daemon/new-address.ts'
 import { dropProxyLogin, saveProxy } from '../../../src/host/daemon/proxy.ts'
+import { finishRestore } from '../../../src/host/daemon/restore.ts'
 import { defaultPort } from '../../../src/security/servers/server.ts'
 import { parseShared } from '../../../src/security/servers/shared-authority.ts'
 import { pick } from '../chance.ts'
+import { disturbBackups } from './backups.ts'
 import { Computer } from './computer.ts'
 import type { Operator } from './operator.ts'
 import type { EndedLogin } from './rules.ts'
@@ -27,6 +30,7 @@ export const changes: Readonly<Record<string, Change>> = {
   clone: { serversMin: 1, run: cloneAndMove },
   restore: { serversMin: 1, run: restore },
   hang: { serversMin: 1, run: hang },
+  backups: { serversMin: 1, run: disturbBackups },
 }
 
 export async function foundCluster(operator: Operator): Promise<void> {
@@ -192,6 +196,8 @@ async function restore(operator: Operator): Promise<void> {
     () => old.filter(({ view }) => view.server).map(({ name }) => `${name} does not retire`)[0],
   )
   if (old.length > 0 && world.oneIn(2)) await operator.addServer(old[0]!)
+  const backup = { release: 'any', parts: [{ kind: 'registry' }] } as unknown as Backup
+  await operator.repeat(heir, 'init --from-backup', (host) => finishRestore(host, backup, () => {}))
 }
 
 async function hang(operator: Operator): Promise<void> {

@@ -10,6 +10,7 @@ import { claimHost } from '../../../src/host/daemon/identity.ts'
 import { usualHangTimeoutMs } from '../../../src/host/processes/liveness.ts'
 import type { Log } from '../../../src/runtime/ports.ts'
 import { Session } from './session.ts'
+import { BackupDirectory } from './twins/backups.ts'
 import type { Listening } from './twins/https.ts'
 import { modelDaemonPorts } from './twins/machine.ts'
 import type { Program } from './twins/programs.ts'
@@ -27,6 +28,7 @@ export class Computer {
   readonly files: SyncFiles
   /** Reads the host's files, also while the power is off. */
   readonly view: Host
+  readonly backups = new BackupDirectory()
   readonly programs = new Set<Program>()
   /** The next program of each of these kinds hangs before it says anything. */
   readonly hangsAtStart = new Set<string>()

@@ -18,6 +18,7 @@ import type { SharedAuthority } from '../../../src/security/servers/shared-autho
 import type { Terminal } from '../../../src/terminal/terminal.ts'
 import { pick } from '../chance.ts'
 import { Violation } from '../history.ts'
+import { lateBackupOn } from './backups.ts'
 import type { Computer } from './computer.ts'
 import { Faults } from './faults.ts'
 import type { EndedLogin, Roster } from './rules.ts'
@@ -221,6 +222,7 @@ export class Operator implements Roster {
         .map(strayKeyOn)
         .find(Boolean),
     )
+    await this.until('G8', () => this.servers.map(lateBackupOn).find(Boolean))
     await this.until('G1', () => {
       rules.check()
       const late = rules.ended.find(({ excused }) => this.servers.some((each) => excused.has(each)))

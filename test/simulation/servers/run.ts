@@ -2,6 +2,7 @@
 import { pick } from '../chance.ts'
 import { failureOf } from '../history.ts'
 import type { Outcome, RunOptions } from '../outcome.ts'
+import { scheduleBackups } from './backups.ts'
 import { changes, foundCluster } from './changes.ts'
 import { Operator } from './operator.ts'
 import { World } from './world.ts'
@@ -52,6 +53,7 @@ async function drawnStory(operator: Operator): Promise<void> {
   const { world } = operator
   await foundCluster(operator)
   await operator.settle()
+  if (world.oneIn(2)) scheduleBackups(operator.anyServer())
   for (let left = changesPerRun; left > 0; left--) {
     const possible = Object.entries(changes).filter(
       ([name, { serversMin }]) =>

@@ -1,4 +1,5 @@
 /** The machine of a simulated computer, and the ports that only its daemon has. */
+import type { HealthReport } from '../../../../protocol/operator/index.ts'
 import { subjects } from '../../../../protocol/subjects.ts'
 import type { BrokerClient, DaemonPorts } from '../../../../src/host/daemon/context.ts'
 import type { Order } from '../../../../src/host/daemon/control.ts'
@@ -7,6 +8,7 @@ import type { ResolverPort } from '../../../../src/host/daemon/resolver.ts'
 import type { Machine } from '../../../../src/host/ports/machine.ts'
 import type { Computer } from '../computer.ts'
 import type { Session } from '../session.ts'
+import { modelBackups } from './backups.ts'
 
 export function modelMachine(session: Session): Machine {
   const { computer } = session
@@ -42,7 +44,9 @@ export function modelDaemonPorts(session: Session): DaemonPorts {
   const names = subjects('meseta')
   const client = {
     subjects: names,
-    async request(subject: string) {
+    async request(subject: string, call: { report_health?: { report: HealthReport } }) {
+      const { server } = call.report_health?.report ?? {}
+      if (server !== undefined) computer.backups.reported = server.backups
       if (subject === names.masterCall) return { time_ms: world.clock.now() }
       // No task has a login here, so the scheduler holds its answer.
       return session.delay(60_000).then(() => ({}))
@@ -60,7 +64,7 @@ export function modelDaemonPorts(session: Session): DaemonPorts {
     }),
     describeSetup: () => ({}),
     checks: () => ({ run: async () => [], async close() {} }),
-    backups: () => ({ view: undefined, look: async () => 60_000 }),
+    backups: modelBackups(session),
     resolver: () => modelResolver(computer),
     proxyLaunch: () => (node) => ({ command: () => nodeCommand(host, node()) }),
     endTasks: async () => world.meet('a former machine ends its tasks', computer.name),
