@@ -170,6 +170,9 @@ const route = {
   protocol: free,
 } as const
 
+/** The commands run in the instances of the same version, as their user. */
+const backup = { data: free, stop: free, dump: free, restore: free, empty: free } as const
+
 export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   ...instance,
   route,
@@ -178,8 +181,7 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   mode: free,
   aliases: free,
   state_replicas: free,
-  // The commands run in the instances of the same version, as their user.
-  backup: { data: free, stop: free, dump: free, restore: free },
+  backup,
   after: { service: free, on: free },
   restart: free,
   scale: {
