@@ -1,8 +1,9 @@
 /** What a release stores for `test/data/release-VERSION/`. Later releases open it with the same types, so only add to this file. */
+
+import { assign, createMachine } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/index.ts'
 import { Type } from '../../src/runtime/library.ts'
-import { assign, createMachine } from '../../src/runtime/xstate.ts'
 
 const Amount = Type.Object({ cents: Type.Integer() })
 export const Place = message('PLACE', 'Places the order.', Amount, Type.String())
