@@ -5,6 +5,8 @@ import { BODY_BYTES_MAX } from '../turn.ts'
 import { Problem } from './responses.ts'
 
 export const KEY_LENGTH_MAX = 255
+/** A body that is too large is read up to this size, so that its connection can carry the next request. */
+const DISCARDED_BYTES_MAX = 64 * BODY_BYTES_MAX
 
 export const invalid = (detail: string): Problem => new Problem(400, 'INVALID_MESSAGE', detail)
 
@@ -49,20 +51,10 @@ export function keyOf({ headers }: Request, isRequired: boolean): string | undef
 
 /** An empty body counts as `{}`. */
 export async function bodyOf(request: Request): Promise<unknown> {
-  if (request.bodyUsed)
-    throw new TypeError('the body of the request was read before entityHandler got it')
-  const chunks: Uint8Array[] = []
-  let bytes = 0
-  // Cancelling the rest would close the connection before the client has its answer.
-  for await (const chunk of request.body?.values({ preventCancel: true }) ?? []) {
-    bytes += chunk.length
-    if (bytes > BODY_BYTES_MAX)
-      throw new Problem(413, 'TOO_LARGE', `the body has more than ${BODY_BYTES_MAX} bytes`)
-    chunks.push(chunk)
-  }
-  if (bytes === 0) return {}
+  const bytes = await bytesOf(request)
+  if (bytes.length === 0) return {}
   try {
-    const body = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)))
+    const body = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
     // JSON can nest deeper than an entity can store, which is the client's fault.
     encodeBody(body)
     return body
@@ -70,4 +62,30 @@ export async function bodyOf(request: Request): Promise<unknown> {
     const { message } = error as Error
     throw invalid(error instanceof UnstorableError ? message : `the body is not JSON: ${message}`)
   }
+}
+
+async function bytesOf(request: Request): Promise<Uint8Array> {
+  if (request.bodyUsed) throw alreadyRead()
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  // Cancelling the rest would close the connection before the client has its answer.
+  for await (const chunk of request.body?.values({ preventCancel: true }) ?? []) {
+    bytes += chunk.length
+    if (bytes <= BODY_BYTES_MAX) chunks.push(chunk)
+    else if (bytes > DISCARDED_BYTES_MAX) throw tooLarge({ connection: 'close' })
+  }
+  if (bytes > BODY_BYTES_MAX) throw tooLarge()
+  // An adapter makes an empty body of a stream that has ended.
+  if (bytes === 0 && Number(request.headers.get('content-length')) > 0) throw alreadyRead()
+  return Buffer.concat(chunks)
+}
+
+function tooLarge(headers: Record<string, string> = {}): Problem {
+  return new Problem(413, 'TOO_LARGE', `the body has more than ${BODY_BYTES_MAX} bytes`, headers)
+}
+
+function alreadyRead(): TypeError {
+  return new TypeError(
+    'the body of the request was read before entityHandler got it. Put the handler before any parser of bodies, such as express.json()',
+  )
 }
