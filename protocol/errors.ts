@@ -235,7 +235,7 @@ export const errors = {
   STATE_FULL: {
     message: 'The state has reached its limit of {limit} variables.',
     advice:
-      'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (`keysMs`, by default 24 hours).',
+      'Raise `variablesMax` in the module, and give its nodes more memory. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (after `keysMs`, by default 24 hours; a lower value also applies to stored keys).',
   },
   ENTITY_EXISTS: {
     message: '{entity} already exists',
@@ -263,7 +263,12 @@ export const errors = {
   ENTITY_LIMIT: {
     message: '{entity} has reached a limit: {reason}.',
     advice:
-      'Nothing was changed. Requests that make the entity smaller still work. Spread the data or the requests over more entities.',
+      'Nothing was changed. If its state is full, requests that make it smaller still work. If an answer is too large, give the type a smaller `view`. If its keys are full, lower `keysMs`. Otherwise spread the data or the requests over more entities.',
+  },
+  ANSWER_NOT_KEPT: {
+    message: 'The request with this key has already succeeded.',
+    advice:
+      'Its type has `keepAnswers: false`, so the first answer is gone. Read the entity to get its current state.',
   },
   ENTITY_UNAVAILABLE: {
     message: '{entity} is not available: {reason}',

@@ -3,14 +3,15 @@
  * compiled check, and its entry in the AsyncAPI document.
  */
 import type { Static, TSchema, TUnsafe } from 'typebox'
+import { checkable } from './checkable.ts'
 import { compile, type Predicate } from './compile.ts'
 import type { Result } from './result.ts'
 import {
-  checkable,
   type InputOf,
   isStandard,
   type OutputOf,
   type StandardSchema,
+  thrownSentence,
   validate,
 } from './standard-schema.ts'
 import { firstProblem, type Problem } from './unions.ts'
@@ -128,9 +129,14 @@ export function checker(name: string, schema: TSchema): Check {
   let isValid: Predicate | undefined
   return (value) => {
     isValid ??= compile(checkable(name, schema))
-    if (isValid(value)) return undefined
-    const problem = firstProblem(checkable(name, schema), value)
-    return problem ? sentence(name, problem) : `${name}: is not valid`
+    try {
+      if (isValid(value)) return undefined
+      const problem = firstProblem(checkable(name, schema), value)
+      return problem ? sentence(name, problem) : `${name}: is not valid`
+    } catch (error) {
+      // The function of a `Type.Refine` may throw.
+      return thrownSentence(name, error)
+    }
   }
 }
 

@@ -10,7 +10,7 @@ import {
 import { advice, type Details } from '../../protocol/errors.ts'
 import type { Message } from '../../protocol/message.ts'
 import { type AskError, CallError, type Context, type Outcome } from '../../src/runtime/index.ts'
-import { decodeData } from './data.ts'
+import { decodeData, fitErrors } from './data.ts'
 import type { EntityRequestOptions } from './definition.ts'
 import type { Inspection } from './inspection.ts'
 import { type Declarations, encodeFor, type Stamp, stampOf } from './messages.ts'
@@ -96,7 +96,7 @@ export class Caller {
   ): Promise<never> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
-      const encoded = encodeFor(receiver, body)
+      const encoded = fitErrors(encodeFor(receiver, body), BODY_BYTES_MAX)
       const refusal = this.#closed ?? problemOf(to, message, body, encoded, key, timeoutMs)
       if (refusal !== undefined) throw errorOf(refusal)
       if (this.#pending >= PENDING_MAX)

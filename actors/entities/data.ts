@@ -23,6 +23,8 @@ const TAG = '$meseta'
 /** Decoding allows a little more. */
 const DEPTH_MAX = 60
 const ERROR_FIELD_BYTES_MAX = 64 * 1024
+/** Fields such as a status are the last that an error loses. */
+const SMALL_FIELD_BYTES = 1024
 /** Keeps the place of the root in a state that is migrated. */
 const absentRoot: object = Object.create({ [STANDS_FOR]: 'root' })
 
@@ -51,6 +53,37 @@ export function encodeBody(body: unknown): Uint8Array {
 export function decodeData(bytes: Uint8Array, cx?: object, root = cx && absentRoot): unknown {
   const [value, details] = partsOf(bytes)
   return new Reader(details, cx, root).read(value)
+}
+
+/**
+ * Leaves out the largest fields of the errors in an encoded value, until it has at most this size. Their names,
+ * messages and codes always stay. Returns the same bytes if they fit, or if they cannot be made to fit.
+ */
+export function fitErrors(bytes: Uint8Array, bytesMax: number): Uint8Array {
+  let rest = bytes
+  for (const spared of [SMALL_FIELD_BYTES, 0])
+    if (rest.length > bytesMax) rest = shrinkErrors(rest, rest.length - bytesMax, spared)
+  return rest.length <= bytesMax ? rest : bytes
+}
+
+/** @param spared fields of up to this size stay */
+function shrinkErrors(bytes: Uint8Array, excess: number, spared: number): Uint8Array {
+  const [value, details = []] = partsOf(bytes)
+  const found = details
+    .flatMap(([, detail]) => (detail === true ? [] : [detail[1]]))
+    .flatMap((fields) => fields.map((field) => ({ fields, field, size: field[2]?.length ?? 0 })))
+    .filter(({ size }) => size > spared)
+  if (found.length === 0) return bytes
+  for (const { fields, field, size } of found.sort((a, b) => b.size - a.size)) {
+    if (excess <= 0) break
+    const [key, isEnumerable, content] = field
+    // A `cause` may be large only because of its own fields.
+    const rest = shrinkErrors(content!, excess, spared)
+    const isKept = size - rest.length >= excess || rest.length <= spared
+    fields.splice(fields.indexOf(field), 1, ...(isKept ? [[key, isEnumerable, rest] as const] : []))
+    excess -= isKept ? size - rest.length : size
+  }
+  return new Uint8Array(pack([value, details]))
 }
 
 /** Tells whether two requests are the same. Neither details nor the order of fields count. */

@@ -1,4 +1,5 @@
 /** Types of entities, as their authors write them. Guide: docs/develop/entities.md. */
+import type { TSchema } from 'typebox'
 import type { AnyStateMachine, SnapshotFrom } from 'xstate'
 import type { EntityAddress } from '../../protocol/entities.ts'
 import type { Message, Payload, Received, Reply } from '../../protocol/message.ts'
@@ -96,8 +97,12 @@ export interface TypeOptions {
   readonly migrateMessages?: MessageMigrations
   /** A message or reminder is given up when its turn has thrown this often. Default: never. */
   readonly messageAttemptsMax?: number
-  /** How long the keys of requests are kept. Default: 24 hours. */
+  /** How long the keys of requests are kept. A lower value also applies to stored keys. Default: 24 hours. */
   readonly keysMs?: number
+  /** With `false`, keys need less room: the repeat of a request that has succeeded gets `ANSWER_NOT_KEPT`. */
+  readonly keepAnswers?: boolean
+  /** Checks what `view` returns, and gives it a type in the OpenAPI document. */
+  readonly viewSchema?: TSchema
 }
 
 export interface TableEntityOptions<State, Ms extends readonly Message[], View = State>

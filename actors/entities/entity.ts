@@ -2,6 +2,7 @@
 
 import type { TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
+import { checkable } from '../../protocol/checkable.ts'
 import { EntityAddress } from '../../protocol/entities.ts'
 import { checker, type Message } from '../../protocol/message.ts'
 import { isStandard } from '../../protocol/standard-schema.ts'
@@ -45,8 +46,10 @@ const COMMON_OPTIONS: Names = [
   'migrateMessages',
   'messageAttemptsMax',
   'keysMs',
+  'keepAnswers',
   'invokes',
   'view',
+  'viewSchema',
   'index',
   'keepFinishedMs',
 ]
@@ -87,8 +90,17 @@ export function entity<State, const Ms extends readonly Message[], View = State>
 ): EntityType<Ms, State, View>
 export function entity(first: object, second: object = {}): EntityType {
   const isPlain = 'getInitialSnapshot' in first
-  const options = (isPlain ? second : first) as Options
-  const { label = '', version = 1, keysMs = DAY_MS, migrate, view, keepFinishedMs } = options
+  const given = (isPlain ? second : first) as Options
+  const options = withCheckedView(given)
+  const {
+    label = '',
+    version = 1,
+    keysMs = DAY_MS,
+    migrate,
+    view,
+    viewSchema,
+    keepFinishedMs,
+  } = options
   const { migrateMessages = {}, messageAttemptsMax = Number.POSITIVE_INFINITY } = options
   if (checkAddress({ entity: label, id: '-' }) !== undefined)
     throw new TypeError('the label of an entity must have 1 to 48 letters, digits, "-" or "_"')
@@ -98,8 +110,10 @@ export function entity(first: object, second: object = {}): EntityType {
   if (!(messageAttemptsMax >= 1)) throw refuse('messageAttemptsMax must be at least 1')
   if (keepFinishedMs !== undefined && !isDuration(keepFinishedMs))
     throw refuse('keepFinishedMs must be a finite number of milliseconds, 0 or more')
-  if (view !== undefined && (typeof view !== 'function' || isStandard(view)))
-    throw refuse('view must be a function of the state')
+  if (given.view !== undefined && (typeof given.view !== 'function' || isStandard(given.view)))
+    throw refuse('view must be a function of the state. Its schema goes into viewSchema')
+  if (viewSchema !== undefined && (view === undefined || Object(viewSchema) !== viewSchema))
+    throw refuse('viewSchema must be a schema, and needs a view')
   const known: readonly string[] = isPlain ? PLAIN_OPTIONS : MESSAGE_OPTIONS
   const unknownOptions = Object.keys(options).filter((name) => !known.includes(name))
   if (isPlain && unknownOptions.length > 0)
@@ -116,15 +130,33 @@ export function entity(first: object, second: object = {}): EntityType {
     messages: options.messages ?? [...kind.declared.values()],
     version,
     keysMs,
+    keepAnswers: options.keepAnswers !== false,
     migrate,
     migrateMessages,
     messageAttemptsMax,
     view,
+    viewSchema,
+    ownAnswers: new Set(Object.keys(options.answers ?? {})),
     isIndexed: options.index ?? isPlain,
     keepFinishedMs,
     unknownOptions,
   }
   return type
+}
+
+/** As with the schema of an answer, a view that does not fit fails its turn. */
+function withCheckedView(options: Options): Options {
+  const { label, view } = options
+  if (view === undefined || Object(options.viewSchema) !== options.viewSchema) return options
+  const viewSchema = checkable(`the view of ${label}`, options.viewSchema!)
+  const check = checker('view', viewSchema)
+  const checkedView = (state: never) => {
+    const seen = requireNoPromise(view(state))
+    const problem = check(seen)
+    if (problem !== undefined) throw new TypeError(problem)
+    return seen
+  }
+  return { ...options, viewSchema, view: checkedView } as Options
 }
 
 function isDuration(ms: unknown): boolean {

@@ -67,7 +67,7 @@ export class Instance {
     this.#around = around
     this.#taken = taken
     this.record = record
-    this.receipts = new Receipts(address, record, pages)
+    this.receipts = new Receipts(address, record, pages, this.type)
     this.name = nameOf(address)
   }
 
@@ -155,10 +155,7 @@ export class Instance {
       ...(key !== undefined && { key }),
     }
     try {
-      if (key !== undefined && type !== REMOVE && !this.receipts.hasRoomForKey)
-        throw new LimitError(
-          `its keys have ${KEYS_BYTES_MAX} bytes. Until some expire, it takes only requests without a key. With a lower keysMs, future keys expire sooner`,
-        )
+      if (key !== undefined && type !== REMOVE) this.#requireRoomForKey(change)
       const turn = this.begin()
       turn.request = request
       const body = decodeData(attempt.body)
@@ -176,10 +173,8 @@ export class Instance {
       if (admission === 'deferred') return { answer: 'deferred', hasEffect } as const
       const answer = turn.answer as Uint8Array | null
       const isKept = key !== undefined && (hasEffect || (decodeData(answer!) as { ok: boolean }).ok)
-      if (isKept) {
-        const until_ms = turn.nowMs + this.type.keysMs
-        this.receipts.addKey({ key, checksum: checksumOf(attempt), until_ms, answer }, change)
-      }
+      if (isKept)
+        this.receipts.addKey({ key, checksum: checksumOf(attempt), answer }, turn.nowMs, change)
       return { answer, hasEffect: hasEffect || isKept }
     } catch (error) {
       const refused = this.#failureOf(error, type)
@@ -189,6 +184,15 @@ export class Instance {
       const details = { needs_version: this.type.version + 1 }
       return { answer: refusal({ ...refused, details }), hasEffect: false, isTooNew: true }
     }
+  }
+
+  #requireRoomForKey(change: Change): void {
+    const { receipts } = this
+    if (!receipts.hasRoomForKey) receipts.expire(this.nowMs, change)
+    if (receipts.hasRoomForKey) return
+    throw new LimitError(
+      `its keys have ${KEYS_BYTES_MAX} bytes. Until some expire, it takes only requests without a key. A lower keysMs also applies to the stored keys, and keepAnswers: false makes new ones smaller`,
+    )
   }
 
   begin(): Turn {
@@ -292,6 +296,7 @@ export class Instance {
     const { record } = this
     turn.isOver = true
     if (turn.isRemoved) this.#remove(turn)
+    turn.fitErrors()
     turn.requireLimits(record)
     const answered = sum(turn.answers, ([, { length }]) => length)
     if (

@@ -14,6 +14,7 @@ import type { Timer } from './record.ts'
 import { type InvocationEvent, type Logic, requireNoPromise, type Turn } from './turn.ts'
 import { fitInvokes, requireInvokes, stateWithTwins } from './xstate/fit-invokes.ts'
 import { fitTimers } from './xstate/fit-timers.ts'
+import { ignoresLate } from './xstate/ignoring.ts'
 import { activeStates, type Event } from './xstate/internals.ts'
 import { checksumOfDefinition, machineOf, machinesIn, outlineOf } from './xstate/outline.ts'
 import { imported } from './xstate/outside.ts'
@@ -78,6 +79,9 @@ export class MachineLogic implements Logic {
     const handler = this.#handlers.get(message.type)
     const event = this.#dialect.event(message)
     const admission = admit(snapshot, message, handler ? undefined : () => tree.offer(event))
+    // A caller learns that the machine has finished. Nobody waits for mail, which would be given up.
+    if (admission === 'refused' && turn.request === undefined && ignoresLate(snapshot, event))
+      return 'accepted'
     if (admission !== 'accepted') return admission
     if (handler !== undefined) {
       const state = 'state' in Object(snapshot.context) ? snapshot.context.state : snapshot.context

@@ -10,6 +10,7 @@ import type { Dialect } from './machine.ts'
 import { bodyFor, Refusal } from './messages.ts'
 import type { EntityRef, MachineType, Signature } from './plain-types.ts'
 import { nameOf } from './record.ts'
+import { defaultsOf } from './schemas/defaults.ts'
 import { type Hosted, requireNoPromise } from './turn.ts'
 import type { Event } from './xstate/internals.ts'
 import { outlineOf } from './xstate/outline.ts'
@@ -32,7 +33,8 @@ export class EventMessages extends Map<string, Message> {
 
   constructor(machine: AnyStateMachine, { input, events }: PlainOptions) {
     super()
-    this.set(CREATE, message(CREATE, 'Creates the entity.', input ?? Type.Unknown()))
+    const creation = message(CREATE, 'Creates the entity.', input ?? Type.Unknown())
+    this.set(CREATE, withParse(creation, parserOf(creation)))
     if (input === undefined) this.unchecked.add(CREATE)
     for (const [type, schema] of Object.entries(events ?? {}))
       this.set(type, eventMessage(type, schema))
@@ -141,11 +143,7 @@ export function entityRef<S extends Signature>(
 /** A schema may describe the whole event, or only its other fields. It gets the `type` if it fails without it. */
 function eventMessage(type: string, schema: TSchema = AnyFields): Message {
   const declared: Message = message(type, `Sends the event ${type}.`, schema)
-  const attempt = (body: unknown): Result<unknown> => {
-    if ('parse' in declared) return (declared as ParsingMessage).parse(body)
-    const problem = declared.check(body)
-    return problem === undefined ? ok(body) : err(problem)
-  }
+  const attempt = parserOf(declared)
   const parse = (body: unknown): Result<unknown> => {
     if (!isObject(body)) return attempt(body)
     // In a union of events, the sender's own `type` would choose the schema of another one.
@@ -155,6 +153,28 @@ function eventMessage(type: string, schema: TSchema = AnyFields): Message {
     const withType = attempt({ ...body, type })
     return withType.ok || result.error.startsWith(`${type}.type:`) ? withType : result
   }
+  return withParse(declared, parse)
+}
+
+type Parse = (body: unknown) => Result<unknown>
+
+/** A Standard Schema applies its defaults itself. */
+function parserOf(declared: Message): Parse {
+  if ('parse' in declared) return (declared as ParsingMessage).parse
+  const checked: Parse = (body) => {
+    const problem = declared.check(body)
+    return problem === undefined ? ok(body) : err(problem)
+  }
+  const complete = defaultsOf(declared.body)
+  if (complete === undefined) return checked
+  return (body) => {
+    const result = checked(complete(body))
+    // JSON Schema allows a default that does not fit its own schema.
+    return result.ok || declared.check(body) !== undefined ? result : ok(body)
+  }
+}
+
+function withParse(declared: Message, parse: Parse): Message {
   const check = (body: unknown): string | undefined => {
     const result = parse(body)
     return result.ok ? undefined : result.error

@@ -9,10 +9,11 @@
  */
 import type { AskEntity, EntityAddress } from '../../protocol/entities.ts'
 import { TIMEOUT_MS_MAX } from '../../protocol/entities.ts'
+import { errors } from '../../protocol/errors.ts'
 import type { Payload } from '../../protocol/message.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Change } from './change.ts'
-import { encodeData } from './data.ts'
+import { decodeData, encodeData } from './data.ts'
 import { type Caller, type EntityRecord, encodeStored, type Key, pageName } from './record.ts'
 
 export type Attempt = Payload<typeof AskEntity>
@@ -41,16 +42,38 @@ const droppedAnswer = encodeData({
   error: { code: 'TIMEOUT', message: 'the entity has taken the request, but its answer was lost' },
 })
 
+/** Takes the place of the answer to a key, if its type keeps none. */
+const omittedAnswer = encodeData({
+  ok: false,
+  error: { code: 'ANSWER_NOT_KEPT', message: errors.ANSWER_NOT_KEPT.message },
+})
+
+interface KeyOptions {
+  readonly keysMs: number
+  readonly keepAnswers: boolean
+}
+
 export class Receipts {
   readonly #address: EntityAddress
   readonly #record: EntityRecord
+  readonly #options: KeyOptions
+  /** Each key that it was loaded with was added before this time, since each has left a receipt too. */
+  readonly #addedMsMax: number
   /** Oldest first. */
   readonly #pages: Array<readonly Key[]> = []
   #paged: Map<string, Key> | undefined
   pagedBytes = 0
 
-  constructor(address: EntityAddress, record: EntityRecord, pages: ReadonlyArray<readonly Key[]>) {
+  constructor(
+    address: EntityAddress,
+    record: EntityRecord,
+    pages: ReadonlyArray<readonly Key[]>,
+    options: KeyOptions,
+  ) {
     this.#address = address
+    this.#options = options
+    const sent = record.callers.map(({ sent_ms }) => sent_ms)
+    this.#addedMsMax = Math.max(record.forgotten_ms[0], ...sent) + CALLER_MS
     this.#record = record
     for (const page of pages) this.#addPage(page)
   }
@@ -81,7 +104,7 @@ export class Receipts {
 
   findKey(key: string, nowMs: number): Key | undefined {
     const known = this.#record.keys.findLast((each) => each.key === key) ?? this.#paged?.get(key)
-    return known !== undefined && known.until_ms > nowMs ? known : undefined
+    return known !== undefined && this.#endOf(known) > nowMs ? known : undefined
   }
 
   /** False while the caller has too many answers that it has not confirmed. */
@@ -153,9 +176,10 @@ export class Receipts {
     }
   }
 
-  addKey(key: Key, change: Change): void {
+  addKey(key: Pick<Key, 'key' | 'checksum' | 'answer'>, nowMs: number, change: Change): void {
     const record = this.#record
-    record.keys.push(key)
+    const answer = key.answer && this.#keptOf(key.answer)
+    record.keys.push({ ...key, answer, added_ms: nowMs, until_ms: nowMs + this.#options.keysMs })
     // A page never changes, so the key of a held request stays in the record.
     const page = record.keys.filter(({ answer }) => answer !== null)
     if (sum(page, bytesOfKey) < PAGE_BYTES) return
@@ -168,15 +192,16 @@ export class Receipts {
   settle(request: Identity, answer: Uint8Array): void {
     const held = this.#callerOf(request)?.answers.find(([number]) => number === request.number)
     if (held !== undefined) held[1] ??= answer
-    for (const key of this.#record.keys) if (key.key === request.key) key.answer ??= answer
+    for (const key of this.#record.keys)
+      if (key.key === request.key) key.answer ??= this.#keptOf(answer)
   }
 
   expire(nowMs: number, change: Change): void {
     const record = this.#record
     for (const caller of record.callers.filter(({ sent_ms }) => sent_ms <= nowMs - CALLER_MS))
       this.#forget(caller)
-    record.keys = record.keys.filter(({ until_ms }) => until_ms > nowMs)
-    while (this.#pages[0]?.every(({ until_ms }) => until_ms <= nowMs) && change.hasRoom) {
+    record.keys = record.keys.filter((key) => this.#endOf(key) > nowMs)
+    while (this.#pages[0]?.every((key) => this.#endOf(key) <= nowMs) && change.hasRoom) {
       const page = this.#pages.shift()!
       for (const each of page) if (this.#paged?.get(each.key) === each) this.#paged.delete(each.key)
       this.pagedBytes -= sum(page, bytesOfKey)
@@ -188,13 +213,31 @@ export class Receipts {
   /** When an idle entity must wake to remove variables, if ever. */
   get dueMs(): number | undefined {
     const { snapshot, callers, keys } = this.#record
-    const times = (this.#pages.at(-1) ?? []).map(({ until_ms }) => until_ms)
+    const times = (this.#pages.at(-1) ?? []).map((key) => this.#endOf(key))
     if (snapshot === undefined)
       times.push(
         ...callers.map((each) => each.sent_ms + CALLER_MS),
-        ...keys.map((each) => each.until_ms),
+        ...keys.map((key) => this.#endOf(key)),
       )
     return times.length === 0 ? undefined : Math.max(...times)
+  }
+
+  /** Whether it would wake too late, because its keys were stored with a higher `keysMs`. This needs no pages. */
+  get isDueTooLate(): boolean {
+    const { snapshot, keys, pages, due_ms = 0 } = this.#record
+    const hasVariables = pages[0] < pages[1] || (snapshot === undefined && keys.length > 0)
+    return hasVariables && due_ms > this.#addedMsMax + this.#options.keysMs
+  }
+
+  #endOf({ added_ms = this.#addedMsMax, until_ms }: Key): number {
+    return Math.min(until_ms, added_ms + this.#options.keysMs)
+  }
+
+  /** A repeat must still learn of a refusal. An answer without a value needs no room. */
+  #keptOf(answer: Uint8Array): Uint8Array {
+    if (this.#options.keepAnswers) return answer
+    const { value } = decodeData(answer) as { value?: unknown }
+    return value === undefined ? answer : omittedAnswer
   }
 
   #callerOf({ caller }: Identity): Caller | undefined {

@@ -1,6 +1,6 @@
 /**
  * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
- * unreadable shows in `meseta status`, even if nobody asks them. It also brings the index of states up to date.
+ * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states or `keysMs`.
  */
 import type { EntityAddress } from '../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../protocol/state.ts'
@@ -71,6 +71,7 @@ function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
   const { instance, deliveries } = openEntity(address, loaded, host, () => {})
   const isBusy = active?.isBusy
   if (isIndexOutdated(instance)) host.activate(address).reindex()
+  else if (instance.receipts.isDueTooLate && !instance.problem) host.activate(address).wake()
   // A busy copy reports by itself, after its commit.
   if (isBusy) return
   host.troubles.note(instance.name, troublesOf(instance, deliveries))

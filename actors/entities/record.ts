@@ -57,6 +57,9 @@ const Key = Type.Object({
   key: Type.String(),
   /** Tells whether another request is the same. */
   checksum: Type.Integer(),
+  /** When its request was taken. Absent from the keys of releases up to 0.6. */
+  added_ms: Type.Optional(Type.Number()),
+  /** By the `keysMs` of that time. A lower one ends the key sooner. */
   until_ms: Type.Number(),
   answer: Answer,
 })

@@ -2,6 +2,7 @@
  * One turn of an entity. It begins with the stored bytes and only collects what should happen, so a turn that
  * throws is simply dropped.
  */
+import type { TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
 import type { EntityAddress } from '../../protocol/entities.ts'
 import { type Check, checker, type Message } from '../../protocol/message.ts'
@@ -17,7 +18,7 @@ import {
   parsePid,
   type Random,
 } from '../../src/runtime/index.ts'
-import { encodeBody, encodeData, STANDS_FOR } from './data.ts'
+import { encodeBody, encodeData, fitErrors, STANDS_FOR } from './data.ts'
 import type { EntityContext, HeldRequest } from './definition.ts'
 import {
   type Declarations,
@@ -64,6 +65,7 @@ export interface Hosted extends Declarations {
   readonly label: string
   readonly messageAttemptsMax: number
   readonly keysMs: number
+  readonly keepAnswers: boolean
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
   readonly logic: Logic
   /** Undefined for a table of handlers. */
@@ -72,6 +74,9 @@ export interface Hosted extends Declarations {
   readonly unchecked: ReadonlySet<string>
   /** Without it, watchers see the whole state. */
   readonly view: ((state: never) => unknown) | undefined
+  readonly viewSchema: TSchema | undefined
+  /** The events that a plain machine does not answer with its view. */
+  readonly ownAnswers: ReadonlySet<string>
   readonly isIndexed: boolean
   readonly keepFinishedMs: number | undefined
   /** The host warns of them, because `entity` has no log. */
@@ -123,10 +128,20 @@ export class Turn {
 
   /** @throws LimitError or UnstorableError */
   emit(event: object): void {
-    const bytes = encodeData(event)
+    const bytes = fitErrors(encodeData(event), BODY_BYTES_MAX - this.emittedBytes)
     requireSize('what one turn emits', this.emittedBytes + bytes.length, BODY_BYTES_MAX)
     this.emitted.push(bytes)
     this.emittedBytes += bytes.length
+  }
+
+  /** A machine that collects errors must not stop because libraries attach whole responses to them. */
+  fitErrors(): void {
+    const { snapshot } = this
+    const excess = bytesOf(this) - STATE_BYTES_MAX
+    if (snapshot === undefined || excess <= 0) return
+    this.snapshot = fitErrors(snapshot, snapshot.length - excess)
+    if (this.snapshot !== snapshot)
+      this.cx.log('warn', 'its state is full, so the largest fields of its errors are not stored')
   }
 
   /**
@@ -185,13 +200,19 @@ function requireCount(what: string, { length }: readonly unknown[]): void {
   if (length > ITEMS_MAX) throw new LimitError(`${length} ${what}, of at most ${ITEMS_MAX}`)
 }
 
-function requireSize(what: string, bytes: number, limit: number): void {
-  if (bytes > limit) throw new LimitError(`${what} has ${bytes} bytes, of at most ${limit}`)
+function requireSize(what: string, bytes: number, limit: number, advice = ''): void {
+  if (bytes > limit)
+    throw new LimitError(`${what} has ${bytes} bytes, of at most ${limit}${advice}`)
 }
 
 export function encodeOutcome(outcome: Outcome<unknown>): Uint8Array {
-  const bytes = encodeData(defined(outcome))
-  requireSize('an answer', bytes.length, BODY_BYTES_MAX)
+  const bytes = fitErrors(encodeData(defined(outcome)), BODY_BYTES_MAX)
+  requireSize(
+    'an answer',
+    bytes.length,
+    BODY_BYTES_MAX,
+    '. Answer with less, as a smaller view does',
+  )
   return bytes
 }
 
@@ -346,12 +367,13 @@ class TurnContext implements EntityContext {
       throw new TypeError(`${message?.name} is not in the messages or events of ${to.entity}`)
     requireValid(idProblem(to.id) ?? message.check(body))
     const stamp = stampOf(type, message.name)
-    const event = encodeFor(type, {
+    const encoded = encodeFor(type, {
       type: message.name,
       body,
       from,
       ...stamp,
     } satisfies StampedMessage)
+    const event = fitErrors(encoded, BODY_BYTES_MAX + STAMP_BYTES)
     requireSize('a message', sizeOfEvent(event), BODY_BYTES_MAX)
     return event
   }

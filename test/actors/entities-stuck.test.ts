@@ -1,7 +1,7 @@
 /** Entities at their limits, with messages that fail, and with code that ends their node. */
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
-import { entity } from '../../actors/entities/index.ts'
+import { entity, entityRef } from '../../actors/entities/index.ts'
 import { message } from '../../protocol/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -150,6 +150,131 @@ test('a question stores a new entity only if its answer depends on the creation'
     const answer = await run(e, field, (state, cx) => cx.reply(state[field]))
     assert.is((await stateOf(e, field))?.[field], field === 'total' ? undefined : answer)
   }
+  await e.w.stop()
+})
+
+test('a question stores no entity for a draw that its answer does not show', async () => {
+  const draws = {
+    secret: ({ random }) => random.uuid(),
+    coin: ({ random }) => random.int(2),
+    winner: ({ random }) => random.next() < 1e-6,
+    'middle prize': ({ random }) => random.int(1e6) === 42,
+    pair({ random }) {
+      const first = random.int(3)
+      for (;;) if (random.int(3) !== first) return first
+    },
+  }
+  const init = (id, cx) => ({ drawn: draws[id.split('/')[0]](cx) })
+  const e = await entityWorld([table({ init })])
+  const isStored = async (id, turn) => {
+    await run(e, id, turn)
+    return (await stateOf(e, id)) !== undefined
+  }
+  const refuse = (_, cx) => cx.refuse({ code: 'UNKNOWN', message: 'no such session' })
+  for (const number of numbers(8)) {
+    for (const kind of Object.keys(draws))
+      assert.ok(await isStored(`${kind}/${number}`, ({ drawn }, cx) => cx.reply(drawn)), kind)
+    for (const kind of ['secret', 'coin', 'winner', 'pair'])
+      assert.not.ok(await isStored(`${kind}/refused ${number}`, refuse), kind)
+  }
+  await e.w.stop()
+})
+
+test('a finished machine ignores the mail for which it has an empty action, and gives up the rest', async () => {
+  let calls = 0
+  const on = {
+    EMPTY: { actions: () => {} },
+    NAMED: { actions: 'ignore' },
+    GUARDED: { guard: () => false, actions: () => {} },
+    ACTING: { actions: () => calls++ },
+    ASSIGNING: { actions: assign({}) },
+    MOVING: '.open',
+  }
+  const states = {
+    open: { after: { 10: 'over' } },
+    over: { type: 'final', on: { FINAL: { actions: () => calls++ } } },
+  }
+  const actions = { ignore(_arguments) {} }
+  const Late = entity(createMachine({ initial: 'open', on, states }, { actions }), {
+    label: 'late',
+  })
+  const e = await entityWorld([table(), Late])
+  const late = e.handles[1].get('x')
+  await e.w.run(late.create())
+  await e.w.advance(100)
+  await run(e, 'sender', (_, cx) => {
+    for (const type of [...Object.keys(on), 'FINAL']) entityRef(cx, Late, 'x').send({ type })
+  })
+  await e.w.advance(3_000)
+  const givenUp = (await e.stuck()).map(({ event }) => event.type)
+  assert.equal([givenUp, calls], [['GUARDED', 'ACTING', 'ASSIGNING', 'MOVING'], 0])
+  assert.is(await e.outcome(late.send({ type: 'EMPTY' })), 'NOT_ACCEPTED')
+  await e.w.stop()
+})
+
+test('a state and an answer lose the largest fields of their errors only if they would not fit', async () => {
+  const e = await entityWorld([table({ init: () => ({ errors: [] }) })])
+  const failure = () => {
+    const cause = Object.assign(new Error('502'), { status: 502, page: 'x'.repeat(60_000) })
+    return new Error('not delivered', { cause })
+  }
+  const fail = (count) => (state) => state.errors.push(...numbers(count).map(failure))
+  const kept = (errors) =>
+    ['page', 'status'].map((key) => errors.filter((each) => each.cause[key]).length)
+  await run(e, 'x', fail(17))
+  assert.equal(kept((await stateOf(e, 'x')).errors), [17, 17])
+  await run(e, 'x', fail(13))
+  const { errors } = await stateOf(e, 'x')
+  assert.equal([kept(errors), errors.at(-1).cause.page.length], [[17, 30], 60_000])
+  assert.equal(kept(await run(e, 'x', (state, cx) => cx.reply(state.errors))), [4, 30])
+  const grow = (state) => (state.rest = new Uint8Array(2 ** 20))
+  assert.is(await run(e, 'x', grow), 'ENTITY_LIMIT')
+  await e.w.stop()
+})
+
+const largeAnswer = script((state, cx) => {
+  state.count = (state.count ?? 0) + 1
+  cx.reply('x'.repeat(200_000))
+})
+const withKey = (e, key, turn = largeAnswer) => e.ask('x', Run, turn, { key })
+
+test('a lower keysMs frees the stored keys', async () => {
+  const e = await entityWorld([table()])
+  for (const number of numbers(84)) await withKey(e, `${number}`)
+  assert.is(await withKey(e, 'one more'), 'ENTITY_LIMIT')
+  await e.restart('a', [table({ keysMs: 60_000 })])
+  assert.is((await withKey(e, '0')).length, 200_000)
+  assert.is((await stateOf(e, 'x')).count, 84)
+  await e.w.advance(61_000)
+  assert.is((await withKey(e, 'one more')).length, 200_000)
+  await e.w.stop()
+})
+
+test('a lower keysMs frees the variables of a removed entity that nobody asks', async () => {
+  const e = await entityWorld([table()], { variablesMax: 3 })
+  await withKey(e, 'first')
+  await e.w.run(e.get('x').remove())
+  await e.w.advance(700_000)
+  const create = () => run(e, 'new', (state) => (state.exists = true))
+  assert.is(await create(), 'STATE_FULL')
+  await e.restart('a', [table({ keysMs: 60_000 })])
+  await e.w.advance(10_000)
+  assert.is(await create(), undefined)
+  await e.w.stop()
+})
+
+test('without its answers, a key still takes effect once, and repeats a refusal', async () => {
+  const e = await entityWorld([table({ keepAnswers: false })])
+  for (const number of numbers(90)) assert.is((await withKey(e, `${number}`)).length, 200_000)
+  const decline = script((state, cx) => {
+    state.count++
+    cx.refuse({ code: 'DECLINED', message: 'no' })
+  })
+  await withKey(e, 'declined', decline)
+  await e.restart()
+  assert.is(await withKey(e, '0'), 'ANSWER_NOT_KEPT')
+  assert.is(await withKey(e, 'declined', decline), 'DECLINED')
+  assert.is((await stateOf(e, 'x')).count, 91)
   await e.w.stop()
 })
 

@@ -1,6 +1,6 @@
 /** The OpenAPI 3.1 document of a handler. It names only what is public. */
 import type { Message } from '../../../protocol/message.ts'
-import { jsonSchemaOf } from '../../../protocol/standard-schema.ts'
+import { Components } from './components.ts'
 import type { EntityHandlerOptions } from './options.ts'
 import { KEY_LENGTH_MAX } from './requests.ts'
 import type { Route } from './routes.ts'
@@ -51,14 +51,8 @@ export function openApiOf(
   options: EntityHandlerOptions,
 ): object {
   const { info = { title: 'Entities', version: '1' }, requireKey = false } = options
-  const schemas: Record<string, unknown> = { Problem: problemSchema }
-  const component = (wanted: string, schema: Message['body']) => {
-    let name = wanted.replaceAll(/[^\w.-]/g, '_')
-    while (name in schemas) name += '_'
-    const $ref = `#/components/schemas/${name}`
-    schemas[name] = movedTo($ref, jsonSchemaOf(schema))
-    return { $ref }
-  }
+  const components = new Components()
+  components.add('Problem', problemSchema)
   const keyParameter = {
     name: 'Idempotency-Key',
     in: 'header',
@@ -67,15 +61,18 @@ export function openApiOf(
       'Requests of one caller with the same key take effect once, and get the same answer.',
     schema: { ...text, minLength: 1, maxLength: KEY_LENGTH_MAX },
   }
-  const write = (route: string, action: string, { doc, body, reply }: Message, status: number) => {
-    const operationId = `${route}.${action}`
-    const answer = reply === undefined ? {} : component(`${operationId}.answer`, reply)
+  const write = (route: Route, action: string, message: Message, view: object) => {
+    const { doc, body, reply } = message
+    const operationId = `${route.name}.${action}`
+    const status = message === route.create ? 201 : 200
+    const other = route.answersWithView(message) ? view : {}
+    const answer = reply === undefined ? other : components.add(`${operationId}.answer`, reply)
     return {
       operationId,
-      tags: [route],
+      tags: [route.name],
       summary: doc,
       parameters: [idParameter, keyParameter],
-      requestBody: { required: true, content: json(component(operationId, body)) },
+      requestBody: { required: true, content: json(components.add(operationId, body)) },
       responses: {
         [status]: { description: 'The change is stored.', content: json(answer) },
         ...writeProblems,
@@ -84,15 +81,18 @@ export function openApiOf(
   }
 
   const paths: Record<string, object> = {}
-  for (const { name, create, messages, isReadable } of routes) {
+  for (const route of routes) {
+    const { name, create, messages, isReadable, viewSchema } = route
+    const isPublic = isReadable || create || [...messages.values()].some(route.answersWithView)
+    const view = viewSchema && isPublic ? components.add(`${name}.view`, viewSchema) : {}
     if (create || isReadable)
       paths[`/${name}/{id}`] = {
-        ...(create && { put: write(name, 'create', create, 201) }),
-        ...(isReadable && { get: readOperation(name) }),
+        ...(create && { put: write(route, 'create', create, view) }),
+        ...(isReadable && { get: readOperation(name, view) }),
       }
     for (const [type, message] of messages)
       paths[`/${name}/{id}/${encodeURIComponent(type)}`] = {
-        post: write(name, `send.${type}`, message, 200),
+        post: write(route, `send.${type}`, message, view),
       }
   }
   const readable = routes.filter(({ isReadable }) => isReadable)
@@ -102,17 +102,17 @@ export function openApiOf(
     info,
     servers: [{ url: basePath || '/' }],
     paths,
-    components: { schemas },
+    components: { schemas: components.schemas },
   }
 }
 
-function readOperation(route: string): object {
+function readOperation(route: string, view: object): object {
   return {
     operationId: `${route}.read`,
     tags: [route],
     summary: 'Reads the entity.',
     parameters: [idParameter],
-    responses: { 200: { description: 'Its view.', content: json({}) }, ...commonProblems },
+    responses: { 200: { description: 'Its view.', content: json(view) }, ...commonProblems },
   }
 }
 
@@ -129,22 +129,11 @@ function watchOperation(routes: readonly Route[]): object {
     responses: {
       200: {
         description:
-          'Events `update`, with `{ route, id, state, emitted, isDone, hasMissed }`, and `problem`.',
+          'Events `update`, with `{ route, id, state, emitted, isDone, hasMissed }`, `problem` and `recovered`.',
         content: { 'text/event-stream': { schema: text } },
       },
       204: { description: 'The client has the final states of all these entities.' },
       ...commonProblems,
     },
   }
-}
-
-/** A recursive schema refers to its own root as `#`, which here would be the whole document. */
-function movedTo(place: string, schema: unknown): unknown {
-  const text = JSON.stringify(schema, (key, value) => {
-    if (typeof value === 'bigint') return Number(value)
-    const isLocal = key === '$ref' && typeof value === 'string' && /^#(\/|$)/.test(value)
-    return isLocal ? place + value.slice(1) : value
-  })
-  const { $schema, ...moved } = JSON.parse(text)
-  return moved
 }

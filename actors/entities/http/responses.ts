@@ -55,6 +55,7 @@ const statusByCode: Readonly<Record<string, number>> = {
   NOT_UNDERSTOOD: 404,
   NOT_ACCEPTED: 409,
   ENTITY_EXISTS: 409,
+  ANSWER_NOT_KEPT: 409,
   TOO_LARGE: 413,
   CONFLICT: 422,
   NO_ACTOR: 503,

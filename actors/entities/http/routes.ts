@@ -1,4 +1,6 @@
 /** Checks the routes of an application once, so that a mistake stops its start and publishes nothing. */
+import type { TSchema } from 'typebox'
+import { isFullyChecked } from '../../../protocol/checkable.ts'
 import { CREATE } from '../../../protocol/entities.ts'
 import type { Message } from '../../../protocol/message.ts'
 import type { MessageSet } from '../handles.ts'
@@ -13,6 +15,9 @@ export interface Route {
   readonly messages: ReadonlyMap<string, Message>
   readonly isReadable: boolean
   readonly emitted: ReadonlySet<string>
+  readonly viewSchema: TSchema | undefined
+  /** Whether the answer to this message is the view. */
+  answersWithView(message: Message): boolean
 }
 
 /** One entity of a route. */
@@ -47,6 +52,11 @@ export function routeOf(name: string, given: EntityRoute): Route {
       throw refuse(`the entity ${label} does not take ${each}, only ${names.join(', ')}`)
     if (unchecked.has(each)) throw refuse(`give the entity ${label} a schema for ${each} in events`)
   }
+  for (const each of create ? [CREATE, ...send] : send)
+    if (!isFullyChecked(declared.get(each)!.body))
+      throw refuse(
+        `Meseta cannot run a part of the schema for ${each === CREATE ? 'the input' : each} of ${label}, so clients could send anything there. Write all of it with Type, JSON Schema or one Standard Schema, such as Zod from 3.24 on`,
+      )
   if (emitted.length > 0 && !read) throw refuse('emitted needs read: true')
   const problem = emitted.length > 0 ? emittedProblem(type, emitted) : undefined
   if (problem !== undefined) throw refuse(problem)
@@ -57,6 +67,8 @@ export function routeOf(name: string, given: EntityRoute): Route {
     messages: new Map(send.map((each) => [each, declared.get(each)!])),
     isReadable: read,
     emitted: new Set(emitted),
+    viewSchema: type.viewSchema,
+    answersWithView: ({ name }) => isPlainMachine && !type.ownAnswers.has(name),
   }
 }
 

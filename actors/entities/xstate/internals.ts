@@ -3,7 +3,7 @@
  * file implements the calls that actors make on theirs, and gives them names that the other files use.
  * test/actors/entities-xstate.test.ts runs it with the oldest and the newest XState that a project may bring.
  */
-import type { AnyActor, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
+import type { AnyActor, AnyMachineSnapshot, AnyStateMachine, AnyTransitionDefinition } from 'xstate'
 
 export type Event = { readonly type: string }
 export type State = AnyStateMachine['root']
@@ -40,6 +40,19 @@ export function isInline(src: unknown): boolean {
 export function emittedBy(action: unknown): Array<string | undefined> {
   const { type, event } = Object(action) as { type?: string; event?: Partial<Event> }
   return type === 'xstate.emit' || type === 'xstate.enqueueActions' ? [event?.type] : []
+}
+
+/** Whether it comes from `assign`, `emit` or the like. Such a function has an empty body, and XState does its work. */
+export function isBuiltIn(action: object): boolean {
+  return 'resolve' in action
+}
+
+/** The transitions whose guards allow an event, also in a machine that has finished. */
+export function transitionsFor(
+  snapshot: AnyMachineSnapshot,
+  event: Event,
+): AnyTransitionDefinition[] {
+  return snapshot.machine.getTransitionData(snapshot, event)
 }
 
 /** The snapshot's own list, in the order in which XState tries their `always`. Empty unless it is a machine's. */
