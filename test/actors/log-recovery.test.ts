@@ -283,8 +283,7 @@ test("a replica with another replica's disk names the owner, and leaves the disk
   const children = [log({ path: PATH, node: 'b', replicas: c.names })]
   const swapped = await c.w.start('b', { children, ports: c.w.ports('c') })
   await c.w.advance(5_000)
-  const said = c.w.troubles('c').map(({ fields }) => String(fields?.stack ?? ''))
-  assert.ok(said.some((line) => line.includes('holds the replica of c')))
+  assert.match(JSON.stringify(c.w.troubles('c')), 'holds the replica of c')
   await c.w.crash(swapped)
   c.w.ports('c').endProcess()
   await c.start('c')

@@ -165,24 +165,21 @@ test('a generated client has the types of requests and answers, and calls the se
   const path = (name: string) => join(folder, name)
   symlinkSync(modules, path('node_modules'))
   writeFileSync(path('openapi.json'), JSON.stringify(document))
-  writeFileSync(
-    path('api.mts'),
-    await generateSource(path('openapi.json'), { optimistic: true, useUnknown: true }),
-  )
+  const client = await generateSource(path('openapi.json'), { optimistic: true, useUnknown: true })
   writeFileSync(
     path('use.mts'),
-    `import * as api from './api.mts'
+    `${client}
     export async function use(baseUrl: string) {
-      api.defaults.baseUrl = baseUrl
-      const to: api.Address = { street: 'Main' }
-      await api.ordersCreate('o/1', { to })
-      await api.ordersSendPack('o/1', { grams: 1, inside: [{ grams: 2 }] })
-      const events: number = (await api.ordersSendShip('o/1', { to })).events
-      const street: string = (await api.ordersRead('o/1')).to.street
+      defaults.baseUrl = baseUrl
+      const to: Address = { street: 'Main' }
+      await ordersCreate('o/1', { to })
+      await ordersSendPack('o/1', { grams: 1, inside: [{ grams: 2 }] })
+      const events: number = (await ordersSendShip('o/1', { to })).events
+      const street: string = (await ordersRead('o/1')).to.street
       // @ts-expect-error: its answer is not the view
-      const missing = (await api.ordersSendCount('o/1', {})).events
+      const missing = (await ordersSendCount('o/1', {})).events
       // @ts-expect-error: the street is missing
-      const status = await api.ordersSendShip('o/1', { to: {} }).catch((error) => error.status)
+      const status = await ordersSendShip('o/1', { to: {} }).catch((error) => error.status)
       return [events, street, missing, status]
     }`,
   )
