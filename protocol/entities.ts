@@ -117,6 +117,8 @@ export const DescribeHost = message(
     /** The name of its state. */
     service: Type.String(),
     types: Type.Array(Type.Object({ label: Type.String(), version: Type.Integer() })),
+    /** Its node is not a task of a service. */
+    is_by_hand: Type.Optional(Type.Boolean()),
     /** The number of entities in its memory. */
     active: Count,
   }),

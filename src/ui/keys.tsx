@@ -41,6 +41,7 @@ export function useKeys({ location, find, help }: KeyActions): void {
       const { key, target, ctrlKey, altKey, metaKey } = event
       const isTyping = (target as Element).matches('input, textarea, select, dialog *')
       if (isTyping || ctrlKey || altKey || metaKey || !areOn()) return
+      const marked = document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)
       const isGoing = before.current === 'g'
       before.current = key
       if (isGoing && Object.hasOwn(destinations, key))
@@ -50,11 +51,11 @@ export function useKeys({ location, find, help }: KeyActions): void {
         // At once, or the next letters would count as shortcuts.
         flushSync(find)
       } else if (key === '?') help()
-      else if (key === 'u' && location.path.length > 0)
+      else if (key === 'u' && marked === null && location.path.length > 0)
         window.location.hash = href(...parentOf(location.path))
       else if (key === 'j' || key === 'k') moveRow(key === 'j' ? 1 : -1)
       else if (key === 'x') (target as Element).closest('tr')?.querySelector('input')?.click()
-      else document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.click()
+      else marked?.click()
     }
     addEventListener('keydown', press)
     return () => removeEventListener('keydown', press)
@@ -63,7 +64,6 @@ export function useKeys({ location, find, help }: KeyActions): void {
 
 /** A task's address is two levels below the list: its framework and its own id. */
 function parentOf(path: readonly string[]): readonly string[] {
-  if (path[0] === 'entities' && path.length <= 3) return ['services', ...path.slice(1, 2)]
   return path[0] === 'tasks'
     ? path.slice(0, path.length > 3 ? 3 : path.length > 1 ? 1 : 0)
     : path.slice(0, -1)

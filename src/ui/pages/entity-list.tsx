@@ -21,12 +21,17 @@ const ageColumn: Column<Row> = {
 }
 
 export function EntitiesPage(props: PageProps<EntitiesView>) {
-  const { service, type, types, listing, stuck, commands } = props.view
+  const { service, isByHand, type, types, listing, stuck, commands } = props.view
   const { chart, counts } = listing
   const state = props.location.query.get('state')
+  const above = (
+    <a href={isByHand ? href('entities') : href('services', service)} data-key="u">
+      {service}
+    </a>
+  )
   return (
     <>
-      <PageHeader above={<a href={href('services', service)}>{service}</a>} title="Entities">
+      <PageHeader above={above} title="Entities">
         {stuckSummary(stuck)}
       </PageHeader>
       <StuckEntities service={service} stuck={stuck} />

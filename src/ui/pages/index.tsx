@@ -10,6 +10,7 @@ import { AgentsPage } from './agent-list.tsx'
 import { MapPage } from './agent-map.tsx'
 import { EntityPage } from './entity.tsx'
 import { EntitiesPage } from './entity-list.tsx'
+import { EntityServicesPage } from './entity-services.tsx'
 import { EventsPage } from './events.tsx'
 import { FrameworkPage } from './framework.tsx'
 import { FrameworksPage } from './framework-list.tsx'
@@ -43,6 +44,7 @@ const pages: { readonly [Shown in View as Shown['page']]: Draw<Shown> } = {
   sandbox: SandboxPage,
   services: ServicesPage,
   service: ServicePage,
+  'entity-services': EntityServicesPage,
   entities: EntitiesPage,
   entity: EntityPage,
   jobs: JobsPage,

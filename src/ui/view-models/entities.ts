@@ -11,8 +11,21 @@ export interface StuckList {
   readonly gaps: readonly string[]
 }
 
+/** The services, and the nodes started by hand, that the gateway's own login reaches. */
+export interface EntityServicesView {
+  readonly page: 'entity-services'
+  readonly rows: ReadonlyArray<{
+    readonly name: string
+    readonly isByHand: boolean
+    readonly nodes: number
+    readonly types: readonly string[]
+  }>
+}
+
 interface OfType {
+  /** For nodes that were started by hand, the name of their first replica. */
   readonly service: string
+  readonly isByHand: boolean
   readonly type: string
   readonly stuck: StuckList
   readonly commands: readonly string[]

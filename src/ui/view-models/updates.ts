@@ -1,7 +1,7 @@
 /** What the live stream sends to a page. */
 import type { AgentsView, AgentView, MaintenanceView, MapView } from './agents.ts'
 import type { FrameworksView, FrameworkView, OffersView, RolesView } from './allocation.ts'
-import type { EntitiesView, EntityView } from './entities.ts'
+import type { EntitiesView, EntityServicesView, EntityView } from './entities.ts'
 import type { ActorsView, EventsView, LinesView, LogView, MetricsView } from './internals.ts'
 import type { Frame, OverviewView } from './overview.ts'
 import type { MissingView } from './page-parts.ts'
@@ -41,6 +41,7 @@ export type View =
   | SandboxView
   | ServicesView
   | ServiceView
+  | EntityServicesView
   | EntitiesView
   | EntityView
   | JobsView

@@ -12,7 +12,12 @@ import { defined } from '../../../../src/base/defined.ts'
 import { shellWord } from '../../../../src/input/shell.ts'
 import { CallError, type Pid, parsePid } from '../../../../src/runtime/index.ts'
 import type { PageLocation } from '../../../../src/ui/address.ts'
-import type { EntitiesView, EntityView, StuckList } from '../../../../src/ui/view-models/index.ts'
+import type {
+  EntitiesView,
+  EntityServicesView,
+  EntityView,
+  StuckList,
+} from '../../../../src/ui/view-models/index.ts'
 import { entryOf } from '../../entry-of.ts'
 import { byText } from '../pagination.ts'
 import type { Reach } from './connection.ts'
@@ -27,16 +32,37 @@ interface Host extends Reply<typeof DescribeHost> {
   readonly pid: Pid
 }
 
-/** `/entities/SERVICE[/TYPE[/ID]]`. Rejects with a CallError. */
+/** `/entities` */
+export async function listServices(reach: Reach): Promise<EntityServicesView> {
+  const { hosts } = await hostsOf(reach, ({ service }) => service !== '')
+  const names = [...new Set(hosts.map(({ service }) => service))].sort(byText)
+  const rows = names.map((name) => {
+    const own = hosts.filter(({ service }) => service === name)
+    const isByHand = own.every(({ is_by_hand }) => is_by_hand)
+    return { name, isByHand, nodes: own.length, types: typesOn(own) }
+  })
+  return { page: 'entity-services', rows }
+}
+
+/**
+ * `/entities/SERVICE[/TYPE[/ID]]`. Rejects with a CallError.
+ * @param isByHand the scheduler has not allowed this, so the nodes of a service do not count
+ */
 export async function readEntities(
   reach: Reach,
   service: string,
   { path, query }: PageLocation,
+  isByHand = false,
 ): Promise<EntitiesView | EntityView> {
-  const { hosts, silent } = await hostsOf(reach, service)
-  const types = [...new Set(hosts.flatMap((host) => host.types.map(({ label }) => label)))].sort(
-    byText,
-  )
+  const isOwn = (host: Host) => host.service === service && (!isByHand || host.is_by_hand === true)
+  const { hosts, silent } = await hostsOf(reach, isOwn)
+  const types = typesOn(hosts)
+  if (types[0] === undefined && isByHand)
+    throw new CallError(
+      'NOT_FOUND',
+      `no service is called ${service}, and no running node with entities`,
+      '',
+    )
   if (types[0] === undefined)
     throw new CallError('NO_ACTOR', `no running node of ${service} hosts entities`, '')
   const [, , type = types[0], id] = path
@@ -50,7 +76,9 @@ export async function readEntities(
   const versionOn = (host: Host) => host.types.find(({ label }) => label === type)?.version ?? 0
   const { pid } = hosts.reduce((best, host) => (versionOn(host) > versionOn(best) ? host : best))
   const command = (...words: string[]) =>
-    ['meseta', 'entity', ...words, '--service', service].map(shellWord).join(' ')
+    ['meseta', 'entity', ...words, ...(isByHand ? [] : ['--service', service])]
+      .map(shellWord)
+      .join(' ')
   const stuck = stuckOn(
     reach,
     hosts,
@@ -61,7 +89,7 @@ export async function readEntities(
   if (id !== undefined) {
     const entity = await ask(reach, pid, ShowEntity, { entity: type, id })
     const commands = [command('get', type, id)]
-    return { page: 'entity', service, type, id, entity, stuck: await stuck, commands }
+    return { page: 'entity', service, isByHand, type, id, entity, stuck: await stuck, commands }
   }
   const field = (name: string) => query.get(name) || undefined
   const wanted = defined({
@@ -72,10 +100,17 @@ export async function readEntities(
   })
   const listing = await ask(reach, pid, ShowType, wanted)
   const commands = [command('ls', type), command('stuck')]
-  return { page: 'entities', service, type, types, listing, stuck: await stuck, commands }
+  return { page: 'entities', service, isByHand, type, types, listing, stuck: await stuck, commands }
 }
 
-async function hostsOf(reach: Reach, service: string): Promise<{ hosts: Host[]; silent: number }> {
+function typesOn(hosts: readonly Host[]): string[] {
+  return [...new Set(hosts.flatMap(({ types }) => types.map(({ label }) => label)))].sort(byText)
+}
+
+async function hostsOf(
+  reach: Reach,
+  isWanted: (host: Host) => boolean,
+): Promise<{ hosts: Host[]; silent: number }> {
   const described = await Promise.all(
     reach.hosts.slice(0, HOSTS_MAX).map((pid) =>
       ask(reach, pid, DescribeHost, {}, DESCRIBE_MS).then(
@@ -85,7 +120,7 @@ async function hostsOf(reach: Reach, service: string): Promise<{ hosts: Host[]; 
     ),
   )
   return {
-    hosts: described.flatMap((host) => (host?.service === service ? host : [])),
+    hosts: described.flatMap((host) => (host !== undefined && isWanted(host) ? host : [])),
     silent: described.filter((host) => host === undefined).length,
   }
 }
