@@ -72,7 +72,12 @@ export function thrownSentence(name: string, error: unknown): string {
 
 /** Returns the function that ends it. The module loads only for programs that have such a schema. */
 function onNewPromise(listener: (promise: Promise<unknown>) => void): () => void {
-  return process.getBuiltinModule('node:v8').promiseHooks.onInit(listener) as () => void
+  return process.getBuiltinModule('node:v8').promiseHooks.onInit(listener)
+}
+
+/** The web UI imports types from here, and is compiled without those of Node. */
+declare const process: {
+  getBuiltinModule(name: 'node:v8'): { promiseHooks: { onInit(hook: unknown): () => void } }
 }
 
 interface YupSchema extends StandardSchema {
