@@ -31,6 +31,7 @@ import {
   TransportError,
 } from '../../runtime/ports.ts'
 import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
+import { LeaderSearch, type LeaderSearchOptions } from './broker-search.ts'
 import { certificatesIn, fileExpiries } from './expiries.ts'
 import {
   connectFailed,
@@ -42,7 +43,6 @@ import {
   worstOf,
 } from './failures.ts'
 import { KnownBrokers } from './known-brokers.ts'
-import { LeaderSearch, type LeaderSearchOptions } from './leader-search.ts'
 import type {
   Authenticator,
   Denial,
