@@ -1,6 +1,7 @@
 /** What callers hold: the entities of a type, and one of them. */
 import type { EntityPage } from '../../protocol/entities.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import type { CallError } from '../../src/runtime/index.ts'
 import type { EntityRequestOptions, EntityType } from './definition.ts'
 import type { Inspection } from './inspection.ts'
 import type { AnswerTo, AnyEvent, InputArguments, MachineType, Signature } from './plain-types.ts'
@@ -42,7 +43,15 @@ export interface EntityUpdate<View = unknown, Emitted = AnyEvent> {
   readonly cursor: string
 }
 
-export interface WatchOptions {
+/** A watcher waits through an outage, so only these tell that its last update may be outdated. If one throws, the watch throws. */
+export interface OutageListeners {
+  /** Called once for each outage: the entity has not answered for 10 s, or cannot be loaded. */
+  readonly onOutage?: ((error: CallError) => void) | undefined
+  /** Called when the entity first answers, and when it answers after an outage. Its updates follow. */
+  readonly onLive?: (() => void) | undefined
+}
+
+export interface WatchOptions extends OutageListeners {
   /** The cursor of the last update that an earlier watch has seen. */
   readonly after?: string | undefined
   /** Ends the watch, which throws the signal's reason. */
@@ -64,7 +73,10 @@ export interface Watchable<View = unknown, Emitted = AnyEvent, Path = string> {
   /** The current state, and then each change until the machine has finished. A slow reader skips ahead. */
   watch(options?: WatchOptions): AsyncIterableIterator<EntityUpdate<View, Emitted>>
   /** Resolves with the first view that meets the condition. Rejects with ENTITY_ENDED if none can follow. */
-  waitFor(condition: Condition<View, Emitted, Path>, options?: WaitOptions): Promise<View>
+  waitFor(
+    condition: Condition<View, Emitted, Path>,
+    options?: WaitOptions & OutageListeners,
+  ): Promise<View>
 }
 
 export interface ListOptions<Path = string> extends WaitOptions {

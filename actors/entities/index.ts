@@ -36,6 +36,7 @@ export type {
   MachineHandle,
   MachineSet,
   MessageSet,
+  OutageListeners,
   WaitOptions,
   Watchable,
   WatchOptions,

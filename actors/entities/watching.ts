@@ -6,13 +6,20 @@ import {
   type EntityAddress,
   type Observation,
   WATCH,
+  WATCH_HOLD_MS,
   type WatchAnswer,
 } from '../../protocol/entities.ts'
 import { failure } from '../../protocol/errors.ts'
 import { CallError } from '../../src/runtime/index.ts'
 import { type Caller, errorOf } from './caller.ts'
 import { decodeData } from './data.ts'
-import type { Condition, EntityUpdate, WaitOptions, WatchOptions } from './handles.ts'
+import type {
+  Condition,
+  EntityUpdate,
+  OutageListeners,
+  WaitOptions,
+  WatchOptions,
+} from './handles.ts'
 import { nameOf } from './record.ts'
 
 /** Each further watcher of a poll delays the next one by this much, so that a crowd leaves time for other work. */
@@ -20,6 +27,17 @@ const SHARE_MS = 0.1
 /** A node of release 0.5 cannot be watched. During an upgrade, its successor is there within this time. */
 const UPGRADE_MS = 60_000
 const RETRY_MS = 1_000
+/** An entity answers each poll, even without news. */
+const SILENCE_MS = 2 * WATCH_HOLD_MS
+/** These end with an election, a restart or an update of the service. After a revert, a state may be too new to read. */
+const outages = new Set([
+  'TIMEOUT',
+  'NO_ACTOR',
+  'MAILBOX_FULL',
+  'ENTITY_UNAVAILABLE',
+  'ENTITY_UNREADABLE',
+  'ENTITY_SET_ASIDE',
+])
 
 interface News {
   readonly updates: readonly EntityUpdate[]
@@ -31,11 +49,13 @@ interface News {
 interface Reader {
   resolve(news: News): void
   reject(error: unknown): void
+  report(outage: CallError): void
 }
 
 interface Poll {
   readonly readers: Set<Reader>
   readonly ended: AbortController
+  outage?: CallError
 }
 
 /** Runs code at once if the caller has started, so that requests keep their order. */
@@ -51,15 +71,26 @@ export class Watching {
   }
 
   watch(to: EntityAddress, options: WatchOptions = {}): AsyncIterableIterator<EntityUpdate> {
-    const { signal, after } = options
+    const { signal, after, onOutage, onLive } = options
     let isClosed = false
+    let isLive = false
     let leave = (_reason?: unknown): void => {}
     const abort = () => leave(signal?.reason)
     const poll = (last?: News) =>
       new Promise<News>((resolve, reject) => {
         signal?.throwIfAborted()
         signal?.addEventListener('abort', abort)
-        leave = this.#join(to, last, after, { resolve, reject })
+        const report = (outage: CallError) => {
+          isLive = false
+          try {
+            onOutage?.(outage)
+          } catch (error) {
+            leave(error)
+          }
+        }
+        const joined = this.#join(to, last, after, { resolve, reject, report })
+        leave = joined.leave
+        if (joined.outage !== undefined) report(joined.outage)
       }).finally(() => signal?.removeEventListener('abort', abort))
     // The first poll does not wait for a reader, so it sees the events of a request that follows this call.
     const first = poll()
@@ -67,6 +98,8 @@ export class Watching {
     async function* read(): AsyncGenerator<EntityUpdate, undefined> {
       try {
         for (let news = await first; ; news = await poll(news)) {
+          if (!isLive) onLive?.()
+          isLive = true
           for (const update of news.updates) {
             signal?.throwIfAborted()
             yield update
@@ -89,13 +122,17 @@ export class Watching {
     return updates
   }
 
-  waitFor(to: EntityAddress, condition: Condition, options: WaitOptions = {}): Promise<unknown> {
-    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+  waitFor(
+    to: EntityAddress,
+    condition: Condition,
+    options: WaitOptions & OutageListeners = {},
+  ): Promise<unknown> {
+    const { signal, onOutage, onLive, timeoutMs = Number.POSITIVE_INFINITY } = options
     const entity = nameOf(to)
     const ended = (how: string) => errorOf(failure('ENTITY_ENDED', { entity, how }))
     return this.#withCaller(async ({ clock }) => {
       if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs must be 0 or more, not ${timeoutMs}`)
-      const updates = this.watch(to, { signal })
+      const updates = this.watch(to, { signal, onOutage, onLive })
       const stop = () => void updates.return?.()
       const timer = Number.isFinite(timeoutMs) ? clock.setTimeout(stop, timeoutMs) : undefined
       let hasExisted = false
@@ -114,11 +151,11 @@ export class Watching {
     })
   }
 
-  /** Returns a function that rejects the reader. A first poll is never shared, since it must see all earlier turns. */
+  /** `leave` rejects the reader. A first poll is never shared, since it must see all earlier turns. */
   #join(to: EntityAddress, last: News | undefined, after: string | undefined, reader: Reader) {
     const key = `${last?.cursor} ${to.id}`
     const shared = this.#polls.get(key)
-    const poll = shared ?? { readers: new Set(), ended: new AbortController() }
+    const poll: Poll = shared ?? { readers: new Set(), ended: new AbortController() }
     const forget = () => this.#polls.get(key) === poll && this.#polls.delete(key)
     poll.readers.add(reader)
     if (last !== undefined) this.#polls.set(key, poll)
@@ -133,13 +170,14 @@ export class Watching {
             for (const each of poll.readers) each.reject(error)
           },
         )
-    return (reason?: unknown): void => {
+    const leave = (reason?: unknown): void => {
       reader.reject(reason)
       poll.readers.delete(reader)
       if (poll.readers.size > 0) return
       forget()
       poll.ended.abort()
     }
+    return { leave, outage: poll.outage }
   }
 }
 
@@ -149,22 +187,38 @@ async function ask(
   to: EntityAddress,
   last: News | undefined,
   after: string | undefined,
-  { readers, ended: { signal } }: Poll,
+  poll: Poll,
 ): Promise<News> {
   const { clock } = caller
+  const { readers, ended } = poll
   const startMs = clock.monotonic()
-  for (let pauseMs = last?.restMs ?? 0; ; pauseMs = RETRY_MS) {
-    if (pauseMs >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, pauseMs))
-    try {
-      const answer = await caller.ask(to, WATCH, last?.cursor ?? after ?? null, { signal })
-      return newsOf(answer, SHARE_MS * (readers.size - 1))
-    } catch (error) {
-      const { code } = error as CallError
-      if (code !== 'NOT_UNDERSTOOD') {
-        if (last === undefined || (code !== 'TIMEOUT' && code !== 'NO_ACTOR')) throw error
-      } else if (clock.monotonic() > startMs + UPGRADE_MS)
-        throw new CallError(code, `the node of ${nameOf(to)} is too old to watch`, 'Upgrade it.')
+  const restMs = last?.restMs ?? 0
+  const report = (outage: CallError) => {
+    if (poll.outage !== undefined) return
+    poll.outage = outage
+    for (const reader of readers) reader.report(outage)
+  }
+  const reportSilence = () =>
+    report(new CallError('TIMEOUT', `${nameOf(to)} has not answered for ${SILENCE_MS} ms`, ''))
+  const silence = clock.setTimeout(reportSilence, restMs + SILENCE_MS)
+  try {
+    for (let pauseMs = restMs; ; pauseMs = RETRY_MS) {
+      if (pauseMs >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, pauseMs))
+      try {
+        const cursor = last?.cursor ?? after ?? null
+        const answer = await caller.ask(to, WATCH, cursor, { signal: ended.signal })
+        return newsOf(answer, SHARE_MS * (readers.size - 1))
+      } catch (error) {
+        const { code } = error as CallError
+        if (code !== 'NOT_UNDERSTOOD') {
+          if (last === undefined || !outages.has(code)) throw error
+          report(error as CallError)
+        } else if (clock.monotonic() > startMs + UPGRADE_MS)
+          throw new CallError(code, `the node of ${nameOf(to)} is too old to watch`, 'Upgrade it.')
+      }
     }
+  } finally {
+    clock.clearTimeout(silence)
   }
 }
 

@@ -1,6 +1,6 @@
 import Type from 'typebox'
 import { assign, createMachine, emit } from 'xstate'
-import { entity } from '../../actors/entities/index.ts'
+import { entity, entityHandler } from '../../actors/entities/index.ts'
 import { DescribeHost } from '../../protocol/entities.ts'
 import { message } from '../../protocol/message.ts'
 import { CommitVariables, FetchVariable } from '../../protocol/state.ts'
@@ -115,6 +115,115 @@ test('a watcher outlasts a long outage, and a cursor continues after a crash', a
   assert.equal(numbersIn(await w.run(ended)), [1, 2])
   assert.equal(numbersIn(await w.run(collect(counter.watch({ after })))), [2])
   await w.stop()
+})
+
+test('watchers hear once of an outage, and of its end', async () => {
+  const { w, counter, send } = await started()
+  const heard = []
+  const listeners = (name) => ({
+    onOutage: ({ code }) => heard.push(`${name} ${code}`),
+    onLive: () => heard.push(`${name} live`),
+  })
+  const ended = [
+    collect(counter.watch(listeners('watch'))),
+    counter.waitFor('ended', listeners('waitFor')),
+  ]
+  const thrown = collect(counter.watch({ onOutage: fail })).catch(() => 'thrown')
+  const news = async (ms) => {
+    await w.advance(ms)
+    return heard.splice(0).sort()
+  }
+  assert.equal(await news(30_000), ['waitFor live', 'watch live'])
+  w.broker.isolate('client')
+  assert.equal(await news(11_000), ['waitFor TIMEOUT', 'watch TIMEOUT'])
+  assert.equal(await news(100_000), [])
+  w.broker.heal()
+  assert.equal(await news(15_000), ['waitFor live', 'watch live'])
+  await send('END')
+  await w.run(Promise.all(ended))
+  assert.is(await thrown, 'thrown')
+  await w.stop()
+})
+
+test('a watcher waits while a reverted version cannot read its entity', async () => {
+  const view = ({ context }) => context.n
+  const newer = entity(machine, { label: 'counter', view, version: 2, migrate: (old) => old })
+  const { w, counter, send, restart, outcome } = await started()
+  const outages = []
+  const seen = collect(counter.watch({ onOutage: ({ code }) => outages.push(code) }))
+  await w.advance(100)
+  await restart('a', [newer])
+  await send('ADD')
+  await w.advance(6000)
+  await restart('a', [Counter])
+  await w.advance(30_000)
+  assert.is(await outcome(counter.state()), 'ENTITY_UNREADABLE')
+  await w.advance(30_000)
+  assert.is(outages.length, 1)
+  await restart('a', [newer])
+  await send('END')
+  assert.equal(numbersIn(await w.run(seen)), [1])
+  await w.stop()
+})
+
+/** A handler, and a function that opens a stream. That one's `news` are the events since it was last called. */
+async function streaming() {
+  const e = await started()
+  const stop = new AbortController()
+  const handle = entityHandler({
+    routes: { counters: { entities: e.handles[0], read: true } },
+    ...{ authorize: () => 'ann', onError() {}, clock: e.w.clock, signal: stop.signal },
+  })
+  const open = async (ids, last = '') => {
+    const url = `http://shop.test/watch?counters=${ids.join('&counters=')}&lastEventId=${last}`
+    const { body, status } = await e.w.run(handle(new Request(url)))
+    const chunks = []
+    if (body !== null) void collect(body, chunks)
+    const stream = {
+      status,
+      last,
+      async news(ms = 1000) {
+        for (let passed = 0; passed < ms; passed += 1000) await e.w.advance(1000)
+        const text = Buffer.concat(chunks.splice(0)).toString()
+        stream.last = [...text.matchAll(/^id: (.*)/gm)].at(-1)?.[1] ?? stream.last
+        const events = [...text.matchAll(/event: (.*)\ndata: (.*)/g)]
+        return events.map(([, event, data]) => `${event} ${JSON.parse(data).id}`).sort()
+      },
+    }
+    return stream
+  }
+  const end = () => {
+    stop.abort()
+    return e.w.stop()
+  }
+  return { ...e, open, end }
+}
+
+test('a stream says when it is cut off from its entity, and when it has recovered', async () => {
+  const { w, open, end } = await streaming()
+  const { news } = await open(['x'])
+  assert.equal(await news(30_000), ['update x'])
+  w.broker.isolate('client')
+  assert.equal(await news(11_000), ['problem x'])
+  w.broker.heal()
+  assert.equal(await news(15_000), ['recovered x'])
+  await end()
+})
+
+test('the id of an event hides only what its client has seen, whatever it follows next', async () => {
+  const { w, get, send, open, end } = await streaming()
+  for (const id of ['y', 'z']) await w.run(get(id).create())
+  await send('END')
+  const first = await open(['x', 'y'])
+  assert.equal(await first.news(), ['update x', 'update y'])
+  const after = async (ids, last = first.last) => (await open(ids, last)).news()
+  assert.equal(await after(['z', 'y']), ['update z'])
+  assert.equal(await after(['y', 'z', 'x']), ['update z'])
+  assert.equal(await after(['y']), [])
+  assert.is((await open(['x'], first.last)).status, 204)
+  // As release 0.6 wrote it.
+  assert.equal(await after(['x', 'y', 'z'], `${first.last.replaceAll(/\w+_/g, '')}.`), ['update z'])
+  await end()
 })
 
 test('a slow watcher skips to the newest view, and is told if it has missed events', async () => {

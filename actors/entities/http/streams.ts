@@ -2,11 +2,13 @@
  * Follows entities for clients. One stream carries many, because a browser opens only six connections to a host.
  * The id of each event has the cursors of all of them, so a client can continue on any server.
  *
+ * A stream never looks alive while it is outdated: an entity that does not answer causes a `problem`, and later `recovered`.
  * A browser never reconnects after a 5xx. So such a problem becomes an event of a stream that began with 200.
  */
 import { setMaxListeners } from 'node:events'
-import type { Clock } from '../../../src/runtime/index.ts'
+import { CallError, type Clock } from '../../../src/runtime/index.ts'
 import type { EntityUpdate } from '../handles.ts'
+import { Cursors, DONE } from './cursors.ts'
 import { EventStream } from './event-stream.ts'
 import type { EntityHandlerOptions } from './options.ts'
 import { isResponse, jsonText, Problem, problemOf } from './responses.ts'
@@ -17,8 +19,6 @@ export const ENTITIES_PER_STREAM_MAX = 100
 const WATCHES_MAX = 50_000
 const AUTHORIZE_MS = 60_000
 const RETRY_MS = 5_000
-/** Takes the place of the cursor when the client has the final state. */
-const DONE = 'done'
 
 /** The watchers of an entity share its updates, so each state is encoded once. */
 const encodedStates = new WeakMap<object, string>()
@@ -50,9 +50,9 @@ export class Streams {
       const problem = problemOf(error, this.#options)
       return problem.status < 500 ? problem.response : this.#turnAway(problem)
     }
-    const cursors = cursorsOf(request, targets.length)
+    const cursors = new Cursors(request, targets)
     // This status tells a browser to stop reconnecting.
-    if (cursors.every((cursor) => cursor === DONE)) return new Response(null, { status: 204 })
+    if (cursors.areDone) return new Response(null, { status: 204 })
     if (this.#options.signal?.aborted || request.signal.aborted)
       return this.#turnAway(new Problem(503, 'CONNECTION_CLOSED', 'This server is stopping.'))
     if (this.#watches + targets.length > WATCHES_MAX)
@@ -89,36 +89,37 @@ export class Streams {
   async #follow(
     stream: EventStream,
     target: Target,
-    cursors: string[],
+    cursors: Cursors,
     index: number,
   ): Promise<void> {
     const { route, id } = target
     const { signal } = stream
-    while (cursors[index] !== DONE && !signal.aborted) {
+    let hasProblem = false
+    const report = (error: unknown) => {
+      hasProblem = true
+      const { document } = problemOf(error, this.#options)
+      return stream.send('problem', jsonText({ ...document, route: route.name, id }))
+    }
+    const onLive = () => {
+      if (hasProblem) void stream.send('recovered', jsonText({ route: route.name, id }))
+      hasProblem = false
+    }
+    while (cursors.at(index) !== DONE && !signal.aborted) {
       try {
-        const after = cursors[index] || undefined
-        for await (const update of route.entities.get(id).watch({ signal, after })) {
-          cursors[index] = update.isDone ? DONE : update.cursor
-          await stream.send('update', dataOf(target, update), cursors.join('.'))
+        const options = { signal, after: cursors.at(index), onOutage: report, onLive }
+        for await (const update of route.entities.get(id).watch(options)) {
+          cursors.set(index, update.isDone ? DONE : update.cursor)
+          await stream.send('update', dataOf(target, update), cursors.eventId)
         }
         return
       } catch (error) {
         if (signal.aborted) return
-        const { code, document } = problemOf(error, this.#options)
-        await stream.send('problem', jsonText({ ...document, route: route.name, id }))
-        if (code === 'CONNECTION_CLOSED') return stream.end()
+        await report(error)
+        if (error instanceof CallError && error.code === 'CONNECTION_CLOSED') return stream.end()
         await new Promise<void>((resolve) => stream.after(RETRY_MS, resolve))
       }
     }
   }
-}
-
-/** A new `EventSource` cannot set the header, so it uses the query. When it reconnects, its header is newer. */
-function cursorsOf({ headers, url }: Request, count: number): string[] {
-  const last = headers.get('last-event-id') ?? new URL(url).searchParams.get('lastEventId') ?? ''
-  const cursors = last.split('.')
-  const isValid = cursors.length === count && cursors.every((each) => /^[\w-]{0,64}$/.test(each))
-  return isValid ? cursors : Array<string>(count).fill('')
 }
 
 function dataOf({ route, id }: Target, update: EntityUpdate): string {
