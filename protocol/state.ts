@@ -130,7 +130,7 @@ export const SnapshotVariables = message(
 export const LocateState = message(
   'LOCATE_STATE',
   'The id of the log that holds the variables.',
-  Type.Object({}),
+  Type.Object({ confirms_server: Type.Optional(Type.Boolean()) }),
   Type.Object({
     log: Type.String(),
     /** Only from a replicated state. It is the same on all nodes that share the state. */
@@ -139,6 +139,8 @@ export const LocateState = message(
     is_behind: Type.Optional(Type.Boolean()),
     /** Only from a node that reads along: the number of variables, as a fraction of their limit. */
     usage: Type.Optional(Type.Number()),
+    /** With `confirms_server`: the node that serves a replicated state, if it has just answered this one. */
+    server: Type.Optional(Type.String()),
   }),
 )
 

@@ -166,6 +166,27 @@ test('empty replicas start no new state while another may have data', async () =
   assert.is(await read(0), 7)
 })
 
+for (const [one, other] of ['01', '02', '12']) {
+  test(`one writer serves all nodes while s-${one} and s-${other} cannot reach each other`, async () => {
+    await begin(3)
+    await w.advance(2000)
+    await write(0, 0)
+    const epoch = async () =>
+      (await client.ask(pid('state-log', 's-0'), Positions, {})).value.promised
+    const before = await epoch()
+    w.broker.sever([`s-${one}`], [`s-${other}`])
+    for (let number = 1; number <= 30; number++) {
+      await write(number % 3, number)
+      await w.advance(500)
+    }
+    assert.is(await epoch(), before)
+    w.broker.heal()
+    await kill(0)
+    await w.advance(5000)
+    assert.equal([await read(1), await read(2)], [30, 30])
+  })
+}
+
 test('a minority answers nothing, even beside empty replicas', async () => {
   await begin(3)
   await write(0, 7)

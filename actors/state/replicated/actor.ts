@@ -27,6 +27,7 @@ import {
   votersOf,
 } from './next-step.ts'
 import { ProblemReport, ReportProblems } from './problems.ts'
+import { askForServers, CONFIRM_MS, confirmServer, routeTo } from './relay.ts'
 import { type ReplicatedStateOptions, type Settings, settingsOf } from './settings.ts'
 
 /** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
@@ -52,7 +53,9 @@ interface Keeper {
   log: Pid | undefined
   /** The members, as last heard. */
   members: readonly string[]
-  server: string | undefined
+  server: Pid | undefined
+  /** The node that would serve if this one did not relay. */
+  choice: string | undefined
   readonly attempts: Route['attempts']
   /** Its disk is known to hold no other state. */
   belongs: boolean
@@ -91,7 +94,11 @@ const behaviour = statechart<Keeper, typeof messages, ReplicatedStateOptions>({
         (keeper: Keeper, body: object, cx: Context) => forward(keeper, message, body, cx),
       ]),
     ),
-    LOCATE_STATE: ({ settings }, _body, cx) => cx.reply({ log: LOG_ID, name: settings.name }),
+    LOCATE_STATE({ settings, server }, { confirms_server }, cx) {
+      const answer = { log: LOG_ID, name: settings.name }
+      if (confirms_server) confirmServer(server, answer, cx)
+      else cx.reply(answer)
+    },
     REPORT_PROBLEMS: (keeper, { problems }) => keeper.problems.update(problems),
   },
   exited(keeper, { pid: ended, reason }, cx) {
@@ -107,6 +114,7 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
     log: undefined,
     members: [],
     server: undefined,
+    choice: undefined,
     attempts: new Set(),
     belongs: false,
     why: '',
@@ -136,21 +144,41 @@ function survey(keeper: Keeper, cx: Context): void {
   ])
   const reports = new Map<string, Report>()
   const behind = new Set<string>()
+  const confirmed = new Map<string, string>()
   let outstanding = 2 * asked.size
   const heard = () => {
-    if (--outstanding === 0) conclude(keeper, reports, behind, cx)
+    if (--outstanding === 0) conclude(keeper, reports, behind, confirmed, cx)
   }
+  // This runs while the survey still waits, so it does not delay the replacement of a dead server.
+  const preferred = keeper.members.filter((each) => each <= (keeper.choice ?? ''))
+  let awaited = 2 * preferred.length
+  const seekRelay = () => {
+    if (awaited <= 0) return
+    awaited = 0
+    const others = keeper.members.filter((each) => each !== node)
+    outstanding += others.length
+    askForServers(others, cx, (other, server) => {
+      if (server !== undefined) confirmed.set(other, server)
+      heard()
+    })
+  }
+  const heardFrom = (each: string, hasAnswered: boolean) => {
+    if (preferred.includes(each) && hasAnswered) awaited--
+    else if (preferred.includes(each)) seekRelay()
+    heard()
+  }
+  cx.after('relay', REPORT_MS - CONFIRM_MS, seekRelay, { upkeep: true })
   const options = { timeoutMs: REPORT_MS }
   for (const each of asked) {
     cx.ask(pid(LOG_ID, each), Positions, {}, options, (outcome) => {
       if (outcome.ok) reports.set(each, outcome.value)
-      heard()
+      heardFrom(each, outcome.ok)
     })
     cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
       if (!outcome.ok || outcome.value.is_behind) behind.add(each)
       else if (each === node && replicas.includes(node))
         keeper.problems.updateUsage('state-nearly-full', outcome.value.usage ?? 0)
-      heard()
+      heardFrom(each, outcome.ok)
     })
   }
 }
@@ -159,8 +187,10 @@ function conclude(
   keeper: Keeper,
   reports: Reports,
   behind: ReadonlySet<string>,
+  confirmed: ReadonlyMap<string, string>,
   cx: Context,
 ): void {
+  cx.cancel('relay')
   const ensemble = latestEnsemble(reports)
   const voters = votersOf(reports)
   // Without members, the next survey asks all nodes. A new state may start only after such a one.
@@ -171,8 +201,9 @@ function conclude(
   if (reports.has(cx.node)) keeper.belongs = step.type !== 'REFUSE'
   const hasQuorum = keeper.belongs && voters.length >= (ensemble?.quorum ?? 1)
   // A replica that has returned serves again only when it has read the log.
-  const server = voters.find((node) => !behind.has(node)) ?? voters[0]
-  switchTo(keeper, hasQuorum ? server : undefined)
+  const choice = voters.find((node) => !behind.has(node)) ?? voters[0]
+  keeper.choice = choice
+  switchTo(keeper, hasQuorum && choice ? routeTo(choice, voters, confirmed) : undefined)
   const isReady = step.type === 'VOTE' || step.type === 'FORWARD'
   cx.raise({ type: isReady ? step.type : 'WAIT' })
   if (!keeper.isBusy && (ensemble !== undefined || wasComplete)) take(keeper, step, cx)

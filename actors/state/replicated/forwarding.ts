@@ -1,7 +1,7 @@
 /** Passes a request on to the replica that serves all nodes, and tries again while that changes. */
 import { failure } from '../../../protocol/errors.ts'
 import type { stateMessages } from '../../../protocol/state.ts'
-import { type AskError, type Context, type Outcome, pid } from '../../../src/runtime/index.ts'
+import type { AskError, Context, Outcome, Pid } from '../../../src/runtime/index.ts'
 
 /** The actor that serves requests from the replica on its node. */
 export const SERVER_ID = 'state-server'
@@ -38,16 +38,16 @@ interface Change {
 }
 
 export interface Route {
-  /** The same for all nodes, because replicas that both get requests depose each other as the writer. */
-  server: string | undefined
+  /** The same for all nodes, because replicas that both get requests depose each other as the writer. Or a relay to it. */
+  server: Pid | undefined
   /** For each attempt that waits for a server, a function that ends it unless that is this server. */
-  readonly attempts: Set<(server: string) => void>
+  readonly attempts: Set<(server: Pid) => void>
   /** Why there is none. */
   readonly why: string
 }
 
 /** Requests do not wait for a former server, which may never answer. */
-export function switchTo(route: Route, server: string | undefined): void {
+export function switchTo(route: Route, server: Pid | undefined): void {
   const isOther = server !== undefined && server !== route.server
   route.server = server
   if (isOther) for (const abandon of [...route.attempts]) abandon(server)
@@ -92,14 +92,14 @@ export function forward(
       return
     }
     const end = (outcome: Outcome<object>) => attempts.delete(abandon) && conclude(outcome)
-    const abandon = (next: string) =>
+    const abandon = (next: Pid) =>
       next === server ||
       end({
         ok: false,
         error: { code: 'TIMEOUT', message: `${next} serves in place of ${server}` },
       })
     attempts.add(abandon)
-    cx.ask(pid(SERVER_ID, server), message, body as never, { timeoutMs: ATTEMPT_MS }, end)
+    cx.ask(server, message, body as never, { timeoutMs: ATTEMPT_MS }, end)
   }
   attempt()
 }
