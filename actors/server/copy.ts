@@ -13,7 +13,7 @@ import type { Host } from '../../src/host/daemon/host.ts'
 import { peersOf } from '../../src/host/daemon/new-address.ts'
 import type { Files } from '../../src/security/broker/store.ts'
 import { httpCredentialsFile } from '../../src/security/http/token-file.ts'
-import { admitSame, writeBrokerFiles } from '../../src/security/servers/broker-files.ts'
+import { admitSame, routeTo, writeBrokerFiles } from '../../src/security/servers/broker-files.ts'
 import { generationOf } from '../../src/security/servers/generations.ts'
 import type { Address, Server } from '../../src/security/servers/server.ts'
 import { loginsOf } from '../../src/security/servers/server.ts'
@@ -44,6 +44,8 @@ export class AuthorityCopy {
   #isFrozen = false
   /** Not stored: after a restart, the broker accepts none until the scheduler has listed them. */
   #taskLogins: readonly TaskLogin[] = []
+  /** How often each route was renewed, by its address. */
+  readonly #renewals = new Map<string, number>()
   /** The last version whose files were written. `shared` is ahead of it while the disk is full. */
   #written: SharedAuthority
   /** Stays set until a reload succeeds, because the next write finds nothing to change. */
@@ -70,6 +72,16 @@ export class AuthorityCopy {
   acceptTaskLogins(logins: readonly TaskLogin[]): Promise<void> {
     this.#taskLogins = logins
     return this.accept()
+  }
+
+  /** Resolves when the broker has closed its routes to these servers, and dials them anew. */
+  renewRoutes(servers: readonly Address[]): Promise<void> {
+    return this.#inOrder(() => {
+      for (const route of servers.map(routeTo))
+        this.#renewals.set(route, (this.#renewals.get(route) ?? 0) + 1)
+      this.#mustReload = true
+      return this.#apply(this.shared)
+    })
   }
 
   /** Ends all writes, so that a late answer cannot touch the files of a server that has ended. */
@@ -115,7 +127,7 @@ export class AuthorityCopy {
 
   #isLoaded(): boolean {
     const loaded = this.#loaded
-    if (loaded?.shared !== this.shared) return false
+    if (loaded?.shared !== this.shared || this.#mustReload) return false
     const ageMs = this.#host.ports.clock.monotonic() - loaded.atMs
     return ageMs < rewriteMs && isDeepStrictEqual(loaded.logins, this.#taskLogins)
   }
@@ -155,6 +167,7 @@ export class AuthorityCopy {
       this.#taskLogins,
       this.peers,
       host.ports,
+      this.#renewals,
     )
     for (const directory of [credentials, broker]) files.shareDirectory(directory, this.#user)
     return isChanged

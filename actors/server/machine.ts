@@ -15,6 +15,7 @@ import type { Part } from '../../src/security/servers/server.ts'
 import { forwardAudit } from './audit.ts'
 import { saveBackups } from './backups.ts'
 import { agentRejoinMs, isRejoining } from './command-lines.ts'
+import { closeDeadRoutes } from './dead-routes.ts'
 import { followAuthority, followStoredAuthority } from './following.ts'
 import { reportHealth } from './health.ts'
 import type { ServerArgs, ServerEvent } from './state.ts'
@@ -102,6 +103,7 @@ const chart = setup({
             reportHealth(state),
             followTaskLogins(state),
             followStoredAuthority(state),
+            ...closeDeadRoutes(state),
           ]),
         ),
       )

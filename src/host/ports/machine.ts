@@ -12,6 +12,7 @@ import {
   lastingAddresses,
   lastingInPlaceOf,
 } from '../../adapters/system/own-addresses.ts'
+import { type TcpConnection, tcpConnections } from '../../adapters/system/tcp-connections.ts'
 import type { MachineIdentity } from '../machine/record.ts'
 import { systemRecordPorts } from '../machine/record.ts'
 import { makeWritable } from '../node/host.ts'
@@ -39,6 +40,13 @@ export interface Machine extends MachineIdentity {
   askSocket(path: string, word: string, timeoutMs: number): Promise<unknown>
   /** Ends the processes that listen in a directory, and removes it. */
   endOrphans(directory: string, stopMs: number): Promise<void>
+  /** Absent in a simulation, which has no packets. */
+  readonly tcp?: {
+    /** The established connections that have one of these ports at either end. */
+    connections(ports: readonly number[]): Promise<TcpConnection[]>
+    /** Empty if the name does not resolve. */
+    resolve(address: string): Promise<string[]>
+  }
 }
 
 export const systemMachine: Machine = {
@@ -48,9 +56,9 @@ export const systemMachine: Machine = {
   lastingInPlaceOf,
   detectAddress,
   async holds(address) {
-    const found = await lookup(address, { all: true }).catch(() => [])
+    const found = await resolve(address)
     if (found.length === 0) return undefined
-    return (await Promise.all(found.map((each) => canListenOn(each.address)))).includes(true)
+    return (await Promise.all(found.map((each) => canListenOn(each)))).includes(true)
   },
   serviceUser(name) {
     if (process.getuid?.() !== 0) return undefined
@@ -75,4 +83,10 @@ export const systemMachine: Machine = {
     // A directory that stays does no harm.
     await rm(directory, { recursive: true }).catch(() => {})
   },
+  tcp: { connections: tcpConnections, resolve },
+}
+
+async function resolve(address: string): Promise<string[]> {
+  const found = await lookup(address, { all: true }).catch(() => [])
+  return found.map((each) => each.address)
 }

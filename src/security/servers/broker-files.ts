@@ -29,6 +29,7 @@ include ./server.conf
  * Also renews the broker's certificate when that is due.
  * @param keys the directory with the server's copy of the authority
  * @param peers addresses of other servers that the authority does not list yet
+ * @param renewals a number for each `routeTo`. When it changes, a reload closes that route and dials it anew
  * @returns whether a running broker must reload
  */
 export function writeBrokerFiles(
@@ -40,6 +41,7 @@ export function writeBrokerFiles(
   tasks: readonly TaskLogin[] = [],
   peers: readonly Address[] = [],
   { files: disk, certificates, tokensOf }: KeyPorts = systemKeyPorts,
+  renewals: ReadonlyMap<string, number> = new Map(),
 ): boolean {
   const path = (name: string) => join(directory, name)
   const read = (name: string) => readIn(directory, name, disk)
@@ -53,7 +55,7 @@ export function writeBrokerFiles(
   const files = {
     'ca.pem': certificateOf(shared),
     'accounts.conf': accountsConf(tokensOf(keysOf(shared), tasks), ''),
-    'server.conf': serverConf(server, shared, peers, path),
+    'server.conf': serverConf(server, shared, peers, renewals, path),
     'nats.conf': read('nats.conf') || ownSettings,
   }
   const changed = Object.entries(files).filter(([name, text]) => read(name) !== text)
@@ -78,11 +80,16 @@ export function keysOf({ files }: SharedAuthority): Keys {
   return JSON.parse(files['authority.json'] ?? '')
 }
 
+export function routeTo(server: Address): string {
+  return `nats://${hostPortText(server.address, routePort(server))}`
+}
+
 /** Even the only broker listens for routes, because a reload cannot open that port. */
 function serverConf(
   server: Server,
   { servers, generation = 0 }: SharedAuthority,
   peers: readonly Address[],
+  renewals: ReadonlyMap<string, number>,
   path: (name: string) => string,
 ): string {
   const { id, address } = server
@@ -92,7 +99,9 @@ function serverConf(
   const certificate = `cert_file: ${file('cert.pem')}, key_file: ${file('key.pem')}, timeout: 10`
   const routes = placesOf([...servers.filter((each) => each.id !== id), ...peers])
     .filter((each) => !isSamePlace(each, server))
-    .map((each) => `"nats://${hostPortText(each.address, routePort(each))}"`)
+    .map(routeTo)
+    // A broker dials only the host and port, but a reload compares whole URLs (`routesOption` in reload.go).
+    .map((route) => `"${route}${renewals.has(route) ? `/${renewals.get(route)}` : ''}"`)
   // Brokers refuse routes from a cluster with another name, so generations never mix.
   const cluster = generation === 0 ? 'meseta' : `meseta-${generation}`
   return `# Written by "meseta daemon", which overwrites changes.
