@@ -1,7 +1,7 @@
 import { systemPorts } from '../adapters/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { type Ask, connectActors, connectAsker } from '../framework/asking.ts'
-import { leaseLogin, leaseTimeoutMs } from '../framework/leased-login.ts'
+import { leaseLogin } from '../framework/leased-login.ts'
 import { type Actors, CallError, type Ports } from '../runtime/index.ts'
 import * as option from '../settings/option.ts'
 import {
@@ -60,13 +60,10 @@ export async function withActors<T>(
       if (!isLeased) return enter(client, ports, options.service)
       const own = await connectAsker(ports, options.cluster, { reachable: false })
       closers.push(own.close)
-      const login = await leaseLogin(
-        ports,
-        options.cluster,
-        options.service,
-        (...call) => own.request(...call, leaseTimeoutMs),
-        { purpose: options.purpose, unix_user: unixUser() },
-      )
+      const login = await leaseLogin(ports, options.cluster, options.service, own.request, {
+        purpose: options.purpose,
+        unix_user: unixUser(),
+      })
       closers.push(login.stop)
       const leased = await connectCluster(options, login.transport)
       closers.push(leased.close)

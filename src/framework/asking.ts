@@ -15,7 +15,7 @@ import { readConfigFile } from '../settings/config-file.ts'
 import { resolveSettings, section } from '../settings/settings.ts'
 import { connectionSettings } from '../settings/shared-settings.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
-import { type LeasedLogin, leaseLogin, leaseTimeoutMs } from './leased-login.ts'
+import { type LeasedLogin, leaseLogin } from './leased-login.ts'
 
 export interface ActorsConnectOptions extends ClusterOptions {
   /** Of the program's node. A login with the role `node` allows only its own name. Default: a random one. */
@@ -54,9 +54,7 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
     return own.close()
   }
   try {
-    login = await leaseLogin(ports, cluster, service, (...call) =>
-      own.request(...call, leaseTimeoutMs),
-    )
+    login = await leaseLogin(ports, cluster, service, own.request)
     const { transport, service: full } = login
     const { asker, close } = await join({ ports: { ...ports, transport }, cluster, name })
     const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })

@@ -2,6 +2,7 @@
 import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LeaseLogin, leaseMs } from '../../protocol/work/logins.ts'
+import { sleep } from '../base/time.ts'
 import { askOnce, type Carrier } from '../client/operator-calls.ts'
 import {
   CallError,
@@ -9,6 +10,7 @@ import {
   type Ports,
   type TimerHandle,
   type Transport,
+  TransportError,
 } from '../runtime/index.ts'
 
 /** A new leader of the scheduler knows no leases, so this is also how long its start can cut a program off. */
@@ -16,6 +18,11 @@ const RENEW_MS = leaseMs / 10
 
 /** The scheduler answers when the brokers accept a new login, which may take 20 s. */
 export const leaseTimeoutMs = 25_000
+/** A call is lost if its broker or the scheduler is cut off. The next one gets the same lease. */
+const ATTEMPT_MS = 4000
+/** A new scheduler leads and leases logins within this time. */
+const FAILOVER_MS = 15_000
+const PAUSE_MS = 500
 
 export type Lease = Reply<typeof LeaseLogin>['lease_login']
 
@@ -27,7 +34,7 @@ export type Lease = Reply<typeof LeaseLogin>['lease_login']
 export function keepLease(
   clock: Clock,
   first: Lease,
-  ask: (renew: boolean) => Promise<Lease>,
+  ask: (renew: boolean, timeoutMs: number) => Promise<Lease>,
   replace: (credentials: string) => void,
 ): () => void {
   let current = first
@@ -36,17 +43,46 @@ export function keepLease(
   const renew = async () => {
     const before = current.credentials
     // After a refusal the brokers end the login, and requests fail until there is a new one.
-    current = await ask(true)
-      .catch(({ code }: CallError) => (code === 'NOT_FOUND' ? ask(false) : current))
-      .catch(() => current)
+    let pauseMs = RENEW_MS
+    try {
+      current = await ask(true, ATTEMPT_MS).catch((error: CallError) => {
+        if (error.code !== 'NOT_FOUND') throw error
+        return ask(false, ATTEMPT_MS)
+      })
+    } catch (error) {
+      if (isFailover(error)) pauseMs = PAUSE_MS
+    }
     if (isStopped) return
     if (current.credentials !== before) replace(current.credentials ?? '')
-    timer = clock.setTimeout(renew, RENEW_MS)
+    timer = clock.setTimeout(renew, pauseMs)
   }
   timer = clock.setTimeout(renew, RENEW_MS)
   return () => {
     isStopped = true
     clock.clearTimeout(timer)
+  }
+}
+
+/** Whether the call may succeed when another scheduler leads. */
+function isFailover(error: unknown): boolean {
+  const { code, details } = error as CallError
+  const isStarting = (details as { is_temporary?: boolean } | undefined)?.is_temporary === true
+  return code === 'TIMEOUT' || code === 'NO_RESPONDERS' || isStarting
+}
+
+/** Repeats an attempt after the errors that `mayPass`, and rejects with the last one after `limitMs`. */
+async function repeat<T>(
+  clock: Clock,
+  limitMs: number,
+  mayPass: (error: unknown) => boolean,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  for (const untilMs = clock.monotonic() + limitMs; ; await sleep(clock, PAUSE_MS)) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!mayPass(error) || clock.monotonic() >= untilMs) throw error
+    }
   }
 }
 
@@ -58,28 +94,40 @@ export interface LeasedLogin {
   stop(): void
 }
 
-/** A login for the actors of a service's role. Rejects with the scheduler's refusal. */
+/** A login for the actors of a service's role. It waits for a scheduler that fails over, and rejects with the scheduler's refusal. */
 export async function leaseLogin(
   { clock, transport }: Ports,
   cluster: string,
   name: string,
-  request: Carrier['request'],
+  request: (subject: string, data: Uint8Array, timeoutMs: number) => Promise<Uint8Array>,
   stated: { readonly purpose?: string | undefined; readonly unix_user?: string } = {},
 ): Promise<LeasedLogin> {
-  const carrier: Carrier = { request, refused: (...parts) => new CallError(...parts) }
-  const lease = async (renew: boolean) => {
+  const lease = async (renew: boolean, timeoutMs: number) => {
+    const carrier: Carrier = {
+      request: (subject, data) => request(subject, data, timeoutMs),
+      refused: (...parts) => new CallError(...parts),
+    }
     const { purpose, unix_user } = stated
     const call = { type: 'LEASE_LOGIN', lease_login: { name, renew, purpose }, unix_user }
     const answer = await askOnce(carrier, subjects(cluster).workCall, call)
     return (answer as Reply<typeof LeaseLogin>).lease_login
   }
-  const first = await lease(false)
+  // The attempts grow longer, because only a scheduler with slow brokers needs all of its time.
+  let attempts = 0
+  const first = await repeat(clock, FAILOVER_MS, isFailover, () =>
+    lease(false, ++attempts > 2 ? leaseTimeoutMs : attempts * ATTEMPT_MS),
+  )
   let text = first.credentials
   if (text === undefined) return { service: first.name, transport, stop() {} }
   const credentials = () => new TextEncoder().encode(text)
+  // A new scheduler ends the login, and the next renewal brings another.
+  const isRefused = (error: unknown) =>
+    error instanceof TransportError && error.code === 'CONNECT_FAILED'
+  const connect: Transport['connect'] = (options) =>
+    repeat(clock, FAILOVER_MS, isRefused, () => transport.connect({ ...options, credentials }))
   return {
     service: first.name,
-    transport: { connect: (options) => transport.connect({ ...options, credentials }) },
+    transport: { connect },
     stop: keepLease(clock, first, lease, (next) => {
       text = next
     }),

@@ -27,17 +27,16 @@ export async function runWithLogin(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const ask = async (renew: boolean) => {
+  const ask = async (renew: boolean, timeoutMs: number) => {
     const lease_login = { name: advisedName(client, name), framework, renew }
     const call = { type: 'LEASE_LOGIN', lease_login }
-    const send = () =>
-      client.request(client.subjects.workCall, call, leaseTimeoutMs) as Promise<object>
+    const send = () => client.request(client.subjects.workCall, call, timeoutMs) as Promise<object>
     // The first call waits for a scheduler that is starting. A renewal has its own retries.
     const answer = await (renew ? send() : client.scheduler.send(call, send))
     return (answer as Reply<typeof LeaseLogin>).lease_login
   }
   const issue = `With "meseta up", leave out --secure. On another cluster, run "meseta security issue framework ${name}", and start the program with the variables that it prints.`
-  const first = await ask(false).catch((error) => {
+  const first = await ask(false, leaseTimeoutMs).catch((error) => {
     if (error instanceof CommandError && error.details.needs_role !== undefined)
       throw new CommandError(error.code, error.message, issue, { details: error.details })
     // A scheduler of 0.4.0 looks for a service of that name.

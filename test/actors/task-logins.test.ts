@@ -97,6 +97,26 @@ test('a program keeps a leased login while it runs, also under a new leader', as
   await server.until(() => server.logins.length === 0, 35_000)
 })
 
+test('a program that connects while the scheduler fails over gets its login from the next', async () => {
+  const { w, serverOf } = await cluster({ schedulers: 3 })
+  const server = serverOf('one')
+  await w.apply({ service: { web: { ...web, count: 0 } } })
+  await server.ask()
+  let outcome: ActorsClient | Error | undefined
+  const note = (result: ActorsClient | Error) => {
+    outcome = result
+  }
+  connectActors({ ports: w.world.ports('laptop'), service: 'web' }).then(note, note)
+  await w.world.advance(500)
+  await w.crash(w.leaders()[0])
+  // No server follows the next scheduler at first, so it cannot lease yet.
+  await w.world.advance(9000)
+  await server.until(() => outcome !== undefined)
+  assert.not.instance(outcome, Error)
+  assert.is(server.logins.length, 1)
+  await w.world.run(outcome.close())
+})
+
 test('a gang counts whole against the limit of logins', async () => {
   const { w, variables, serverOf } = await cluster()
   const gang = (count) => ({ job: { gang: { ...web, count, together: true } } })

@@ -45,8 +45,10 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
     // A scheduler without work has not subscribed, so it does not know the master's release.
     state.begin()
     logins.whenIssuing((issuer) => {
-      if (issuer === undefined)
-        return refuse('The scheduler cannot lease logins yet: try again in a few seconds.')
+      if (issuer === undefined) {
+        const problem = 'The scheduler cannot lease logins yet: try again in a few seconds.'
+        return answer.refused(failure('CONFLICT', { problem, is_temporary: true }))
+      }
       // The programs of one login share a lease, because each new one makes the brokers reload.
       const id = JSON.stringify([caller?.principal, role, wanted.framework, wanted.actors])
       const held = logins.leaseOf(id)
