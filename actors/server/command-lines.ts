@@ -68,9 +68,11 @@ export function partCommand(
   }
   const node = { module: part, name, natsUrl, credentials, flags: replica, ...parts[part] }
   // With the broker of another host, the loss of that host would silence two replicas.
+  // The scheduler and the gateway also need the master, and may find it only through another broker.
+  const fallback = part === 'scheduler' || part === 'gateway' ? ['--nats-fallback'] : []
   const command = nodeCommand(host, {
     ...node,
-    flags: [...node.flags, '--no-nats-discovery'],
+    flags: [...node.flags, '--no-nats-discovery', ...fallback],
   })
   const isUnprivileged = user !== undefined && part !== 'authority'
   return isUnprivileged ? ['setpriv', ...asUser(user), ...command] : command

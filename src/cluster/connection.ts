@@ -10,6 +10,7 @@ import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/operator/index.ts'
 import { clusterNameProblem, type Subjects, subjects } from '../../protocol/subjects.ts'
 import { addressProblem, splitAddresses } from '../adapters/nats/address.ts'
+import type { BrokerSearchOptions } from '../adapters/nats/broker-search.ts'
 import { isUnreachable, natsTransport } from '../adapters/nats/nats.ts'
 import { tlsOption } from '../adapters/nats/tls-files.ts'
 import { systemClock } from '../adapters/system/system-clock.ts'
@@ -31,6 +32,8 @@ export interface ConnectionOptions {
   readonly nats_key?: string
   /** False: only the brokers in `nats_url`, not those that they announce. */
   readonly nats_discovery?: boolean
+  /** Without discovery: also those, but only while the given ones are cut off from others. */
+  readonly nats_fallback?: boolean
   readonly cluster: string
   readonly request_timeout_ms: number
   /** The value of `roleSetting`, for commands about services and jobs. */
@@ -82,22 +85,23 @@ const person = 'admin'
 
 /**
  * The transport to the configured broker. `connectTimeoutMs` limits the attempts of `connect`.
- * `name` is the name of the node. With `leaderSubject`, it prefers a broker where that is answered.
+ * `name` is the name of the node. `search` says how it finds a better broker in a partition.
  * @throws CommandError USAGE if the address or a file cannot be used
  */
 export function transportOf(
   options: Omit<ConnectionOptions, 'cluster' | 'request_timeout_ms'>,
   connectTimeoutMs = 0,
   name = person,
-  leaderSubject?: string,
+  search: BrokerSearchOptions | 'never' = {},
 ): Transport {
   const file = credentialsFileOf(options.nats_credentials, name)
   if (file !== '') checkReadable(file)
+  const fallsBack = options.nats_discovery === false && options.nats_fallback === true
   const transport = natsTransport({
     servers: serversOf(options.nats_url),
     connectTimeoutMs,
     ignoreClusterUpdates: options.nats_discovery === false,
-    ...(leaderSubject !== undefined && { leader: { subject: leaderSubject } }),
+    ...(search !== 'never' && { search: { ...search, fallsBack } }),
     ...tlsOf(options),
     ...(file !== '' && { credentialsFile: file }),
   })
@@ -109,7 +113,7 @@ export function commandTransport(
   options: Omit<ConnectionOptions, 'request_timeout_ms'>,
 ): Transport {
   checkCluster(options.cluster)
-  return transportOf(options, 0, person, subjects(options.cluster).leader)
+  return transportOf(options, 0, person, { subject: subjects(options.cluster).leader })
 }
 
 function tlsOf({ nats_ca, nats_cert, nats_key }: Partial<ConnectionOptions>) {

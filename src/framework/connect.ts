@@ -167,6 +167,7 @@ function realPorts(options: ClusterOptions): Ports {
   const credentialsFile = credentialsOf(options, ports)
   const transport = natsTransport({
     servers: servers ?? splitAddresses(env.MESETA_NATS_URL ?? ''),
+    search: {},
     ...tlsOption(tls ?? files),
     ...(credentialsFile && { credentialsFile }),
   })

@@ -1,5 +1,6 @@
-/** Clients of a broker that is cut off from the leader. Two real brokers without a route stand for that. */
-import { natsTransport } from '../../src/adapters/nats/nats.ts'
+/** Clients of a broker that is cut off from others. Real brokers without a route stand for that. */
+import { randomUUID } from 'node:crypto'
+import { type NatsTransportOptions, natsTransport } from '../../src/adapters/nats/nats.ts'
 import { type NatsServer, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { connectCluster } from '../../src/cluster/connection.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
@@ -107,6 +108,78 @@ test('a login that may not ask for the leader connects, and hears of no refusal'
   const heard = await agent()
   await open[0]!.flush()
   assert.equal(heard, [])
+})
+
+/** Starts three brokers with routes. Resolves with a function that restarts the first, alone or with its routes. */
+async function cluster() {
+  for (const broker of brokers.splice(0)) await broker.stop()
+  for (let count = 0; count < 3; count++) {
+    const to = brokers.map(({ routePort }) => `nats-route://127.0.0.1:${routePort}`)
+    brokers.push(await startNatsServer({ routes: { to } }))
+  }
+  const restart = async (isAlone: boolean) => {
+    const [{ port }, { routePort }] = brokers as [NatsServer, NatsServer]
+    await brokers[0]!.stop()
+    const to = isAlone ? [] : [`nats-route://127.0.0.1:${routePort}`]
+    brokers[0] = await startNatsServer({ port, routes: { to } })
+  }
+  return restart
+}
+
+/** The addresses to which a client without a leader moves. */
+async function program(options: Partial<NatsTransportOptions>) {
+  const transport = natsTransport({
+    servers: [brokers[0]!.url],
+    search: { pauseMs: 50 },
+    ...options,
+  })
+  const connection = await transport.connect({ name: 'program' })
+  open.push(connection)
+  const moves: string[] = []
+  connection.onStatus((status) => {
+    if (status.type === 'lost')
+      moves.push(...(/(?<=moving to 127.0.0.1:)\d+/.exec(status.reason) ?? []))
+  })
+  return { connection, moves }
+}
+
+const reaches = (connection: Connection) =>
+  new Promise((resolve) => {
+    const inbox = `_INBOX.${randomUUID()}`
+    connection.subscribe(inbox, ({ noResponders }) => resolve(!noResponders))
+    connection.publish(subject, new Uint8Array(), inbox)
+    // A reconnect loses the question.
+    setTimeout(resolve, 200, false).unref()
+  })
+
+test('a program starts on a broker that reaches the majority, whichever it tries first', async () => {
+  const restart = await cluster()
+  await restart(true)
+  await masterAt(brokers[1]!)
+  await until(async () => reaches((await program({ servers: [brokers[2]!.url] })).connection), {
+    what: 'the route',
+  })
+  for (let run = 0; run < 10; run++) {
+    const { connection } = await program({ servers: urls(), search: {} })
+    await connection.flush()
+    assert.ok(await reaches(connection))
+  }
+})
+
+test('a node leaves its own broker only while that is cut off', async () => {
+  const restart = await cluster()
+  await masterAt(brokers[2]!)
+  const own = { ignoreClusterUpdates: true, reconnectWaitMs: 20 }
+  const pinned = await program(own)
+  const node = await program({ ...own, search: { pauseMs: 50, fallsBack: true } })
+  await until(() => reaches(node.connection), { what: 'the routes' })
+  await restart(true)
+  await until(() => reaches(node.connection), { what: 'the node to move' })
+  assert.not.ok(await reaches(pinned.connection))
+  await restart(false)
+  await until(() => node.moves.at(-1) === String(brokers[0]!.port), { what: 'the node to return' })
+  await until(() => reaches(node.connection), { what: 'an answer' })
+  assert.equal(pinned.moves, [])
 })
 
 test.run()

@@ -123,6 +123,8 @@ export class NatsClient extends ProtocolHandler {
   /** The last attempt to connect. */
   #attempt: BrokerSocket | undefined
   #timeouts: Timeouts
+  /** The last broker outside its list that it was moved to. */
+  #outsider: Server | undefined
   /** Ends the wait of `moveTo`. */
   #arrived: (() => void) | undefined
 
@@ -224,12 +226,12 @@ export class NatsClient extends ProtocolHandler {
     return [...all].filter((address) => address !== this.server.listen)
   }
 
-  /** Whether its broker may lack a route: it announces only those to which it has one. */
-  missesBrokers(): boolean {
-    return this.otherBrokers().some((address) => !this.info?.connect_urls?.includes(address))
+  /** Whether `moveTo` has taken it to a broker outside its list. Any reconnect ends that. */
+  get isAway(): boolean {
+    return this.server === this.#outsider
   }
 
-  /** A second client with the same login, only for one of `otherBrokers`. It does not reconnect. */
+  /** A second client with the same login, only for one other broker. It does not reconnect. */
   async visit(address: string): Promise<NatsClient> {
     const known = this.servers.getServers().find(({ listen }) => listen === address)
     const visitor = new NatsClient({ ...this.#options, ignoreClusterUpdates: true })
@@ -237,24 +239,28 @@ export class NatsClient extends ProtocolHandler {
     // The first selection ignores changes of the list.
     visitor.servers.selectServer()
     visitor.servers.clear()
-    visitor.servers.addServer(address, known?.gossiped)
+    visitor.servers.addServer(address, known?.gossiped ?? true)
     await visitor.dialLoop()
     return visitor
   }
 
-  /** Reconnects, first to one of `otherBrokers`. Waits no longer than one attempt may take. */
+  /** Reconnects, first to this broker. Waits no longer than one attempt may take. */
   async moveTo(address: string): Promise<void> {
     const servers = this.servers.getServers()
-    const index = servers.findIndex(({ listen }) => listen === address)
-    if (index < 0) return
+    const listed = servers.find(({ listen }) => listen === address)
+    const isListed = listed !== undefined
+    if (!isListed) this.servers.addServer(address, true)
+    const server = listed ?? servers.at(-1)!
+    this.#outsider = isListed ? undefined : server
     // The library skips a server that it has dialled a moment ago.
-    servers[index]!.lastConnect = 0
-    servers.unshift(...servers.splice(index, 1))
+    server.lastConnect = 0
+    servers.unshift(...servers.splice(servers.indexOf(server), 1))
     await new Promise<void>((resolve) => {
       this.#arrived = resolve
       setTimeout(resolve, this.#timeouts.attemptMs).unref()
       this.#socket?.destroy()
     })
+    if (!isListed) servers.splice(servers.indexOf(server), 1)
   }
 
   /** Number of bytes waiting to be sent. */

@@ -31,7 +31,7 @@ import {
   TransportError,
 } from '../../runtime/ports.ts'
 import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
-import { LeaderSearch, type LeaderSearchOptions } from './broker-search.ts'
+import { BrokerSearch, type BrokerSearchOptions } from './broker-search.ts'
 import { certificatesIn, fileExpiries } from './expiries.ts'
 import {
   connectFailed,
@@ -65,8 +65,10 @@ export interface NatsTransportOptions {
   readonly servers: readonly string[]
   /** Whether to use only `servers`, and not the others that they announce. Default false. */
   readonly ignoreClusterUpdates?: boolean
-  /** Leaves a broker through which no leader answers for one through which it does. */
-  readonly leader?: LeaderSearchOptions
+  /** Leaves a broker that has lost routes to others for a better one. Default: it stays. */
+  readonly search?: BrokerSearchOptions
+  /** The same as `search`, for a client of a leader. */
+  readonly leader?: BrokerSearchOptions & { readonly subject: string }
   readonly user?: string
   readonly pass?: string
   readonly token?: string
@@ -151,7 +153,7 @@ export function natsTransport(options: NatsTransportOptions): Transport {
           const connection = new NatsTransportConnection(client, options, known)
           // A short command would end before it has noted a new generation.
           await connection.announced()
-          await connection.leaderSearch?.run()
+          await connection.search?.start()
           return connection
         } catch (error) {
           const cause = worstOf(error)
@@ -247,7 +249,7 @@ function tlsOf({ tls, credentialsFile, servers }: NatsTransportOptions): NatsCli
 }
 
 class NatsTransportConnection implements Connection, NatsClientListener {
-  readonly leaderSearch: LeaderSearch | undefined
+  readonly search: BrokerSearch | undefined
   readonly #client: NatsClient
   readonly #options: NatsTransportOptions
   readonly #pendingBytesMax: number
@@ -272,7 +274,8 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     this.#pendingBytesMax = options.pendingBytesMax ?? 64 * 1_048_576
     this.#refused = new RefusedSubscriptions(client, options.resubscribeMs ?? 5_000)
     const moving = (reason: string) => this.#emitLater({ type: 'lost', reason })
-    this.leaderSearch = options.leader && new LeaderSearch(client, options.leader, moving)
+    const { search = options.leader } = options
+    this.search = search && new BrokerSearch(client, search, moving)
     client.listener = this
     void client.closed.then((error) => this.#end(error ?? undefined))
   }
@@ -404,7 +407,9 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   async announced(): Promise<void> {
     const { info } = this.#client
     // Before the login, anybody may have sent it.
-    if (this.#connected && info !== undefined) await this.#known?.learn(info)
+    if (!this.#connected || info === undefined) return
+    this.search?.changed()
+    await this.#known?.learn(info)
   }
 
   reconnected(): void {
@@ -433,7 +438,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
   }
 
   denied(denial: Denial): void {
-    if (this.leaderSearch?.takes(denial)) return
+    if (this.search?.takes(denial)) return
     if (denial.operation === 'subscribe' && !this.#refused.add(denial.subject)) return
     this.#emitLater({ type: 'denied', ...denial })
   }
@@ -451,7 +456,7 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     this.#ended = true
     this.#connected = false
     this.#refused.end()
-    this.leaderSearch?.end()
+    this.search?.end()
     clearTimeout(this.#searching)
     for (const fail of [...this.#flushes]) fail()
     this.#emitLater(error ? { type: 'closed', error } : { type: 'closed' })

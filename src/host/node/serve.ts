@@ -6,6 +6,7 @@ import { resolve } from 'node:path'
 import type { Static, TObject } from 'typebox'
 import { subjects } from '../../../protocol/subjects.ts'
 import { systemPorts } from '../../adapters/index.ts'
+import type { BrokerSearchOptions } from '../../adapters/nats/broker-search.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import { onSignals } from '../../base/signals.ts'
@@ -155,11 +156,12 @@ function passOnConnection({ settings, name }: NamedNode): void {
   if (credentials !== '') process.env.MESETA_NATS_CREDENTIALS = resolve(credentials)
 }
 
-/** Where a node asks for the leader that it depends on. Replicas elect theirs, and keep their broker. */
-function leaderSubjectOf(module: string, cluster: string): string | undefined {
+/** A node that depends on a leader follows it. Masters keep their broker, because all others come to them. */
+function searchOf(module: string, cluster: string): BrokerSearchOptions | 'never' {
   const { leader, workRoutes } = subjects(cluster)
-  if (module === 'proxy') return workRoutes
-  return module === 'agent' || module === 'gateway' ? leader : undefined
+  if (module === 'master') return 'never'
+  if (module === 'proxy') return { subject: workRoutes }
+  return module === 'agent' || module === 'gateway' ? { subject: leader } : {}
 }
 
 async function runNode(
@@ -171,7 +173,7 @@ async function runNode(
     throw usage(`--name: may contain only letters, digits, "-" and "_", not ${name}`)
   checkCluster(cluster)
   const [once, forEver] = [0, retryTimeoutMs].map((ms) =>
-    transportOf(settings, ms, name, leaderSubjectOf(module.name, cluster)),
+    transportOf(settings, ms, name, searchOf(module.name, cluster)),
   )
   const transport = retryingTransport(once!, forEver!, (problem) => {
     log.write('warn', problem)

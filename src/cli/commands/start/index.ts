@@ -74,6 +74,9 @@ export const startCommand: CliCommand = command({
     nats_discovery: option.flag('also use the brokers that those in --nats announce', {
       default: true,
     }),
+    nats_fallback: option.flag(
+      'with --no-nats-discovery, use an announced broker while those in --nats are cut off from others',
+    ),
   },
   async run(invocation) {
     const lines = linesOf(invocation.operands)
