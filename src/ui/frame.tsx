@@ -66,7 +66,9 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
   const { frame } = live
   const [first = ''] = location.path
   const section = first === 'entities' ? 'services' : first
-  const isStale = live.lostAt !== undefined || (frame !== undefined && frame.leader === undefined)
+  const isStale =
+    (live.lostAt ?? frame?.staleAt) !== undefined ||
+    (frame !== undefined && frame.leader === undefined)
   return (
     <>
       <button type="button" class="skip" onClick={() => document.querySelector('main')?.focus()}>
@@ -215,6 +217,8 @@ function Liveness({ live: { lostAt, frame } }: { live: Live }) {
       </span>
     )
   }
+  if (frame !== undefined && (frame.leader === undefined || frame.staleAt !== undefined))
+    return <span class="live gone">outdated</span>
   return <span class="live">{frame ? 'live' : 'connecting'}</span>
 }
 
@@ -230,6 +234,17 @@ function ConnectionProblem({ live: { lostAt, frame, again } }: { live: Live }) {
         <button type="button" class="button" onClick={again}>
           Try now
         </button>
+      </div>
+    )
+  }
+  if (frame?.leader !== undefined && frame.staleAt !== undefined) {
+    return (
+      <div class="band" role="alert">
+        <MarkOf state="unreachable" />
+        <p>
+          <b>The cluster does not answer for this page.</b> It shows the state at{' '}
+          {clockTime(frame.staleAt)}.
+        </p>
       </div>
     )
   }

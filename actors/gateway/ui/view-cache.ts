@@ -30,6 +30,8 @@ const shareOfTime = 10
 const timeoutMs = 2000
 /** Pages that nobody has requested for this long are dropped. */
 const ttlMs = 10_000
+/** A page says that it is outdated after this long, so that one slow answer causes no warning. */
+const staleMs = 5000
 
 /** A list, unless the address names one of its entries. */
 const listOr =
@@ -73,7 +75,13 @@ interface Entry {
   readonly made: Promise<RenderedView>
   tookMs: number
   /** The last view that was not an error. */
-  view: string | undefined
+  last: LastView | undefined
+}
+
+interface LastView {
+  readonly view: string
+  /** When it was made, by the wall clock. */
+  readonly at: number
 }
 
 export class ViewCache {
@@ -81,6 +89,8 @@ export class ViewCache {
   readonly #clock: Clock
   readonly #entries = new Map<string, Entry>()
   #named: Contents | undefined
+  /** Since when the mirror has had only old contents, by the wall clock. */
+  #unreadAt: number | undefined
 
   constructor(sources: ViewSources, clock: Clock) {
     this.#sources = sources
@@ -98,13 +108,14 @@ export class ViewCache {
     for (const [key, { begunMs }] of this.#entries) {
       if (nowMs - begunMs > ttlMs) this.#entries.delete(key)
     }
-    const made = this.#make(parseLocation(address), known?.view)
-    const entry: Entry = { begunMs: nowMs, made, tookMs: 0, view: known?.view }
+    const made = this.#make(parseLocation(address), known?.last)
+    const entry: Entry = { begunMs: nowMs, made, tookMs: 0, last: known?.last }
     this.#entries.set(address, entry)
     made.then(
       ({ view, isTrouble }) => {
-        entry.tookMs = this.#clock.monotonic() - nowMs
-        if (!isTrouble) entry.view = view
+        // Waiting in vain is not work, and the page should return as soon as the cluster does.
+        entry.tookMs = isTrouble ? timeoutMs / shareOfTime : this.#clock.monotonic() - nowMs
+        if (!isTrouble) entry.last = { view, at: this.#sources.now() }
       },
       () => this.#entries.delete(address),
     )
@@ -115,17 +126,22 @@ export class ViewCache {
    * @param before the previous content, which stays while the cluster does not answer, and the
    * frame says why
    */
-  async #make(location: PageLocation, before: string | undefined): Promise<RenderedView> {
+  async #make(location: PageLocation, before: LastView | undefined): Promise<RenderedView> {
     const { context, history, now } = this.#sources
     history.lostAt = context.leader() === undefined ? (history.lostAt ?? now()) : undefined
     const contents = await this.#read()
     const view = contents === undefined ? unread : await this.#view(location, contents)
     const isTrouble = contents === undefined || view === undefined
+    const kept = isTrouble ? before : undefined
+    const staleAt = Math.min(kept?.at ?? now(), this.#unreadAt ?? now())
+    const stale = now() - staleAt >= staleMs && { staleAt }
+    const known = contents ?? context.mirror.contents
     return {
-      frame: JSON.stringify(
-        frameOf(contents ?? context.mirror.contents, this.#sources, troubledServices(context)),
-      ),
-      view: (isTrouble ? before : undefined) ?? JSON.stringify(view ?? unanswered),
+      frame: JSON.stringify({
+        ...frameOf(known, this.#sources, troubledServices(context)),
+        ...stale,
+      }),
+      view: kept?.view ?? JSON.stringify(view ?? unanswered),
       isTrouble,
     }
   }
@@ -142,6 +158,8 @@ export class ViewCache {
     }
     // Without readers the mirror drops its contents, which may therefore be empty.
     const isEmpty = contents.agents.size + contents.frameworks.size + contents.tasks.size === 0
+    const isOld = read === undefined && !isEmpty
+    this.#unreadAt = isOld ? (this.#unreadAt ?? this.#sources.now()) : undefined
     return read === undefined && isEmpty ? undefined : contents
   }
 

@@ -10,6 +10,8 @@ export interface Frame {
   readonly leader?: string
   /** When the last leader was lost. */
   readonly lostAt?: number
+  /** The cluster has not answered for this page since then, which still shows that state. */
+  readonly staleAt?: number
   readonly agents: Counts<AgentCondition>
   /** Number of tasks that have not ended. */
   readonly tasks: Counts<TaskState>

@@ -21,7 +21,8 @@ const WAIT_MS = 1_500
 const REFRESH_MS = 1_000
 /** Each refusal of a lease is a record in the audit log. */
 const REFRESH_DENIED_MS = 20_000
-const OUTDATED_MS = 30_000
+/** A result that is overdue for this long must not pass for the present state. */
+const OUTDATED_MS = 9_000
 const KEPT_MAX = 50
 
 interface Reading {
@@ -51,7 +52,8 @@ export async function entitiesView(page: Page): Promise<View> {
   )
   const reading = entryOf(viewer.readings, `${link(...path)}?${query}`, (): Reading => ({}))
   const ageMs = () => clock.monotonic() - (reading.last?.atMs ?? Number.NEGATIVE_INFINITY)
-  if (ageMs() >= (reading.last?.view === denied ? REFRESH_DENIED_MS : REFRESH_MS)) {
+  const dueMs = reading.last?.view === denied ? REFRESH_DENIED_MS : REFRESH_MS
+  if (ageMs() >= dueMs) {
     reading.next ??= read(page, viewer)
       .catch(refusalView)
       .then((view) => {
@@ -62,7 +64,7 @@ export async function entitiesView(page: Page): Promise<View> {
       })
     await withTimeout(reading.next, clock, WAIT_MS)
   }
-  return ageMs() < OUTDATED_MS ? reading.last!.view : connecting
+  return ageMs() < dueMs + OUTDATED_MS ? reading.last!.view : connecting
 }
 
 async function read(page: Page, { connections }: Viewer): Promise<View> {
