@@ -9,6 +9,8 @@ type Events = (year: Year) => Promise<void>
 const hour = 3600
 /** Longer than the masters wait before they give up on an agent. */
 const longFaultMs = 100_000
+/** By then TCP repeats a packet only every minute, which must not keep the brokers apart. */
+const backedOffMs = 55_000
 /** For the events that stop the host of an instance, or the instance itself. */
 const restarts = { restartsServices: true }
 
@@ -21,7 +23,8 @@ const onEveryHost =
 /** The whole year, in its order. */
 export const events = {
   power: onEveryHost(powerLoss),
-  cuts: onEveryHost(cut),
+  cuts: (year) => year.withPrograms(() => onEveryHost(cut)(year)),
+  'partial-cuts': (year) => year.withPrograms(() => partialCuts(year)),
   clocks: onEveryHost(clockSteps),
   'long-cut': async (year) => longCut(year, await year.databaseHost()),
   async 'full-disks'(year) {
@@ -79,6 +82,26 @@ function cut(year: Year, host: Host): Promise<void> {
     await year.endure(host)
     await host.heal()
   })
+}
+
+/** Everybody reaches a majority, but perhaps not through the broker that they are connected to. */
+async function partialCuts(year: Year): Promise<void> {
+  const { servers, agents } = year.cluster
+  const besides = (host: Host) => servers.filter((each) => each !== host)
+  const happen = (name: string, host: Host, from: Host[], isPartial: boolean, ms = year.faultMs) =>
+    year.event({ name, host, isPartial }, async () => {
+      const heal = await host.cutFrom(from)
+      await Promise.all([sleep(ms), year.working()])
+      await heal()
+    })
+  for (const server of servers)
+    await happen('only clients reach', server, [...besides(server), ...agents], false)
+  let leader = await year.leader()
+  await happen('cut from servers', leader, besides(leader), false)
+  leader = await year.leader()
+  await happen('cut between two', leader, besides(leader).slice(0, 1), true, backedOffMs)
+  const [one, other] = besides(await year.leader())
+  await happen('cut between two', one!, [other!], true)
 }
 
 function longCut(year: Year, host: Host): Promise<void> {

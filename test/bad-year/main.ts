@@ -9,7 +9,7 @@ import { hostsProblem } from '../support/hosts/index.ts'
 import { kinds } from './audit.ts'
 import { type EventName, events } from './events.ts'
 import { badYear } from './run.ts'
-import type { Result } from './year.ts'
+import { pauseKinds, type Result } from './year.ts'
 
 const { short, only, busyMs, json, report } = readSettings()
 const say = (line: string) =>
@@ -40,7 +40,7 @@ function readSettings() {
   }
 }
 
-function render({ outages, violations, writes, requests, runs, statuses }: Result): string {
+function render({ outages, pauses, violations, writes, requests, runs, statuses }: Result): string {
   const row = (name: string, cells: readonly string[]) =>
     name.padEnd(28) + cells.map((cell) => cell.padStart(10)).join('')
   const rows = Object.entries(outages).map(([event, longest]) =>
@@ -49,8 +49,22 @@ function render({ outages, violations, writes, requests, runs, statuses }: Resul
       kinds.map((kind) => `${longest[kind].toFixed(1)} s`),
     ),
   )
+  const pauseRows = Object.entries(pauses).map(([event, longest]) =>
+    row(
+      event,
+      pauseKinds.map((kind) => `${longest[kind]?.toFixed(1)} s`),
+    ),
+  )
+  const ofCuts = [
+    row('longest pause', pauseKinds),
+    ...pauseRows,
+    '',
+    'Without faults a pause is 0.5 to 2 s. For the servers, it runs from the end of the cut until all are ready.',
+    '',
+  ]
   return [
     '',
+    ...(pauseRows.length > 0 ? ofCuts : []),
     row('longest outage', kinds),
     ...rows,
     '',

@@ -3,8 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host, Hosts } from '../support/hosts/index.ts'
 import { until } from '../support/wait.ts'
 import { hiddenOutagesIn, type Kind, kinds, longestGap, violationsIn } from './audit.ts'
-import { Cluster } from './cluster.ts'
+import { Cluster, type Server } from './cluster.ts'
 import { People } from './people.ts'
+import { type ProgramKind, Programs, programKinds } from './programs.ts'
 import { Truth } from './truth.ts'
 import { Workloads } from './workloads.ts'
 
@@ -12,6 +13,8 @@ export interface Result {
   readonly violations: readonly string[]
   /** For each kind of event, the longest time in which a workload had no success, in seconds. */
   readonly outages: Readonly<Record<string, Record<Kind, number>>>
+  /** For each kind of cut: the same for Meseta's own clients, and how long the servers took to meet again. */
+  readonly pauses: Readonly<Record<string, Pauses>>
   readonly writes: number
   readonly requests: number
   readonly runs: number
@@ -20,16 +23,23 @@ export interface Result {
   readonly cpuSeconds: number
 }
 
+export const pauseKinds = [...programKinds, 'servers'] as const
+type Pauses = Partial<Record<ProgramKind | 'servers', number>>
+
 interface Event {
   readonly name: string
   readonly host?: Host
   /** Whether instances may get new processes. */
   readonly restartsServices?: boolean
+  /** The host still reaches a majority. */
+  readonly isPartial?: boolean
 }
 
 /** A cluster that has not recovered by then needs a hand. */
 const timeoutMs = 180_000
 const wrongStatusMs = 30_000
+/** A client that reaches a majority works again by then, and so do servers after a cut. */
+const pauseSecondsMax = 15
 /** By then a fault must be repaired, or named by the status. */
 export const noticeMs = 60_000
 
@@ -49,6 +59,8 @@ export class Year {
   readonly #isShort: boolean
   readonly #say: (line: string) => void
   readonly #outages: Record<string, Record<Kind, number>> = {}
+  readonly #pauses: Record<string, Pauses> = {}
+  #programs: Programs | undefined
   readonly #violations: string[] = []
 
   constructor(hosts: Hosts, isShort: boolean, say: (line: string) => void) {
@@ -87,6 +99,7 @@ export class Year {
     return {
       violations: [...this.#violations, ...status.violations, ...hidden, ...violationsIn(records)],
       outages: this.#outages,
+      pauses: this.#pauses,
       writes: records.acknowledged.length,
       requests: this.#workloads.successes.web.length,
       runs: records.starts.length,
@@ -95,14 +108,26 @@ export class Year {
     }
   }
 
+  /** The events within also note the pauses of Meseta's own clients. Each must end when its cut has healed. */
+  async withPrograms(happen: () => Promise<void>): Promise<void> {
+    const programs = new Programs(this.cluster, this.people, this.client)
+    await programs.start()
+    await soon('the programs', programs.worksAgain())
+    this.#programs = programs
+    await happen()
+    this.#programs = undefined
+    await programs.stop()
+  }
+
   /** Lets something happen, waits for the cluster to recover, and notes the outages. */
-  async event({ host, restartsServices, ...event }: Event, happen: () => Promise<void>) {
+  async event({ host, restartsServices, isPartial, ...event }: Event, happen: () => Promise<void>) {
     const name = host === undefined ? event.name : `${event.name}, ${this.roleOf(host)}`
     this.truth.event = host === undefined ? name : `${name} (${host.name})`
     this.#say(this.truth.event)
     const before = await this.#workloads.processes()
     const from = performance.now()
     await happen()
+    await this.#notePauses(name, from, isPartial ? undefined : host)
     await this.recovered()
     const to = performance.now()
 
@@ -194,12 +219,37 @@ export class Year {
     return this.cluster.servers.includes(host) ? 'server' : 'agent'
   }
 
+  async #notePauses(event: string, from: number, isolated: Host | undefined): Promise<void> {
+    const programs = this.#programs
+    if (programs === undefined) return
+    const healedAt = performance.now()
+    const worksAgain = programs.worksAgain()
+    const areReady = async () =>
+      (await this.cluster.json<Server[]>('server ls')).every(({ status }) => status === 'ready')
+    await until(areReady, { what: 'all servers', timeoutMs, intervalMs: 500 })
+    const pauses: Pauses = { servers: (performance.now() - healedAt) / 1000 }
+    await soon('the programs', worksAgain)
+    // The return of a host may cause another pause.
+    await sleep(Math.max(0, healedAt + 1000 * pauseSecondsMax - performance.now()))
+    await soon('the programs', programs.worksAgain())
+    for (const kind of programKinds)
+      pauses[kind] = programs.pause(kind, from, performance.now(), isolated)
+    this.#say(`  ${pauseKinds.map((kind) => `${kind} ${pauses[kind]?.toFixed(1)} s`).join(', ')}`)
+    const longest = this.#pauses[event] ?? {}
+    this.#pauses[event] = longest
+    for (const kind of pauseKinds) {
+      const seconds = pauses[kind] ?? 0
+      longest[kind] = Math.max(longest[kind] ?? 0, seconds)
+      if (seconds > pauseSecondsMax) this.violate(`${kind} paused for ${seconds.toFixed(1)} s`)
+    }
+  }
+
   async #checkRights(): Promise<void> {
     for (const right of await soon('the rights', () => this.people.gainedRights()))
       this.violate(right)
   }
 }
 
-export function soon<T>(what: string, condition: () => Promise<T>): Promise<NonNullable<T>> {
+export function soon<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
   return until(condition, { what, timeoutMs, intervalMs: 4000 })
 }

@@ -164,6 +164,24 @@ export class Host {
     return this.#link('set', this.name, 'master', 'switch')
   }
 
+  /** Loses only the packets between this host and those. Resolves with a function that heals the cut. */
+  async cutFrom(others: readonly Host[]): Promise<() => Promise<unknown>> {
+    const addresses = `{ ${others.map(({ address }) => address).join(', ')} }`
+    // The way out stays open, because a packet that is dropped there fails its sender's call.
+    const drop = (sources: string) => `nft -f - <<END
+      table inet cut {
+        chain in {
+          type filter hook input priority -10
+          ip saddr ${sources} drop
+        }
+      }\nEND`
+    await Promise.all([
+      this.run(drop(addresses)),
+      ...others.map((other) => other.run(drop(this.address))),
+    ])
+    return () => Promise.all([this, ...others].map((host) => host.run('nft delete table inet cut')))
+  }
+
   /** Replaces its address while it runs, as a new DHCP lease does. Neither side of a connection is told. */
   async changeAddress(address: string): Promise<void> {
     await this.run(`set -e
