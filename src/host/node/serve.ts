@@ -37,6 +37,7 @@ import {
   defaultNodeName,
   type HostOptions,
   hostModule,
+  insistentTransport,
   requireDirectories,
   retryingTransport,
   retryTimeoutMs,
@@ -175,10 +176,13 @@ async function runNode(
   const [once, forEver] = [0, retryTimeoutMs].map((ms) =>
     transportOf(settings, ms, name, searchOf(module.name, cluster)),
   )
-  const transport = retryingTransport(once!, forEver!, (problem) => {
+  const report = (problem: string) => {
     log.write('warn', problem)
     systemd.status(problem)
-  })
+  }
+  const transport = hotRestart?.isSuccessor
+    ? insistentTransport(once!, report)
+    : retryingTransport(once!, forEver!, report)
   const ports = systemPorts({ transport, log })
   const credentials = credentialsFileOf(settings.nats_credentials, name)
   const login = credentials === '' ? '' : readFileSync(credentials, 'utf8')
