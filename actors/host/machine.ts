@@ -74,10 +74,8 @@ const chart = setup({
     stopParts({ context: { state, cx } }, parts: readonly HostPart[]) {
       for (const [part, pid] of state.parts) if (parts.includes(part)) cx.stop(pid)
     },
-    // A proxy with the old keys must not be adopted.
     reviewProxy({ context: { state } }) {
-      const { file, next } = state.daemon.host
-      state.keepsProxy = file?.proxy === true && next === undefined
+      state.keepsProxy = state.daemon.host.file?.proxy === true
     },
     stopProxyIf({ context: { state, cx } }, { isFinal }: { readonly isFinal: boolean }) {
       if (!isFinal) return

@@ -124,6 +124,14 @@ onHosts('all other processes are restarted if they hang, and tasks go on', slow,
     )
 })
 
+onHosts('new keys cost no request, and the proxy follows the routes again', slow, async () => {
+  await withoutInterruption(() => host.run('meseta security replace-keys --yes'))
+  await host.run(`sed -i 's/host = "web"/hosts = ["web", "www"]/' services.toml
+    meseta apply -f services.toml`)
+  const page = () => host.run('curl -fs -H "Host: www" http://127.0.0.1/')
+  await until(page, { what: 'the new route', ...patiently })
+})
+
 onHosts('a stop ends the proxy, also one that hangs', slow, async () => {
   await host.run(`kill -STOP ${await pidOf('proxy')} && systemctl stop meseta`)
   assert.is(await proxies(), 0)

@@ -4,6 +4,7 @@
  */
 import { dirname } from 'node:path'
 import Type from 'typebox'
+import { certificatesIn } from '../../adapters/nats/expiries.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { parseHostPort } from '../../input/address.ts'
 import { withSettings } from '../../security/broker/configuration.ts'
@@ -78,6 +79,18 @@ export function saveProxyLogin(host: Host, credentials: string): void {
   host.ports.files.makeDirectory(directory, 0o700)
   host.ports.files.write(host.proxyCredentials, credentials, 0o600)
   host.ports.files.shareDirectory(directory, host.ports.machine.serviceUser(nodeUser))
+}
+
+/**
+ * Cuts the proxy off from brokers with other keys. The changed file makes the daemon replace the
+ * process, and the successor serves the last routes until it has a new login.
+ */
+export function trustOnlyInProxy(host: Host, authority: string): void {
+  const { files } = host.ports
+  if (!files.exists(host.proxyCredentials)) return
+  const text = files.read(host.proxyCredentials)
+  const login = certificatesIn(text).reduce((rest, each) => rest.replace(each, ''), text)
+  saveProxyLogin(host, `${login.trimEnd()}\n\n${authority}`)
 }
 
 /** Revokes and deletes the login of a proxy that the host no longer runs. */

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { certificateOf, serverListOf } from '../../security/servers/shared-authority.ts'
 import { type Host, locally } from './host.ts'
+import { trustOnlyInProxy } from './proxy.ts'
 import { listOf } from './requests.ts'
 import type { Waiting } from './waiting.ts'
 
@@ -16,6 +17,7 @@ export function takeNextKeys(host: Host): void {
   for (const name of host.ports.files.list(logins))
     if (name.endsWith('.creds')) host.ports.files.remove(join(logins, name))
   host.saveAgentLogin(next)
+  trustOnlyInProxy(host, certificateOf(next))
   host.saveList(serverListOf(next))
   host.saveFile({ ...file, certificate: certificateOf(next) })
   host.adoptNext()
