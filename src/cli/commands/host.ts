@@ -12,6 +12,7 @@ import { addressProblem } from '../../host/daemon/new-address.ts'
 import { bindToMachine } from '../../host/machine/record.ts'
 import { launch, launchSettings, stopDaemon } from '../../host/setup/launch.ts'
 import { type Departure, leave, planDeparture } from '../../host/setup/leave.ts'
+import { nodeLoginsOf } from '../../host/setup/node-logins.ts'
 import { teardown } from '../../host/setup/teardown.ts'
 import { leftovers, volumesOf, wipe } from '../../host/setup/wipe.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
@@ -63,7 +64,9 @@ function consequenceOf(host: Host, departure: Departure): string {
     host: `${name} leaves the cluster ${cluster}, and loses its tasks and data`,
     cluster: `the cluster ${cluster} ends with its only server, and its keys and data are deleted`,
   }
-  return effects[departure] + listing(', with these volumes', volumesOf(host))
+  const logins = departure === 'host' ? nodeLoginsOf(host) : []
+  const volumes = listing(', with these volumes', volumesOf(host))
+  return effects[departure] + volumes + listing('\nThese logins end too', logins)
 }
 
 /** Empty without paths. */

@@ -10,6 +10,7 @@ import { dismiss } from '../daemon/membership.ts'
 import { sendNotice } from '../daemon/notices.ts'
 import { revokeProxyLogin } from '../daemon/proxy.ts'
 import { readRecord } from '../machine/record.ts'
+import { dropNodeLogins } from './node-logins.ts'
 import { teardown } from './teardown.ts'
 import { wipe } from './wipe.ts'
 
@@ -59,7 +60,10 @@ export async function leave(
       if (agent_id !== undefined) progress(`On a server, run: meseta agent gone ${agent_id} --yes`)
     })
   }
-  if (departure === 'host') await revokeProxyLogin(host, progress)
+  if (departure === 'host') {
+    await revokeProxyLogin(host, progress)
+    await dropNodeLogins(host, progress)
+  }
   wipe(host)
   return outcome
 }
