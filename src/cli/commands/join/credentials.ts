@@ -60,6 +60,8 @@ export async function joinWithCredentials(
       `${name} can use ${cluster}. Start its program after:\nexport ${lines.join(' ')}\n`,
     )
   } else terminal.out(`${name} can use ${cluster}: ${next}\n`)
+  if (role === 'proxy' && !isFound)
+    terminal.note(`Put the proxy's options under [proxy] in ${config}. It reads no other file.`)
   if (http_token === undefined) return
   if (web !== undefined) terminal.out(`The web UI is at ${web}\n`)
   terminal.out(
