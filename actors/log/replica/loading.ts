@@ -22,6 +22,8 @@ import { type LogArgs, membersOf, type ReplicaState, timing } from './state.ts'
 
 const REOPEN_ATTEMPTS_MAX = 100
 
+class ForeignReplica extends Error {}
+
 /** Raises the replica's status as an event when it is known. */
 export function load(state: ReplicaState, cx: Context, attempt = 1): void {
   const { path, node, configured } = state.args
@@ -45,6 +47,12 @@ export function load(state: ReplicaState, cx: Context, attempt = 1): void {
   }
   cx.job(read, (outcome) => {
     if (!outcome.ok) {
+      if (outcome.error instanceof ForeignReplica) {
+        // Another start would find the same.
+        const detail = outcome.error.message
+        cx.log('fatal', detail)
+        return cx.stop(undefined, { kind: 'shutdown', detail, lasting: true })
+      }
       if (outcome.error instanceof DiskError && !isHeld(outcome.error))
         return waitForDisk(state, outcome.error, cx)
       // The previous incarnation of this actor may still be closing it.
@@ -123,8 +131,8 @@ async function openStore(
     found(ensemble)
     // The votes of another replica must neither be used nor deleted.
     if (owner !== undefined && owner !== node)
-      throw new Error(
-        `${path} holds the replica of ${owner}: start ${node} on another directory, or under the name ${owner}`,
+      throw new ForeignReplica(
+        `${path} holds the replica of ${owner}, and this node is called ${node}: use another directory, or "meseta start" with --name ${owner}`,
       )
     const loaded = await loadStore(store, node)
     if (!loaded.ok) throw new DiskError('CORRUPT', path, loaded.error)
