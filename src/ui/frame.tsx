@@ -23,6 +23,7 @@ const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
     'Work',
     [
       ['services', 'Services'],
+      ['entities', 'Entities'],
       ['jobs', 'Jobs'],
       ['queue', 'Queue'],
       ['frameworks', 'Frameworks', ({ frameworks }) => frameworks],
@@ -51,6 +52,7 @@ const groups: ReadonlyArray<readonly [string, readonly Item[]]> = [
 
 function isAllowed([path]: Item): boolean {
   if (path === 'actors') return may('view_actors')
+  if (path === 'entities') return may('view_actors') && may('change')
   return path !== 'metrics' || may('view_metrics')
 }
 
@@ -65,7 +67,7 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
   const [isOpen, setOpen] = useState(false)
   const { frame } = live
   const [first = ''] = location.path
-  const section = first === 'entities' ? 'services' : first
+  const section = first === 'entities' && !isAllowed([first, '']) ? 'services' : first
   const isStale =
     (live.lostAt ?? frame?.staleAt) !== undefined ||
     (frame !== undefined && frame.leader === undefined)

@@ -44,12 +44,13 @@ interface Session {
 
 export class ServiceConnection {
   readonly #context: GatewayContext
-  readonly #service: string
+  readonly #service: string | undefined
   #session: Session | undefined
   #entering: Promise<Reach> | undefined
   #idle: TimerHandle
 
-  constructor(context: GatewayContext, service: string) {
+  /** @param service without it, the gateway uses its own login, and the caller must check the viewer */
+  constructor(context: GatewayContext, service?: string) {
     this.#context = context
     this.#service = service
   }
@@ -74,6 +75,7 @@ export class ServiceConnection {
 
   /** Undefined if the viewer may look, and the gateway's own login reaches the nodes. */
   async #lease(renew: boolean): Promise<string | undefined> {
+    if (this.#service === undefined) return undefined
     const lease_login = { name: this.#service, renew, purpose: 'view entities in the web UI' }
     try {
       return (await askScheduler(LeaseLogin, { lease_login }, this.#context)).lease_login

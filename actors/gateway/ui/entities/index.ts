@@ -8,13 +8,14 @@ import { withTimeout } from '../../../../src/base/time.ts'
 import { CallError, TransportError } from '../../../../src/runtime/index.ts'
 import { link } from '../../../../src/ui/address.ts'
 import type { MissingView, View } from '../../../../src/ui/view-models/index.ts'
+import { allows } from '../../access/viewers.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../../context.ts'
 import { entryOf } from '../../entry-of.ts'
-import { CallRefused } from '../../http/responses.ts'
+import { CallRefused, ignoring } from '../../http/responses.ts'
 import type { Page } from '../views/sources.ts'
 import { ServiceConnection } from './connection.ts'
-import { readEntities } from './views.ts'
+import { listServices, readEntities } from './views.ts'
 
 /** Less than the time that the cache of views gives a page. */
 const WAIT_MS = 1_500
@@ -35,6 +36,9 @@ interface Viewer {
   readonly connections: LRUCache<string, ServiceConnection>
   readonly readings: LRUCache<string, Reading>
 }
+
+/** The name of a node need not be valid for a service. */
+const ifNoService = ignoring('NOT_FOUND', 'NO_RESPONDERS', 'INVALID_MESSAGE')
 
 const viewers = new WeakMap<GatewayContext, Viewer>()
 
@@ -69,13 +73,16 @@ export async function entitiesView(page: Page): Promise<View> {
 
 async function read(page: Page, { connections }: Viewer): Promise<View> {
   const { context, path } = page
+  // Nodes that were started by hand have no rules of their own. Root could read their data anyway.
+  const seesAll = allows(context, 'use_role', '*') && allows(context, 'run_tasks', 'root')
+  const enterOwn = () => entryOf(connections, '', () => new ServiceConnection(context)).enter()
+  const [, given] = path
+  if (given === undefined) return seesAll ? listServices(await enterOwn()) : denied
   // A member may leave out her team's role, which the nodes have in the name of their service.
-  const { get_service } = await askScheduler(
-    GetService,
-    { get_service: { name: path[1] ?? '' } },
-    context,
-  )
-  const { name } = get_service.service
+  const asked = askScheduler(GetService, { get_service: { name: given } }, context)
+  const found = await (seesAll ? asked.catch(ifNoService) : asked)
+  if (found === undefined) return readEntities(await enterOwn(), given, page, true)
+  const { name } = found.get_service.service
   const connection = entryOf(connections, name, () => new ServiceConnection(context, name))
   return readEntities(await connection.enter(), name, page)
 }
