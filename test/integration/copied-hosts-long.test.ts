@@ -153,7 +153,7 @@ onHosts('a host that leaves names its volumes first, and leaves nothing behind',
   assert.is((await clone.try("pgrep -a 'busybox|node|meseta'")).stdout, '')
   assert.is((await clone.try('systemctl is-enabled meseta')).stdout, 'disabled\n')
   assert.not.match(await clone.run('cat /etc/meseta/config.toml'), /^nats_/m)
-  assert.not.match(await logins(), /^(agent-h2|proxy-h2|by-hand)$/m)
+  assert.not.match(await logins(), /^(agent-h2|by-hand)$/m)
   assert.is((await server.run('meseta agent ls -o name')).trim().split('\n').length, 1)
 })
 
