@@ -8,13 +8,14 @@ import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('suite')
 const directory = temporaryDirectory()
+const harness = join(directory, 'harness.mjs')
 let cases = 0
 
 // Compiled once, because a loader of TypeScript would cost each case more than all that it does.
 test.before(() =>
   build({
     entryPoints: [join(import.meta.dirname, '../support/suite.ts')],
-    outfile: join(directory, 'harness.mjs'),
+    outfile: harness,
     bundle: true,
     format: 'esm',
     platform: 'node',
@@ -27,7 +28,7 @@ async function run(body: string, env: NodeJS.ProcessEnv = {}) {
   const journal = `${path}.report`
   writeFileSync(
     path,
-    `import { suite, assert } from './harness.mjs'\nconst test = suite('s')\n${body}\n`,
+    `import { suite, assert } from '${harness}'\nconst test = suite('s')\n${body}\n`,
   )
   const child = spawn(process.execPath, [path], {
     env: { ...process.env, CI: '', ...env, [reportVariable]: journal },
