@@ -96,13 +96,17 @@ export async function save(state: BackupsState, signal: AbortSignal): Promise<vo
   const watch = () => clock.setTimeout(() => hung.abort(), limitMs)
   let watchdog = watch()
   const events: SaveEvent[] = []
+  let firstLine = ''
   const listener = {
     onEvent(event: SaveEvent) {
       events.push(event)
       clock.clearTimeout(watchdog)
       watchdog = watch()
     },
-    onOutput: (line: string) => daemon.log.write('info', `backup: ${line}`),
+    onOutput(line: string) {
+      firstLine ||= line
+      daemon.log.write('info', `backup: ${line}`)
+    },
   }
   const args = [files.draft, ...flagsOf(daemon.host, plan)]
   const end = await daemon.ports.backups
@@ -115,8 +119,10 @@ export async function save(state: BackupsState, signal: AbortSignal): Promise<vo
   }
   const last = events.at(-1)
   if (last?.type === 'failed') throw new CommandError(last.code, last.message)
-  if (last?.type !== 'saved')
-    throw new CommandError('COMMAND_FAILED', `"meseta backup save" ended with ${end}`)
+  if (last?.type === 'saved') return
+  // A command that cannot read its settings ends before its first event.
+  const said = last === undefined && firstLine !== '' ? `: ${firstLine}` : ''
+  throw new CommandError('COMMAND_FAILED', `"meseta backup save" ended with ${end}${said}`)
 }
 
 function flagsOf({ config, connection }: Host, { schedule: { settings } }: Plan): string[] {
