@@ -22,9 +22,6 @@ import { QuotaConfig } from './v1/quota.ts'
 import { Attribute, Resource } from './v1/resources.ts'
 import { Metric } from './v1/state.ts'
 
-/** How long an offer is exclusive at least. A framework that takes longer to answer is slow. */
-export const EXCLUSIVE_MS = 500
-
 /** Bounds the memory of lent offers, since every slow framework can have one for every agent. */
 export const LENT_OFFERS_MAX = 200_000
 
@@ -66,6 +63,10 @@ const FrameworkOptions = Type.Object({
   /** The smallest useful offer, by role. Overrides the cluster's setting. */
   offer_filters: Type.Optional(mapOf(OfferFilters)),
   offer_constraints: Type.Optional(OfferConstraints),
+  /** The roles in which the operator has granted it exclusive offers, and their time-outs. */
+  grants: Type.Optional(
+    Type.Array(Type.Object({ role: Type.String(), exclusive_ms: Type.Number() })),
+  ),
 })
 export type FrameworkOptions = Static<typeof FrameworkOptions>
 
@@ -425,7 +426,12 @@ export const InverseAllocation = message(
 export const EndProtection = message(
   'END_PROTECTION',
   'The offers of a framework in one role are to be lent now, whatever their exclusive_ms.',
-  Type.Object({ framework_id: Type.String(), role: Type.String() }),
+  Type.Object({
+    framework_id: Type.String(),
+    role: Type.String(),
+    /** Absent: on all agents. */
+    agent_ids: Type.Optional(Type.Array(Type.String())),
+  }),
 )
 
 export const RescindLent = message(

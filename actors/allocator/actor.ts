@@ -92,7 +92,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     offerFreed(state, 'all', cx)
   },
   ACQUIRE_RESOURCES(state, acquisition, cx) {
-    acquire(state.cluster, acquisition, cx)
+    acquire(state.cluster, acquisition, state.master, cx)
   },
   UPDATE_ALLOCATION(state, update) {
     convertHolding(state.cluster, update)
@@ -123,7 +123,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     const hopeless = unsatisfiable(state.cluster, framework_id, requests)
     const waits = waiting === false ? [] : requests
     if (waiting === true || !dry_run)
-      frameworks.setWaiting(state.cluster, framework_id, waits, hopeless)
+      frameworks.setWaiting(state.cluster, framework_id, waits, hopeless, cx.monotonic())
     if (
       !dry_run &&
       frameworks.requestResources(state.cluster, framework_id, requests, cx.monotonic())

@@ -9,6 +9,7 @@ import { type Cluster, touch } from './cluster.ts'
 import { profileOf } from './eligibility.ts'
 import { refresh, requireClient, requireFramework } from './frameworks.ts'
 import { hold, releaseAll } from './ledger.ts'
+import { removeProtected } from './lending/account.ts'
 import { setLent } from './lending/lent.ts'
 import { planMaintenance } from './maintenance.ts'
 import { type Agent, NEVER } from './model.ts'
@@ -77,6 +78,7 @@ export function removeAgent(cluster: Cluster, id: string): void {
   const agent = cluster.agents.get(id)
   if (agent === undefined) return
   for (const { client } of [...agent.holdings]) {
+    removeProtected(cluster, client, agent)
     releaseAll(cluster, agent, client)
     clearOffered(cluster, client, agent)
     forgetOffers(cluster, client, agent)

@@ -13,7 +13,7 @@ export function explainOrder(cluster: Cluster, first: Client, other: Client): st
   const { settings, tree } = cluster
   if (settings.policy.order === 'drawn') return 'at random'
   const sides = partingOf(cluster, first, other).map(({ name, node }, index) => {
-    const share = `${formatScalar(100 * tree.dominantShare(node))} %`
+    const share = `${formatScalar(100 * tree.rankedShare(node))} %`
     const weight = tree.weight(node)
     const whole = index === 0 ? ' of the cluster now' : ''
     return `${name} has ${share}${whole}${weight === 1 ? '' : ` at weight ${formatScalar(weight)}`}`

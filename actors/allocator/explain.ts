@@ -32,7 +32,7 @@ import { explainOrder } from './explain-order.ts'
 import { refusedUntil } from './filters.ts'
 import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
-import type { Agent, Client, Holding, Requests } from './model.ts'
+import { type Agent, type Client, type Holding, isSlow, type Requests } from './model.ts'
 import { formatNeed } from './need.ts'
 import {
   explainClaims,
@@ -126,7 +126,9 @@ function verdictWithPreemption(
 }
 
 function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): Verdict {
-  const held = holdings.find((each) => each.run > 0 && each.client.isSlow && each.client !== client)
+  const held = holdings.find(
+    (each) => each.run > 0 && isSlow(each.client) && each.client !== client,
+  )
   if (held === undefined || !SHORTAGES.has(verdict.reason)) return verdict
   const note = 'a slow framework has a protected offer of this agent'
   return { ...verdict, message: `${verdict.message}; ${note}` }

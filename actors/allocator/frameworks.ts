@@ -9,7 +9,7 @@ import { type Cluster, open } from './cluster.ts'
 import { admissionOf } from './constraints.ts'
 import { capabilityMask, minimumsOf } from './eligibility.ts'
 import { hold, holdingOf, releaseAll } from './ledger.ts'
-import { forgetClient, markPrompt, setGang } from './lending/pace.ts'
+import { becomePrompt, forgetClient, setGang, setGrant } from './lending/standing.ts'
 import { forgetInverseOffers, forgetInverseRefusals } from './maintenance.ts'
 import { type Client, type Framework, NEVER, takesOffers } from './model.ts'
 import { noteDemand, noteSubscription, updateWaiting } from './precedence.ts'
@@ -57,6 +57,12 @@ export function updateFramework(cluster: Cluster, options: FrameworkOptions, now
     client.suppressed = suppressed.has(role)
     setMinimums(cluster, client, minimumsOf(options.offer_filters?.[role], cluster.names))
     client.admits = admissionOf(options.offer_constraints, role)
+    setGrant(
+      cluster,
+      client,
+      options.grants?.find((each) => each.role === role)?.exclusive_ms,
+      nowMs,
+    )
     if (revived || !client.subscribed) client.filters.clear()
     if (revived) noteDemand(cluster, client, nowMs)
     refresh(cluster, client)
@@ -84,7 +90,7 @@ export function removeFramework(cluster: Cluster, id: string): void {
 /** Suppressed roles stay suppressed. A new scheduler is not judged by the pace of the last one. */
 export function activateFramework(cluster: Cluster, id: string, nowMs = 0): void {
   for (const client of setActive(cluster, id, true)) {
-    markPrompt(cluster, client)
+    becomePrompt(cluster, client)
     noteSubscription(cluster, client, nowMs)
   }
 }
@@ -148,6 +154,7 @@ export function setWaiting(
   id: string,
   requests: readonly Request[],
   unsatisfiable: ReadonlyArray<{ readonly index: number }> = [],
+  nowMs = 0,
 ): void {
   const hopeless = new Set(unsatisfiable.flatMap(({ index }) => requests[index] ?? []))
   for (const client of clientsOf(cluster, id, [])) {
@@ -157,6 +164,7 @@ export function setWaiting(
       cluster,
       client,
       own.find((each) => each.together && !hopeless.has(each)),
+      nowMs,
     )
   }
 }
@@ -202,22 +210,22 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     filters: new Map(),
     agents: new Chain(),
     declinesLeft: 1,
-    hasShownNeed: false,
+    askedMs: Number.NEGATIVE_INFINITY,
     mayWantMore: false,
     askedRun: NEVER,
     servedRun: NEVER,
     restsUntilMs: Number.NEGATIVE_INFINITY,
     waitingSinceMs: Number.POSITIVE_INFINITY,
-    interruptedMs: Number.NEGATIVE_INFINITY,
-    isSlow: false,
-    isTrusted: false,
-    stalledUntilMs: 0,
+    standing: 'prompt',
+    promptLaunches: 0,
+    claims: 0,
+    grantedMs: undefined,
     answerMs: 0,
-    lateMs: 0,
     lent: new Map(),
     lentPlain: [],
     gang: undefined,
-    protection: undefined,
+    gangMs: Number.NEGATIVE_INFINITY,
+    account: undefined,
   }
   framework.clients.set(role, client)
   return client

@@ -6,6 +6,14 @@ import type { AllocatorArgs } from './state.ts'
 
 export type { AllocationOptions } from './options.ts'
 export { loadPolicy } from './policies.ts'
+export {
+  ACQUIRE_MS,
+  BACKLOG_MS_MAX,
+  CHECK_MS,
+  EXCLUSIVE_MS,
+  PATIENCE_FACTOR,
+  PATIENCE_MS_MAX,
+} from './tuning.ts'
 
 export interface AllocatorOptions extends AllocationOptions {
   /** Receives the allocations. Default: the actor `master` of the same node. */

@@ -5,6 +5,8 @@ import type { Unavailability } from '../../protocol/v1/ids.ts'
 import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
 import type { Chain, ChainLink } from '../../src/base/chain.ts'
 import type { Bundle, Minimum } from './bundle.ts'
+import type { Account } from './lending/account.ts'
+import type { Standing } from './lending/standing.ts'
 import type { Policy, PreemptionCost } from './policies.ts'
 import type { Quota } from './quota.ts'
 
@@ -147,8 +149,8 @@ export interface Client {
 
   /** Number of offers that it may decline before it counts as idle. */
   declinesLeft: number
-  /** It has revived, requested or launched at least once. */
-  hasShownNeed: boolean
+  /** When it last revived, requested, launched or lost a launch. */
+  askedMs: number
   /** Only its last launch suggests that it waits: it has no requests, and has not revived since. */
   mayWantMore: boolean
   /** Number of the first run after it last asked for offers. */
@@ -159,29 +161,33 @@ export interface Client {
   restsUntilMs: number
   /** Since when it has asked for offers without a launch. Infinity: it has not. */
   waitingSinceMs: number
-  /** When its waiting began to end the protection of others. A launch resets this. */
-  interruptedMs: number
 
   // The following fields belong to lending/.
 
-  /** It gets only lent and protected offers. */
-  isSlow: boolean
-  /** It has launched tasks in time since it was last slow. */
-  isTrusted: boolean
-  /** Until then it is taken to have stalled: it gets no offers, and any answer makes it prompt again. */
-  stalledUntilMs: number
+  standing: Standing
+  /** Number of its prompt launches since one of its offers was last lent. */
+  promptLaunches: number
+  /** How often it has claimed protected offers since its last launch. */
+  claims: number
+  /** The time-out of the exclusive offers that the operator has granted. */
+  grantedMs: number | undefined
   /** How long its last answer took. */
   answerMs: number
-  /** When it was last late with an answer. */
-  lateMs: number
   /** The sum of its lent offers on each agent. */
   readonly lent: Map<Agent, Bundle>
   /** The plain resources of all its lent offers. */
   readonly lentPlain: number[]
-  /** The resources of the gang that it waits for. */
-  gang: number[] | undefined
+  /** Thousandths of the CPUs of the gang that it waits for. */
+  gang: number | undefined
+  /** When it last requested a gang. */
+  gangMs: number
   /** Undefined: it has never been slow. */
-  protection: Protection | undefined
+  account: Account | undefined
+}
+
+/** A slow client gets only lent and protected offers. */
+export function isSlow({ standing }: Client): boolean {
+  return standing !== 'prompt'
 }
 
 export function takesOffers({ subscribed, suppressed, framework }: Client): boolean {
@@ -191,38 +197,6 @@ export function takesOffers({ subscribed, suppressed, framework }: Client): bool
 /** False if the client has offers for all that it requested. */
 export function wantsMore({ requests }: Client): boolean {
   return requests === undefined || requests.left.some((count) => count > 0)
-}
-
-/** The protection of a slow client. Resources are thousandths, indexed by the number of the name. */
-export interface Protection {
-  period: Period | undefined
-  /** Number of trials of which it has used less than half. */
-  unusedTrials: number
-  nextTrialMs: number
-  /** Launches of other frameworks until its last period began. Without new ones it needs no other. */
-  rivalLaunches: number
-  /** The resources in its protected offers. */
-  held: number[]
-  /** The resources that it has launched since its last period began. */
-  used: number[]
-  /** Since then it has asked for offers, or lost a launch to a conflict. */
-  hasAsked: boolean
-  /** Since then it has requested a gang. */
-  hasGang: boolean
-  /** The resources of the launch that it lost last. */
-  conflicted: number[]
-  /** How long it takes to accept an offer. */
-  acceptMs: number
-}
-
-export interface Period {
-  readonly isTrial: boolean
-  readonly isGang: boolean
-  /** The client gets protected offers until they reach this dominant share. */
-  readonly share: number
-  readonly durationMs: number
-  /** Undefined until its first offer. */
-  endMs: number | undefined
 }
 
 /** The properties that determine which frameworks an agent suits. */

@@ -9,19 +9,14 @@
  */
 import type { Cluster } from './cluster.ts'
 import type { Occasion } from './precedence.ts'
-
-/** Number of offers. */
-export const FIRST_PORTION = 32
-export const PORTION_GROWTH = 4
-export const PORTION_PAUSE_MS = 25
-const PORTION_PAUSE_MS_MAX = 250
+import { PAUSE_MS_MAX, PORTION_PAUSE_MS } from './tuning.ts'
 
 /** The number of offers after which each stage of a run stops. */
 export function offersMax({ waiting }: Cluster, run: Occasion, portion: number): number {
   let most = Number.POSITIVE_INFINITY
   if (run.isGeneral) return most
-  for (const { requests, isSlow, askedRun, declinesLeft } of waiting) {
-    if (requests !== undefined || (isSlow && askedRun !== run.number)) continue
+  for (const { requests, standing, askedRun, declinesLeft } of waiting) {
+    if (requests !== undefined || (standing !== 'prompt' && askedRun !== run.number)) continue
     // By declining the portion, this client would stop waiting before it has seen the other agents.
     if (declinesLeft <= portion) return Number.POSITIVE_INFINITY
     most = portion
@@ -31,7 +26,7 @@ export function offersMax({ waiting }: Cluster, run: Occasion, portion: number):
 
 /** Long enough for the quickest waiting client to answer, which takes longer on a busy master. */
 export function pauseAfterPortion({ waiting }: Cluster): number {
-  let pauseMs = PORTION_PAUSE_MS_MAX
+  let pauseMs = PAUSE_MS_MAX
   for (const { answerMs } of waiting) pauseMs = Math.min(pauseMs, PORTION_PAUSE_MS + 2 * answerMs)
   return pauseMs
 }

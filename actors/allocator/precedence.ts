@@ -8,8 +8,15 @@
  */
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Cluster } from './cluster.ts'
-import { isProtected } from './lending/protection.ts'
-import { type Agent, type Client, takesOffers, wantsMore } from './model.ts'
+import { hasRoom } from './lending/protected-offers.ts'
+import { type Agent, type Client, isSlow, takesOffers, wantsMore } from './model.ts'
+import {
+  DECLINES_AFTER_LAUNCH,
+  FRESH_MS,
+  REST_CREDIT_MS,
+  REST_FACTOR,
+  REST_MS_MAX,
+} from './tuning.ts'
 
 /** Bits, so that a number can hold a set of tiers. */
 export const Tier = {
@@ -21,19 +28,6 @@ export const Tier = {
   /** The client gets nothing in this run. */
   NONE: 8,
 } as const
-
-/** How many offers a client may decline after a launch before it counts as idle. */
-const DECLINES_AFTER_LAUNCH = 8
-/**
- * For this long, freed resources also go to idle clients. They may have new work without saying so,
- * and would otherwise lose their fair share of a full cluster.
- */
-const FRESH_MS = 100
-/** After such an offer, an idle client rests for this multiple of the time that it takes to answer. */
-const REST_FACTOR = 30
-const REST_MS_MAX = 10_000
-/** Unused time of rest that a client can save up. */
-const REST_CREDIT_MS = 500
 
 /** What precedence depends on in a run. */
 export interface Occasion {
@@ -61,7 +55,7 @@ export function isWanted(cluster: Cluster, agent: Agent, nowMs: number): boolean
 /** Whether the waiting clients have offers for all that they requested. */
 export function isDemandMet(cluster: Cluster): boolean {
   for (const client of cluster.waiting) {
-    if (wantsMore(client) && (!client.isSlow || isProtected(cluster, client))) return false
+    if (wantsMore(client) && (!isSlow(client) || hasRoom(client))) return false
   }
   return true
 }
@@ -77,16 +71,15 @@ export function noteSubscription(cluster: Cluster, client: Client, nowMs: number
 /** The client has revived its offers or requested more. It may have to see every agent. */
 export function noteDemand(cluster: Cluster, client: Client, nowMs: number): void {
   noteSubscription(cluster, client, nowMs)
-  client.hasShownNeed = true
-  if (client.protection !== undefined) client.protection.hasAsked = true
+  client.askedMs = nowMs
   allowDeclines(cluster, client, cluster.agents.size + DECLINES_AFTER_LAUNCH)
 }
 
 export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
   client.waitingSinceMs = nowMs
   client.mayWantMore = client.requests === undefined
-  client.interruptedMs = Number.NEGATIVE_INFINITY
-  client.hasShownNeed = true
+  client.claims = 0
+  client.askedMs = nowMs
   client.framework.launches++
   cluster.launches++
   agent.declinedBy?.delete(client)
@@ -109,7 +102,7 @@ export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: O
 }
 
 export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
-  if (!isWaiting(client) && !client.isSlow && !isFresh(agent, nowMs)) return
+  if (!isWaiting(client) && !isSlow(client) && !isFresh(agent, nowMs)) return
   if (isWaiting(client) && --client.declinesLeft === 0) updateWaiting(cluster, client)
   // The client has not seen all that is free now.
   if (agent.hasUnoffered) return
@@ -141,7 +134,7 @@ export function advanceRound(cluster: Cluster): void {
   let hasUnserved = false
   let hasProgress = false
   for (const client of cluster.clients) {
-    if (client === undefined || client.isSlow || !takesOffers(client)) continue
+    if (client === undefined || isSlow(client) || !takesOffers(client)) continue
     if (client.servedRun < cluster.roundRun) hasUnserved = true
     else if (client.servedRun >= cluster.periodicRun) hasProgress = true
   }
@@ -156,7 +149,7 @@ function allowDeclines(cluster: Cluster, client: Client, count: number): void {
 
 /** A slow client reaches this point only while it is protected, and then keeps its place. */
 function isEager(client: Client, agent: Agent, nowMs: number): boolean {
-  if (isWaiting(client) || client.isSlow) return true
+  if (isWaiting(client) || isSlow(client)) return true
   return isFresh(agent, nowMs) && client.restsUntilMs <= nowMs
 }
 

@@ -17,12 +17,11 @@ import {
 } from './eligibility.ts'
 import { refusedUntil } from './filters.ts'
 import { availableOf, enter } from './ledger.ts'
-import { besideLent } from './lending/lent.ts'
+import { besideLent, hasOnlyScraps } from './lending/lent.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
-import { protectedPart } from './lending/protected-offers.ts'
-import { addProtected, exclusiveMsOf, isProtected } from './lending/protection.ts'
-import { addMillis } from './lending/state.ts'
-import { type Agent, type Client, NEVER, takesOffers, wantsMore } from './model.ts'
+import { hasRoom, noteProtectedOffer, protectedPart } from './lending/protected-offers.ts'
+import { exclusiveMsOf } from './lending/standing.ts'
+import { type Agent, type Client, isSlow, NEVER, takesOffers, wantsMore } from './model.ts'
 import { isDemandMet, isWanted, noteOffer, type Occasion, Tier, tierOf } from './precedence.ts'
 import { changeOffers } from './preemption/demand.ts'
 import { unclaimed } from './preemption/rooms.ts'
@@ -43,6 +42,8 @@ export class Run implements Visitor, Occasion {
   readonly queuedMs: number
   readonly number: number
   readonly isGeneral: boolean
+  /** Where protected offers replace lent ones. The master must rescind those first. */
+  readonly replaced: Array<{ readonly agent: Agent; readonly client: Client }> = []
   readonly #cluster: Cluster
   /** The value of `Cluster.openings` at the start. */
   readonly #openings: number
@@ -114,13 +115,13 @@ export class Run implements Visitor, Occasion {
     if (quotas.pending) stages.unshift({ serve: (agent) => this.guarantee(agent), isComplete })
     // Lent offers take nothing from others, so they come first. But protected offers are better.
     for (const client of lending.slow) {
-      if (this.#isStalled(client)) continue
+      if (client.standing === 'stalled') continue
       if (!takesOffers(client) || !(this.isGeneral || client.askedRun === this.number)) continue
       const stage = {
         serve: (agent: Agent) => this.#offerLent(agent, client),
         isComplete: () => !wantsMore(client),
       }
-      if (isProtected(cluster, client)) stages.push(stage)
+      if (hasRoom(client)) stages.push(stage)
       else stages.unshift(stage)
     }
     return stages
@@ -130,7 +131,6 @@ export class Run implements Visitor, Occasion {
   grant(agent: Agent, client: Client, bundle: Bundle, exclusiveMs?: number): void {
     agent.run = this.number
     charge(this.#cluster, agent, client, bundle, 1)
-    if (client.isSlow) addMillis(client.protection!.held, bundle.millis, 1)
     this.#allot(agent, client, bundle, exclusiveMs)
   }
 
@@ -157,10 +157,6 @@ export class Run implements Visitor, Occasion {
     if (this.#skips(agent)) return false
     this.#walk(agent, false)
     return true
-  }
-
-  #isStalled({ stalledUntilMs }: Client): boolean {
-    return this.queuedMs < stalledUntilMs
   }
 
   #offerLent(agent: Agent, client: Client): boolean {
@@ -270,8 +266,7 @@ export class Run implements Visitor, Occasion {
   visit(leaf: number): Verdict {
     const client = this.#cluster.clients[leaf]!
     if (client.opened <= this.#passedBy || !wantsMore(client)) return NEXT
-    if (client.isSlow && (this.#isStalled(client) || !isProtected(this.#cluster, client)))
-      return NEXT
+    if (isSlow(client) && !hasRoom(client)) return NEXT
     const tier = this.#tier && tierOf(this.#cluster, client, this.#agent!, this)
     if (tier !== this.#tier) {
       this.#otherTiers |= tier
@@ -283,7 +278,6 @@ export class Run implements Visitor, Occasion {
     }
     const offer = this.#offerFor(client)
     if (offer === undefined) return NEXT
-    if (client.isSlow) addProtected(this.#cluster, client, offer.millis, this.queuedMs)
     // Charged at once, because it limits the next clients of this walk.
     charge(this.#cluster, this.#agent!, client, offer, 1)
     this.#takers.push(client)
@@ -371,9 +365,13 @@ export class Run implements Visitor, Occasion {
   }
 
   #portionFor(client: Client): Bundle {
-    if (!client.isSlow && client.framework.lentAgents === 0) return this.#choppedPortion()
-    const free = besideLent(this.#cluster, client, this.#agent!, this.#portion)
-    return client.isSlow ? protectedPart(this.#cluster, client, this.#agent!, free) : free
+    if (!isSlow(client) && client.framework.lentAgents === 0) return this.#choppedPortion()
+    const cluster = this.#cluster
+    const agent = this.#agent!
+    if (!isSlow(client)) return besideLent(cluster, client, agent, this.#portion)
+    const replacesLent = hasOnlyScraps(cluster, client, agent)
+    const free = besideLent(cluster, client, agent, this.#portion, replacesLent)
+    return protectedPart(cluster, client, agent, free, this.queuedMs)
   }
 
   #choppedPortion(): Bundle {
@@ -390,6 +388,7 @@ export class Run implements Visitor, Occasion {
       const client = takers[i]!
       noteOffer(this.#cluster, client, agent, this)
       this.#allot(agent, client, this.#taken[i]!, exclusiveMsOf(client))
+      if (isSlow(client)) this.#protect(agent, client, this.#taken[i]!)
     }
     // No need to recompute this, except for shared volumes, which stay available.
     if (this.#left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {
@@ -399,6 +398,11 @@ export class Run implements Visitor, Occasion {
     }
     // Setting the length would free their memory, which the next agent needs again.
     while (takers.pop() !== undefined) this.#taken.pop()
+  }
+
+  #protect(agent: Agent, client: Client, offer: Bundle): void {
+    if (hasOnlyScraps(this.#cluster, client, agent)) this.replaced.push({ agent, client })
+    noteProtectedOffer(this.#cluster, client, agent, offer, this.queuedMs)
   }
 
   #allot(agent: Agent, client: Client, bundle: Bundle, exclusiveMs: number | undefined): void {

@@ -76,6 +76,8 @@ export class ShareTree {
   readonly #name: string[] = []
   /** Holdings of the subtree. Each row is as long as `#totals`. */
   #held = new Float64Array(64 * 8)
+  /** The part of the holdings that does not count in the order. */
+  #discounted = new Float64Array(64 * 8)
   readonly #free: number[] = []
 
   constructor(options: ShareTreeOptions) {
@@ -194,28 +196,50 @@ export class ShareTree {
     return share
   }
 
-  /** The largest fraction of any resource that these thousandths amount to. */
-  shareOf(millis: readonly number[]): number {
+  /** Takes these amounts of a leaf's holdings out of the order. Negative amounts count again. */
+  discount(leaf: number, millis: readonly number[]): void {
+    this.#widen()
+    for (let node = leaf; node !== ROOT; node = this.#parent[node]!) {
+      const row = node * this.#totals.length
+      for (let i = 0; i < millis.length; i++) this.#discounted[row + i]! += millis[i]!
+      this.#sortedAt[this.#parent[node]!] = SORTED_NEVER
+    }
+  }
+
+  /** The dominant share by which the node is ordered. */
+  rankedShare(node: number): number {
+    const totals = this.#totals
+    const row = node * totals.length
     let share = 0
-    for (let i = 0; i < millis.length; i++) {
-      const total = this.#totals[i] ?? 0
-      if (total > 0) share = Math.max(share, millis[i]! / total)
+    for (let i = 0; i < totals.length; i++) {
+      const total = totals[i]!
+      if (total > 0)
+        share = Math.max(share, (this.#held[row + i]! - this.#discounted[row + i]!) / total)
     }
     return share
   }
 
-  /** The share that the weights give a leaf beside the nodes that hold resources. */
-  fairShare(leaf: number): number {
-    let share = 1
-    for (const node of this.#pathTo(leaf)) {
+  /**
+   * Returns a function for the share that the weights give a node beside the nodes that hold
+   * resources. It is valid until the tree changes.
+   */
+  fairShares(): (node: number) => number {
+    const holds = (node: number) => this.dominantShare(node) > 0
+    const weightsByParent = new Map<number, number>()
+    const weightsBelow = (parent: number) =>
+      this.#children[parent]!.subarray(0, this.#childCount[parent]).reduce(
+        (sum, child) => (holds(child) ? sum + this.#weight[child]! : sum),
+        0,
+      )
+    const shareOf = (node: number): number => {
+      if (node === ROOT) return 1
       const parent = this.#parent[node]!
-      let weights = 0
-      for (const sibling of this.#children[parent]!.subarray(0, this.#childCount[parent])) {
-        if (sibling === node || this.dominantShare(sibling) > 0) weights += this.#weight[sibling]!
-      }
-      share *= this.#weight[node]! / weights
+      const weight = this.#weight[node]!
+      const weights = weightsByParent.get(parent) ?? weightsBelow(parent)
+      weightsByParent.set(parent, weights)
+      return (shareOf(parent) * weight) / (holds(node) ? weights : weights + weight)
     }
-    return share
+    return shareOf
   }
 
   /** Whether the policy ranks one leaf strictly before another. Random draws go by weighted share. */
@@ -225,7 +249,7 @@ export class ShareTree {
     const otherPath = this.#pathTo(other)
     const depth = path.findIndex((node, at) => node !== otherPath[at])
     const keysOf = (node: number) => {
-      const share = this.dominantShare(node)
+      const share = this.rankedShare(node)
       const weight = this.#weight[node]!
       if (policy.order === 'drawn') return { rank: share / weight, tie: 0 }
       return { rank: policy.rank(share, weight), tie: policy.tie?.(share, weight) ?? 0 }
@@ -309,7 +333,7 @@ export class ShareTree {
 
   #evaluate(node: number): void {
     if (this.#policy.order === 'drawn') return
-    const share = this.dominantShare(node)
+    const share = this.rankedShare(node)
     const weight = this.#weight[node]!
     this.#rank[node] = this.#policy.rank(share, weight)
     this.#tie[node] = this.#policy.tie?.(share, weight) ?? 0
@@ -367,7 +391,8 @@ export class ShareTree {
     this.#activeCount[node] = 0
     this.#sortedAt[node] = SORTED_NEVER
     this.#samplers[node] = undefined
-    this.#held.fill(0, node * this.#totals.length, (node + 1) * this.#totals.length)
+    for (const column of [this.#held, this.#discounted])
+      column.fill(0, node * this.#totals.length, (node + 1) * this.#totals.length)
     return node
   }
 
@@ -382,6 +407,7 @@ export class ShareTree {
     this.#childCount = moved(this.#childCount, new Int32Array(length))
     this.#activeCount = moved(this.#activeCount, new Int32Array(length))
     this.#held = moved(this.#held, new Float64Array(length * this.#totals.length))
+    this.#discounted = moved(this.#discounted, new Float64Array(this.#held.length))
   }
 
   /** Extends the rows for new resource names. */
@@ -389,11 +415,15 @@ export class ShareTree {
     const width = this.#totals.length
     if (this.#names.size <= width) return
     const wider = Math.max(this.#names.size, width * 2)
-    const held = new Float64Array(this.#parent.length * wider)
-    for (let node = 0; node < this.#children.length; node++) {
-      held.set(this.#held.subarray(node * width, (node + 1) * width), node * wider)
+    const widened = (rows: Float64Array) => {
+      const wide = new Float64Array(this.#parent.length * wider)
+      for (let node = 0; node < this.#children.length; node++) {
+        wide.set(rows.subarray(node * width, (node + 1) * width), node * wider)
+      }
+      return wide
     }
-    this.#held = held
+    this.#held = widened(this.#held)
+    this.#discounted = widened(this.#discounted)
     this.#totals = moved(this.#totals, new Float64Array(wider))
   }
 }

@@ -8,9 +8,11 @@ import type { Cluster } from './cluster.ts'
 import { refusalMs, refuse } from './filters.ts'
 import { refresh } from './frameworks.ts'
 import { release, use } from './ledger.ts'
+import { removeProtected } from './lending/account.ts'
 import { addLent, removeLent } from './lending/lent.ts'
-import { markSlow, noteAnswer, noteSettled } from './lending/pace.ts'
-import type { Agent, Client } from './model.ts'
+import { noteProtectedDecline } from './lending/protected-offers.ts'
+import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
+import { type Agent, type Client, isSlow } from './model.ts'
 import { isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/demand.ts'
 import { removeOffered } from './requests.ts'
@@ -32,8 +34,8 @@ export function useShare(
   removeOffered(cluster, client, agent, share.resources)
   noteUse(cluster, client, agent, share.resources)
   noteLaunch(cluster, client, agent, nowMs)
-  if (!client.isSlow) client.isTrusted = true
-  noteSettled(cluster, client, share.resources, answerMs)
+  noteAccept(cluster, client, agent, share.resources, answerMs, nowMs)
+  settleProtected(cluster, client, agent, share.resources)
   noteAnswer(cluster, client, answerMs, nowMs)
   return agent.hasUnoffered ? agent : undefined
 }
@@ -48,8 +50,8 @@ export function lendShare(cluster: Cluster, share: Share, nowMs: number): void {
   if (held === EMPTY) return
   use(agent, client)
   noteReturn(cluster, client, agent, resources, nowMs)
-  noteSettled(cluster, client, resources)
-  markSlow(cluster, client, nowMs)
+  settleProtected(cluster, client, agent, resources)
+  noteLent(cluster, client, nowMs)
   addLent(cluster, client, agent, partOf(cluster, held, resources))
   noteFreed(agent, nowMs)
 }
@@ -79,6 +81,8 @@ export function recoverShares(
       const share = shares[at]!
       const agent = agentOfShare(cluster, share)
       if (agent === undefined) continue
+      if (isAnswer && !launched && !share.lent && client.account)
+        noteProtectedDecline(client.account, agent, nowMs)
       const held = used
         ? release(cluster, agent, client, share.resources)
         : endOffer(cluster, client, agent, share, nowMs)
@@ -109,10 +113,20 @@ function endOffer(
   removeOffered(cluster, client, agent, resources)
   if (lent) return removeLent(cluster, client, agent, resources)
   noteReturn(cluster, client, agent, resources, nowMs)
-  noteSettled(cluster, client, resources)
+  settleProtected(cluster, client, agent, resources)
   const held = release(cluster, agent, client, resources)
   use(agent, client)
   return held
+}
+
+function settleProtected(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+): void {
+  if (client.account?.offers.has(agent))
+    removeProtected(cluster, client, agent, bundleOf(merge(resources), cluster.names).millis)
 }
 
 /**
@@ -120,7 +134,7 @@ function endOffer(
  * answer, because a large task would fit into neither of two offers.
  */
 function awaitsAnswer({ holdings }: Agent): boolean {
-  return holdings.some(({ run, client }) => run > 0 && !client.isSlow && !client.requests)
+  return holdings.some(({ run, client }) => run > 0 && !isSlow(client) && !client.requests)
 }
 
 /** The bundle of these resources. Most offers come back whole, and need no new one. */

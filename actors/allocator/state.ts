@@ -5,8 +5,8 @@ import { ResourceNames } from './bundle.ts'
 import { type Cluster, newCluster } from './cluster.ts'
 import type { Timings } from './metrics.ts'
 import type { Agent, Settings } from './model.ts'
-import { FIRST_PORTION } from './portions.ts'
 import type { Run, Stage } from './run.ts'
+import { FIRST_PORTION } from './tuning.ts'
 
 export interface AllocatorArgs {
   readonly settings: (names: ResourceNames) => Settings

@@ -10,16 +10,17 @@ import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { Cluster } from './cluster.ts'
 import { drawNext } from './draw.ts'
-import { rescindBeforeGrant, reviewLending } from './lending/review.ts'
+import { rescindReplaced, reviewGrants, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
 import { pauseAfterRun } from './pacing.ts'
-import { FIRST_PORTION, offersMax, PORTION_GROWTH, pauseAfterPortion } from './portions.ts'
+import { offersMax, pauseAfterPortion } from './portions.ts'
 import { advanceRound } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
 import { grantRooms } from './preemption/rooms.ts'
 import { Run } from './run.ts'
 import type { AllocatorState, RunUnderWay } from './state.ts'
+import { FIRST_PORTION, PORTION_GROWTH } from './tuning.ts'
 
 /** Sent to itself. One run covers everything that was triggered before the message is handled. */
 export const RunAllocation = message('RUN_ALLOCATION', 'Starts the requested run.', Type.Object({}))
@@ -111,11 +112,11 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   if (ofInterval) {
     advanceRound(cluster)
     reviewLending(cluster, state.master, cx)
-  }
+  } else reviewGrants(cluster, beganMs)
   const run = new Run(cluster, queuedMs, isGeneral)
   if (cluster.preemption !== undefined)
     grantRooms(cluster, cluster.preemption, beganMs, (agent, client, room, exclusiveMs) => {
-      rescindBeforeGrant(agent, client, state.master, cx)
+      rescindReplaced(agent, client, state.master, cx)
       run.grant(agent, client, room, exclusiveMs)
     })
   const { agents, shuffled } = orderOf(cluster, candidates)
@@ -162,6 +163,8 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
   const current = state.current!
   const { run } = current
   const over = runUntil(current, beganMs + SLICE_MS, cx)
+  for (const { agent, client } of run.replaced.splice(0))
+    rescindReplaced(agent, client, state.master, cx)
   current.ms += cx.monotonic() - beganMs
   const enough = Math.min(SHARES_PER_SLICE, SHARES_PER_EVENT * (state.cluster.frameworks.size - 1))
   const isDue = over || run.made >= enough || current.ms - current.sentMs >= GATHER_MS

@@ -1,5 +1,5 @@
 /** How a large cluster is offered to a framework that revives its offers. */
-import { FIRST_PORTION, PORTION_PAUSE_MS } from '../../actors/allocator/portions.ts'
+import { FIRST_PORTION, PORTION_PAUSE_MS } from '../../actors/allocator/tuning.ts'
 import { masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

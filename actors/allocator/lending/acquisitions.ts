@@ -5,7 +5,7 @@
 import type { AcquireResources } from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import { merge } from '../../../src/resources/index.ts'
-import type { Context } from '../../../src/runtime/index.ts'
+import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { bundleOf } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { covers } from '../filters.ts'
@@ -13,35 +13,40 @@ import { availableOf, hold } from '../ledger.ts'
 import { changeOffers } from '../preemption/demand.ts'
 import { unclaimed } from '../preemption/rooms.ts'
 import { addOffered } from '../requests.ts'
-import { type Acquisition, addMillis } from './state.ts'
+import { addProtected } from './account.ts'
+import { claimsForAccept, lendClaimed } from './claims.ts'
+import type { Acquisition } from './state.ts'
 
 /** ACQUIRE_RESOURCES. The master sends one at a time for each framework. */
 export function acquire(
   cluster: Cluster,
   { share, wait_ms, answer_ms }: Payload<typeof AcquireResources>,
+  master: Pid,
   cx: Context,
 ): void {
   const { acquisitions } = cluster.lending
   const agent = cluster.agents.get(share.agent_id)
   const client = cluster.frameworks.get(share.framework_id)?.clients.get(share.role)
-  const master = cx.hold()
-  const answer = (acquired: boolean) => cx.answer(master, { acquired })
+  const asker = cx.hold()
+  const answer = (acquired: boolean) => cx.answer(asker, { acquired })
   if (agent === undefined || client === undefined) return void answer(false)
   const bundle = bundleOf(merge(share.resources), cluster.names)
   const acquisition = { client, agent, bundle, answer }
   if (tryAcquire(cluster, acquisition)) return void answer(true)
   const refuse = () => {
-    const { protection } = client
-    // The client has shown what it needs and how long it takes, so its next period can fit both.
-    if (protection !== undefined) {
-      protection.conflicted = [...bundle.millis]
-      protection.acceptMs = Math.max(protection.acceptMs, answer_ms)
-      protection.hasAsked = true
+    const { account } = client
+    client.askedMs = cx.monotonic()
+    // The client has shown what it needs and how long it takes, so its next offers can fit both.
+    if (account !== undefined) {
+      account.launch = bundle.millis
+      account.needsWholeOffers = true
+      account.acceptMs = Math.max(account.acceptMs, answer_ms)
     }
     answer(false)
   }
   if (wait_ms <= 0) return void refuse()
   acquisitions.add(acquisition)
+  lendClaimed(claimsForAccept(acquisition, cx.monotonic()), master, cx)
   cx.after(`acquisition ${cx.newId()}`, wait_ms, () => {
     if (acquisitions.delete(acquisition)) refuse()
   })
@@ -68,6 +73,8 @@ function tryAcquire(cluster: Cluster, { client, agent, bundle }: Acquisition): b
   hold(cluster, agent, client, bundle)
   addOffered(client, agent, bundle)
   if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
-  if (client.isSlow) addMillis(client.protection!.held, bundle.millis, 1)
+  // The master settles them together with the client's protected offers of the agent.
+  const own = client.account?.offers.get(agent)
+  if (own !== undefined) addProtected(cluster, client, agent, bundle.millis, own.latestMs)
   return true
 }

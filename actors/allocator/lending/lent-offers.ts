@@ -4,10 +4,12 @@ import { type Bundle, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { isAllocatable, missingCapability, usableBy } from '../eligibility.ts'
 import { refusedUntil } from '../filters.ts'
-import { type Agent, type Client, takesOffers } from '../model.ts'
+import { type Agent, type Client, isSlow, takesOffers } from '../model.ts'
 import { unclaimed } from '../preemption/rooms.ts'
 import { addOffered, requestedOf } from '../requests.ts'
-import { addLent, besideLent } from './lent.ts'
+import { TERM_MS } from '../tuning.ts'
+import { accountOf, isStale } from './account.ts'
+import { addLent, besideLent, isScrap } from './lent.ts'
 
 /** Books and returns the client's next lent offer of the agent. EMPTY if there is none. */
 export function makeLentOffer(
@@ -18,7 +20,11 @@ export function makeLentOffer(
 ): Bundle {
   const { names, settings, lending } = cluster
   const { requests, minimums = settings.minAllocatable } = client
-  if (!client.isSlow || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
+  if (!isSlow(client) || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
+  const account = accountOf(client)
+  // The rest of an agent follows a protected offer only if that alone was of no use.
+  const protectedOffers = account.offers.get(agent)
+  if (protectedOffers && !isStale(account, protectedOffers, queuedMs)) return EMPTY
   const free = besideLent(
     cluster,
     client,
@@ -26,6 +32,8 @@ export function makeLentOffer(
     usableBy(client, unclaimed(cluster, agent), names),
   )
   if (!isAllocatable(free, minimums)) return EMPTY
+  const expectsBetter = !requests && !protectedOffers && queuedMs - account.offeredMs < TERM_MS
+  if (expectsBetter && isScrap(free, names)) return EMPTY
   if (missingCapability(agent, client) !== undefined || client.admits?.(agent) === false)
     return EMPTY
   const offer = requests ? requestedOf(requests, agent, free, names) : free

@@ -4,11 +4,11 @@
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { add, merge, subtract } from '../../../src/resources/index.ts'
-import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
+import { type Bundle, bundleOf, EMPTY, type ResourceNames, Trait } from '../bundle.ts'
 import { chop } from '../chop.ts'
 import { type Cluster, open } from '../cluster.ts'
 import { covers } from '../filters.ts'
-import type { Agent, Client } from '../model.ts'
+import { type Agent, type Client, isSlow } from '../model.ts'
 import { addMillis } from './state.ts'
 
 export function addLent(cluster: Cluster, client: Client, agent: Agent, bundle: Bundle): void {
@@ -32,7 +32,7 @@ export function removeLent(
       : bundleOf(subtract(before.resources, merge(resources)), cluster.names)
   setLent(cluster, client, agent, left)
   for (const sibling of client.framework.clients.values()) {
-    if (!sibling.isSlow) open(cluster, sibling)
+    if (!isSlow(sibling)) open(cluster, sibling)
   }
   return before
 }
@@ -54,12 +54,18 @@ export function setLent({ lending }: Cluster, client: Client, agent: Agent, afte
  * The part of the free resources that the client can be offered beside its framework's lent offers.
  * So a framework never sees the same resources twice, and its offers stay within the quotas.
  */
-export function besideLent(cluster: Cluster, client: Client, agent: Agent, free: Bundle): Bundle {
+export function besideLent(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  free: Bundle,
+  replacesLent = false,
+): Bundle {
   const { names, quotas, random } = cluster
   let left = free
   for (const { lent } of client.framework.clients.values()) {
     const own = lent.get(agent)
-    if (own === undefined) continue
+    if (own === undefined || replacesLent) continue
     if (covers(own, left)) return EMPTY
     left = bundleOf(subtract(left.resources, own.resources), names)
   }
@@ -67,6 +73,21 @@ export function besideLent(cluster: Cluster, client: Client, agent: Agent, free:
   const { plain } = left
   const kept = plain.map((_, i) => Math.max(0, quotaRoom(cluster, client, i)))
   return plain.every((amount, i) => amount <= kept[i]!) ? left : chop(left, kept, names, random)
+}
+
+/**
+ * Whether the framework's lent offers of the agent have no CPU. A protected offer replaces them,
+ * because it would otherwise lack their memory and ports.
+ */
+export function hasOnlyScraps({ names }: Cluster, { framework }: Client, agent: Agent): boolean {
+  if (agent.lenders === 0) return false
+  const own = [...framework.clients.values()].flatMap(({ lent }) => lent.get(agent) ?? [])
+  return own.length > 0 && own.every((bundle) => isScrap(bundle, names))
+}
+
+/** Reserved resources are of use even without a CPU, as a volume is. */
+export function isScrap({ millis, traits }: Bundle, names: ResourceNames): boolean {
+  return !millis[names.number('cpus')] && (traits & Trait.RESERVED) === 0
 }
 
 /** The agents whose lent offers to the client no longer fit into the quotas, youngest first. */

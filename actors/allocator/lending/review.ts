@@ -1,29 +1,57 @@
 /** The review of slow clients before a run. */
 import { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
-import type { Cluster } from '../cluster.ts'
+import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
+import { accountOf } from './account.ts'
+import { fairCpusIn, updateAllowance } from './allowance.ts'
+import { claimOffers, lendClaimed } from './claims.ts'
 import { beyondQuota } from './lent.ts'
-import { reviewProtection } from './protection.ts'
+import { hasRoom, reviewPairs } from './protected-offers.ts'
+import { reviewStanding } from './standing.ts'
 
+/** Before each periodic run. */
 export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void {
-  const { lending, quotas, launches } = cluster
+  const { lending } = cluster
   if (lending.slow.size === 0) return
-  for (const { framework, role } of reviewProtection(cluster, cx.monotonic())) {
-    cx.send(master, EndProtection, { framework_id: framework.id, role })
+  const nowMs = cx.monotonic()
+  const fairCpusOf = fairCpusIn(cluster)
+  for (const client of [...lending.slow]) {
+    if (reviewStanding(cluster, client, nowMs)) cx.send(master, EndProtection, nameOf(client))
+    updateAllowance(cluster, client, fairCpusOf, nowMs)
+    reviewPairs(accountOf(client), nowMs)
+    if (hasRoom(client)) open(cluster, client)
   }
+  lendClaimed(claimOffers(cluster, fairCpusOf, nowMs), master, cx)
+  rescindBeyondQuotas(cluster, master, cx)
+}
+
+/** Before other runs, so that even the first offers of a granted client are exclusive. */
+export function reviewGrants(cluster: Cluster, nowMs: number): void {
+  const { granted } = cluster.lending
+  if (granted.size === 0) return
+  const fairCpusOf = fairCpusIn(cluster)
+  for (const client of granted) updateAllowance(cluster, client, fairCpusOf, nowMs)
+}
+
+function nameOf({ framework, role }: Client) {
+  return { framework_id: framework.id, role }
+}
+
+function rescindBeyondQuotas(cluster: Cluster, master: Pid, cx: Context): void {
+  const { lending, quotas, launches } = cluster
   // The master sees conflicts on one agent. Only the allocator sees that a launch has used up a quota.
   if (quotas.size === 0 || lending.checkedLaunches === launches) return
   lending.checkedLaunches = launches
   for (const client of lending.slow) {
     const agent_ids = beyondQuota(cluster, client).map(({ id }) => id)
-    const body = { framework_id: client.framework.id, role: client.role, agent_ids }
+    const body = { ...nameOf(client), agent_ids }
     if (agent_ids.length > 0) cx.send(master, RescindLent, body)
   }
 }
 
-/** The room of a preemption can overlap with lent offers, and a framework must not see it twice. */
-export function rescindBeforeGrant(
+/** A new exclusive offer replaces the framework's lent offers of the agent, so that it sees nothing twice. */
+export function rescindReplaced(
   agent: Agent,
   { framework }: Client,
   master: Pid,

@@ -3,8 +3,10 @@ import type { Bundle } from '../bundle.ts'
 import type { Agent, Client } from '../model.ts'
 
 export interface Lending {
-  /** The clients that have kept an offer for too long, and have not answered promptly since. */
+  /** The clients whose standing is not `prompt`, in the order of their turns. */
   readonly slow: Set<Client>
+  /** Those of them whose standing is `granted`. */
+  readonly granted: Set<Client>
   /** The agents that have had a lent offer, in the order of their first one. */
   readonly agents: Set<Agent>
   /** Number of pairs of a framework and an agent with lent offers. */
@@ -13,8 +15,8 @@ export interface Lending {
   readonly acquisitions: Set<Acquisition>
   /** The value of `Cluster.launches` when lent offers were last compared with the quotas. */
   checkedLaunches: number
-  /** Until then, no client gets a trial that has never asked for offers or launched a task. */
-  nextSilentTrialMs: number
+  /** Until then, no silent client gets protection again: see standing.ts. */
+  nextTurnMs: number
 }
 
 export interface Acquisition {
@@ -27,11 +29,12 @@ export interface Acquisition {
 export function newLending(): Lending {
   return {
     slow: new Set(),
+    granted: new Set(),
     agents: new Set(),
     size: 0,
     acquisitions: new Set(),
     checkedLaunches: 0,
-    nextSilentTrialMs: 0,
+    nextTurnMs: 0,
   }
 }
 

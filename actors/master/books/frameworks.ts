@@ -21,6 +21,7 @@ import { count } from './counters.ts'
 import { frameworkDocument } from './documents.ts'
 import { announce } from './events.ts'
 import { endExecutors } from './executors.ts'
+import { grantsFor } from './grants.ts'
 import { endInverseOffersOf, forgetInverseAnswers } from './inverse-offers.ts'
 import { endOffers, rescindOffers } from './offers.ts'
 import { operationsOf } from './operations.ts'
@@ -56,7 +57,6 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     operations: new Map(operationsOf(state, id)),
     offers: open(state).offers.newList(),
     answerMs: 0,
-    promptAccepts: 0,
     offersTaken: 0,
     losses: [],
     failedOperations: [],
@@ -87,11 +87,12 @@ function described(
 }
 
 function addToAllocator(state: MasterState, framework: Framework, cx: Context): void {
-  const body = { framework: optionsOf(framework), active: false, used: [] }
+  const body = { framework: optionsOf(state, framework), active: false, used: [] }
   cx.send(state.allocator, AddFramework, body)
 }
 
-function optionsOf({ id, info, constraints, ...framework }: Framework): FrameworkOptions {
+function optionsOf({ options }: MasterState, framework: Framework): FrameworkOptions {
+  const { id, info, constraints } = framework
   return {
     framework_id: id,
     roles: [...framework.roles],
@@ -99,6 +100,7 @@ function optionsOf({ id, info, constraints, ...framework }: Framework): Framewor
     capabilities: [...framework.capabilities],
     ...(info.offer_filters && { offer_filters: info.offer_filters }),
     ...(constraints && { offer_constraints: constraints }),
+    ...grantsFor(options, framework),
   }
 }
 
@@ -159,7 +161,7 @@ function describe(framework: OpenFramework, subscription: Subscription): void {
 }
 
 function updateAllocator(state: MasterState, framework: Framework, cx: Context): void {
-  cx.send(state.allocator, UpdateFrameworkOptions, { framework: optionsOf(framework) })
+  cx.send(state.allocator, UpdateFrameworkOptions, { framework: optionsOf(state, framework) })
 }
 
 /** Implements SUPPRESS and REVIVE. Without roles, all roles of the framework. */

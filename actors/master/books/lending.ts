@@ -27,10 +27,7 @@ export function lendOffers(state: MasterState, offers: readonly Offer[], cx: Con
     const shares = offers.slice(at, at + SHARES_MAX).map(({ share }) => share)
     cx.send(state.allocator, LendResources, Object.freeze({ shares }))
   }
-  for (const offer of offers) {
-    open(state).offers.lend(offer)
-    open(offer.framework).promptAccepts = 0
-  }
+  for (const offer of offers) open(state).offers.lend(offer)
   count(state, 'master/offers_lent', offers.length)
   const excess = state.offers.lent - LENT_OFFERS_MAX
   if (excess > 0) rescindOffers(state, offers.slice(-excess), cx)

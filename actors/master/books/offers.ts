@@ -3,7 +3,6 @@
  * it ends, the allocator is told exactly once what happened to its resources.
  */
 import {
-  EXCLUSIVE_MS,
   RecoverResources,
   type Share,
   UpdateAllocation,
@@ -85,9 +84,7 @@ export function acceptOffers(state: MasterState, offers: readonly Offer[], cx: C
     if (offer.share.lent) open(state).taken.delete(id)
     oldestMs = Math.min(oldestMs, offer.createdMs)
   }
-  const framework = open(offers[0]!.framework)
-  framework.answerMs = cx.monotonic() - oldestMs
-  if (framework.answerMs < EXCLUSIVE_MS) framework.promptAccepts++
+  open(offers[0]!.framework).answerMs = cx.monotonic() - oldestMs
 }
 
 /**

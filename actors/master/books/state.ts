@@ -228,8 +228,6 @@ export interface Framework {
   readonly offers: Iterable<Offer>
   /** How long its last answer to an offer took. */
   readonly answerMs: number
-  /** Number of its prompt accepts since one of its offers was last lent. */
-  readonly promptAccepts: number
   /** Number of its offers that were rescinded for a conflict. */
   readonly offersTaken: number
   /** The last of those, oldest first. */

@@ -2,20 +2,19 @@
  * An ACCEPT of lent offers. Others may have been offered their resources, or may have used a part of
  * them, so the allocator must first give the framework what the operations need.
  */
-import { AcquireResources, EXCLUSIVE_MS, type Share } from '../../../protocol/allocator.ts'
+import { AcquireResources, type Share } from '../../../protocol/allocator.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'
 import { add, none, type Resources, subtract } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { ACQUIRE_MS } from '../../allocator/index.ts'
 import { count } from '../books/counters.ts'
 import { fitsBesideTasks } from '../books/lending.ts'
 import { acceptOffers, resourcesOf, returnShares } from '../books/offers.ts'
 import { type Framework, isInService, type MasterState, type Offer } from '../books/state.ts'
 import { neededBy } from './operations.ts'
 
-/** Long enough for another framework's offer to be answered or lent. */
-const WAIT_MS = 2 * EXCLUSIVE_MS
 /** The allocator runs in the same thread, so only a stalled process takes this long. */
 const TIMEOUT_MS = 60_000
 
@@ -71,7 +70,7 @@ export function acquire(
   const [share] = sharesOf(missing)
   if (share === undefined) return void finish(true)
   const waitedMs = arrivedMs === undefined ? 0 : cx.monotonic() - arrivedMs
-  const wait_ms = fitsBesideTasks(agent, add(exclusive, missing)) ? WAIT_MS - waitedMs : 0
+  const wait_ms = fitsBesideTasks(agent, add(exclusive, missing)) ? ACQUIRE_MS - waitedMs : 0
   framework.acquiring = { agent, calls: [] }
   const question = { share, wait_ms, answer_ms }
   cx.ask(state.allocator, AcquireResources, question, { timeoutMs: TIMEOUT_MS }, (outcome) => {

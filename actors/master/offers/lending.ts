@@ -1,22 +1,19 @@
-/** Decides when an unanswered offer is lent. docs/internals/lending.md explains the design. */
-import { type EndProtection, EXCLUSIVE_MS, type RescindLent } from '../../../protocol/allocator.ts'
+/**
+ * Lends the offers whose time is up. The allocator decides how long each stays exclusive, and the
+ * master only adds the delays that are not the holder's fault. See docs/internals/lending.md.
+ */
+import type { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import {
+  BACKLOG_MS_MAX,
+  CHECK_MS,
+  EXCLUSIVE_MS,
+  PATIENCE_FACTOR,
+  PATIENCE_MS_MAX,
+} from '../../allocator/index.ts'
 import { lendOffers, takeOffers } from '../books/lending.ts'
 import { type Framework, isActive, type MasterState, type Offer } from '../books/state.ts'
-
-const CHECK_MS = 250
-/**
- * A holder may take this many times as long as the quickest other framework. When the master or the
- * broker is overloaded, all answers are late, and lending would only add work.
- */
-const PATIENCE_FACTOR = 4
-const PATIENCE_MS_MAX = 5000
-/** Each prompt accept earns more time. Such a framework will probably use its offer after a pause. */
-const EARNED_MS = 100
-const EARNED_MS_MAX = 1500
-/** Bounded, so that a framework cannot keep its offers by flooding the master with calls. */
-const BACKLOG_MS_MAX = 10_000
 
 /** Calls have waited this long for the master. Frameworks are not to blame for that. */
 export function noteBacklog(state: MasterState, waitedMs: number, cx: Context): void {
@@ -60,8 +57,7 @@ function lendOverdue(state: MasterState, dueMs: number, cx: Context): void {
     const rival = quickest?.framework === holder ? second : quickest
     if (rival === undefined) return Number.POSITIVE_INFINITY
     const patienceMs = PATIENCE_FACTOR * (rival.answerMs + stallMs)
-    const earnedMs = Math.min(EARNED_MS_MAX, EARNED_MS * holder.promptAccepts)
-    return backlogMs + Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS + earnedMs, patienceMs))
+    return backlogMs + Math.min(PATIENCE_MS_MAX, Math.max(EXCLUSIVE_MS, patienceMs))
   }
   lendOffers(state, state.offers.overdue(nowMs, patienceWith), cx)
   // A framework whose ACCEPT waits for an agent has answered, however slow it was.
@@ -80,28 +76,28 @@ function takesOffers(framework: Framework): boolean {
 
 export function endProtection(
   state: MasterState,
-  client: Payload<typeof EndProtection>,
+  selection: Payload<typeof EndProtection>,
   cx: Context,
 ): void {
-  const exclusive = offersOf(state, client).filter(({ share }) => !share.lent)
+  const exclusive = offersOf(state, selection).filter(({ share }) => !share.lent)
   lendOffers(state, exclusive, cx)
 }
 
 export function rescindLent(
   state: MasterState,
-  { agent_ids, ...client }: Payload<typeof RescindLent>,
+  selection: Payload<typeof RescindLent>,
   cx: Context,
 ): void {
-  const ids = new Set(agent_ids)
-  const lent = offersOf(state, client).filter(({ share }) => share.lent && ids.has(share.agent_id))
+  const lent = offersOf(state, selection).filter(({ share }) => share.lent)
   takeOffers(state, lent, undefined, cx)
 }
 
 function offersOf(
   { frameworks }: MasterState,
-  { framework_id, role }: Payload<typeof EndProtection>,
+  { framework_id, role, agent_ids }: Payload<typeof EndProtection>,
 ): Offer[] {
+  const ids = agent_ids && new Set(agent_ids)
   return [...(frameworks.get(framework_id)?.offers ?? [])].filter(
-    ({ share }) => share.role === role,
+    ({ share }) => share.role === role && ids?.has(share.agent_id) !== false,
   )
 }

@@ -44,6 +44,8 @@ export interface OffersPlan {
   readonly frameworks: readonly FrameworkPlan[]
   /** Guaranteed cpus by role. The limit of such a role is twice its guarantee. */
   readonly guarantees: ReadonlyMap<string, number>
+  /** By role. Other roles have the weight 1. */
+  readonly weights?: ReadonlyMap<string, number>
 }
 
 const small: Size = { cpus: 1, mem: 128, gpus: 0 }
@@ -103,7 +105,16 @@ export function drawOffersPlan(seed: string): OffersPlan {
     lost: [],
   }
   const guaranteed = roles.slice(0, pick(draw, [0, 0, 1, 2]))
-  return { cluster, frameworks, guarantees: new Map(guaranteed.map((role) => [role, 2])) }
+  const guarantees = new Map(guaranteed.map((role) => [role, 2]))
+  const floods = frameworks.filter(({ habit }) => habit === 'flooding')
+  const weights = new Map(floods.slice(1).map(({ role }) => [role, pick(draw, [1, 3, 3])]))
+  const thinker = floods.length > 1 && draw.int(2) === 0 ? floods[0] : undefined
+  return {
+    cluster,
+    frameworks: frameworks.map((each) => (each === thinker ? { ...each, thinkMs: 3000 } : each)),
+    guarantees,
+    weights,
+  }
 }
 
 function drawFramework(

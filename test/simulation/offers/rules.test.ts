@@ -76,8 +76,23 @@ test('an idle cluster makes few offers, and rescinds none', () => {
 test('two floods share the cluster', () => {
   const other = { ...flood, role: 'other' }
   const both = [wants(1, flood), wants(1, other)]
-  assert.is(after(60_000, both, [...tasks(2, flood), ...tasks(2, other)], new Shares()), undefined)
-  assert.is(after(60_000, both, tasks(4, flood), new Shares()), 'O7')
+  assert.is(
+    after(60_000, both, [...tasks(2, flood), ...tasks(2, other)], new Shares(plan)),
+    undefined,
+  )
+  assert.is(after(60_000, both, tasks(4, flood), new Shares(plan)), 'O7')
+})
+
+test('floods share by weight, and one that thinks gets at least half of that', () => {
+  const other = { ...flood, role: 'other' }
+  const weighted = { ...plan, weights: new Map([['other', 3]]) }
+  const check = (first: FrameworkPlan, cpus: number, otherCpus: number, within: OffersPlan) => {
+    const running = [...tasks(cpus, first), ...tasks(otherCpus, other)]
+    return after(60_000, [wants(1, first), wants(1, other)], running, new Shares(within))
+  }
+  const thinker = { ...flood, thinkMs: 3000 }
+  assert.equal([check(flood, 3, 9, weighted), check(flood, 6, 6, weighted)], [undefined, 'O7'])
+  assert.equal([check(thinker, 4, 8, plan), check(thinker, 2, 10, plan)], [undefined, 'O7'])
 })
 
 test('a lent offer may overlap only with the offers of other frameworks', () => {

@@ -28,11 +28,10 @@ const quickMs = 5000
 /** The longest wait otherwise: this, and so many times the thinking of all frameworks. */
 const contestedMs = 30_000
 const attemptsMax = 4
-/**
- * A framework that gathers without saying so looks like a frozen one. On a full cluster it may need
- * its first three trials, with their pauses (docs/internals/lending.md).
- */
-const trialsMs = 180_000
+/** On a full cluster, a gang that has told the master nothing may wait this much longer than others. */
+const silentGangMs = 120_000
+/** Shares may differ by this many tasks, and by more for as long as three tasks of a flood take. */
+const unevenTasks = 2
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
@@ -69,8 +68,8 @@ export class Waits {
       // A flood's tasks end within seconds, and their room belongs to those below their share.
       const lasting = isEntitled ? running.filter((task) => !isFlood(task)) : running
       const { habit, hasNeeds } = each.framework
-      const needsTrials = isFlooded && habit === 'gathering' && !hasNeeds
-      const limitMs = contestedMs + attemptsMax * thinkMs + (needsTrials ? trialsMs : 0)
+      const isSilentGang = isFlooded && habit === 'gathering' && !hasNeeds
+      const limitMs = contestedMs + attemptsMax * thinkMs + (isSilentGang ? silentGangMs : 0)
       if (fits(plan, each, lasting)) expect('O1', each, limitMs)
       const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
       // Without needs, a framework that declines offers for lack of a GPU or port looks idle.
@@ -82,16 +81,38 @@ export class Waits {
   }
 }
 
-/** O7: of two floods that both wait, neither stays more than two tasks ahead of the other. */
+/**
+ * O7: floods that wait use cpus in proportion to their weights. One that thinks about each offer
+ * gets at least half of that.
+ */
 export class Shares {
+  readonly #plan: OffersPlan
   #fairMs = 0
 
-  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
-    const cpus = waiting.filter(isFlood).map(({ framework }) => cpusOf(framework.role, running))
-    if (Math.max(...cpus) - Math.min(...cpus) <= 2) this.#fairMs = nowMs
-    else if (nowMs - this.#fairMs > 3 * floodRunMsMax)
-      throw new Violation('O7', `two equal roles keep using ${cpus.join(' and ')} cpus`)
+  constructor(plan: OffersPlan) {
+    this.#plan = plan
   }
+
+  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+    const floods = waiting.filter(isFlood).map(({ framework: { role, thinkMs } }) => ({
+      cpus: cpusOf(role, running),
+      weight: weightOf(this.#plan, role),
+      owed: thinkMs > 0 ? 0.5 : 1,
+    }))
+    const isFair = floods.every((more) =>
+      floods.every(
+        (less) => (less.owed * (more.cpus - unevenTasks)) / more.weight <= less.cpus / less.weight,
+      ),
+    )
+    if (isFair) this.#fairMs = nowMs
+    if (nowMs - this.#fairMs <= 3 * floodRunMsMax) return
+    const uses = floods.map(({ cpus, weight }) => `${cpus} cpus at weight ${weight}`)
+    throw new Violation('O7', `two roles keep using ${uses.join(' and ')}`)
+  }
+}
+
+function weightOf({ weights }: OffersPlan, role: string): number {
+  return weights?.get(role) ?? 1
 }
 
 function isFlood({ framework }: Task | Waiting): boolean {
@@ -106,10 +127,11 @@ function hasWork({ habit }: FrameworkPlan): boolean {
   return habit !== 'holding' && habit !== 'declining'
 }
 
-/** A role's guarantee, or an equal part of the cpus that are not guaranteed. */
+/** A role's guarantee, or its part by weight of the cpus that are not guaranteed. */
 function shareOf(plan: OffersPlan, role: string): number {
   const roles = new Set(plan.frameworks.filter(hasWork).map((each) => each.role))
-  return Math.max(spareCpus(plan, []) / roles.size, plan.guarantees.get(role) ?? 0)
+  const part = weightOf(plan, role) / sum([...roles], (each) => weightOf(plan, each))
+  return Math.max(part * spareCpus(plan, []), plan.guarantees.get(role) ?? 0)
 }
 
 function isWithinShare(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {

@@ -23,7 +23,7 @@ class OffersRun {
   readonly #plan: OffersPlan
   readonly #cluster: Cluster
   readonly #waits: Waits
-  readonly #shares = new Shares()
+  readonly #shares: Shares
   #frameworks: readonly Framework[] = []
   readonly #frozen = new Set<string>()
 
@@ -31,6 +31,7 @@ class OffersRun {
     this.#plan = plan
     this.#cluster = cluster
     this.#waits = new Waits(plan)
+    this.#shares = new Shares(plan)
   }
 
   async phases(): Promise<void> {
@@ -53,7 +54,9 @@ class OffersRun {
     await this.#until('all agents are there', () => isWhole(this.#cluster))
     for (const [role, amount] of this.#plan.guarantees)
       operators.begin({ type: 'quota', role, amount, agent: '', at: 0, forMs: 0 })
-    await this.#until('the quotas are set', () => operators.isDone)
+    for (const [role, weight] of this.#plan.weights ?? [])
+      operators.begin({ type: 'weight', role, amount: weight - 1, agent: '', at: 0, forMs: 0 })
+    await this.#until('the quotas and weights are set', () => operators.isDone)
   }
 
   #startFrameworks(): void {

@@ -1,0 +1,156 @@
+/**
+ * The account of a slow client: its protected offers, and its debt for leaving them unused.
+ *
+ * The debt is measured in ms of the client's fair share. It grows while the client has protected
+ * offers, shrinks by `WASTE_MAX` all the time, and launches repay it. Protection starts only without
+ * debt, and ends when the debt reaches a term. So in any time T, a client that launches nothing
+ * keeps its fair share from others for at most T × `WASTE_MAX` plus one term.
+ *
+ * Amounts are thousandths. Times are monotonic.
+ */
+import { invariant } from '../../../src/base/invariant.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Agent, Client } from '../model.ts'
+import { STALE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
+import { addMillis } from './state.ts'
+
+export interface Account {
+  readonly offers: Map<Agent, ProtectedOffers>
+  /** The CPUs in all of them. */
+  cpus: number
+  /** The client gets protected offers until they have this many CPUs. */
+  allowance: number
+  /** Its fair share of the CPUs, as of the last review. */
+  fairCpus: number
+  debtMs: number
+  /** The time up to which the debt is computed. */
+  chargedMs: number
+  /** How often its protection has ended since its last launch. */
+  misses: number
+  /** Launches of other frameworks until it became slow or its protection ended. */
+  rivalLaunches: number
+  /** The age of the offers of its last ACCEPT. */
+  acceptMs: number
+  /** Since when it has had protected offers without a launch. Infinity: it has not. */
+  unusedSinceMs: number
+  /** When it was last late with an answer. */
+  lateMs: number
+  /** When it last got a protected offer. */
+  offeredMs: number
+  /** The resources of its last launch, even if it lost it. */
+  launch: ArrayLike<number>
+  /** When a launch last succeeded. */
+  launchedMs: number
+  /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
+  needsWholeOffers: boolean
+  /** It declines two offers of one agent at once, as Aurora does. */
+  needsSingleOffers: boolean
+}
+
+/** The protected offers of one agent. */
+export interface ProtectedOffers {
+  readonly millis: number[]
+  /** When the first and the latest of them were made. */
+  readonly firstMs: number
+  latestMs: number
+}
+
+export function newAccount(nowMs: number): Account {
+  return {
+    offers: new Map(),
+    cpus: 0,
+    allowance: 0,
+    fairCpus: 0,
+    debtMs: 0,
+    chargedMs: nowMs,
+    misses: 0,
+    rivalLaunches: 0,
+    acceptMs: 0,
+    unusedSinceMs: Number.POSITIVE_INFINITY,
+    lateMs: Number.NEGATIVE_INFINITY,
+    offeredMs: Number.NEGATIVE_INFINITY,
+    launch: [],
+    launchedMs: Number.NEGATIVE_INFINITY,
+    needsWholeOffers: false,
+    needsSingleOffers: false,
+  }
+}
+
+export function accountOf({ account }: Client): Account {
+  invariant(account !== undefined, 'a slow client has an account')
+  return account
+}
+
+/** Twice the time that the client takes to accept, and twice as long again after each miss. */
+export function termOf({ acceptMs }: Account, misses: number): number {
+  return Math.min(TERM_MS_MAX, Math.max(TERM_MS, 2 * acceptMs) * 2 ** misses)
+}
+
+/** Whether the client would have used these offers by now, if it could. */
+export function isStale({ acceptMs }: Account, offers: ProtectedOffers, nowMs: number): boolean {
+  return nowMs - offers.latestMs >= Math.max(STALE_MS, Math.min(TERM_MS, 2 * acceptMs))
+}
+
+/** Brings the debt up to date. `cpus` have been unused since the last call. */
+export function charge(account: Account, cpus: number, nowMs: number): void {
+  const part = cpus === 0 ? 0 : cpus / account.fairCpus
+  account.debtMs = Math.max(0, account.debtMs + (part - WASTE_MAX) * (nowMs - account.chargedMs))
+  account.chargedMs = nowMs
+}
+
+/** A launch repays twice what its CPUs have cost, so a client that uses half of its offers owes nothing. */
+export function repay(account: Account, cpus: number, ageMs: number): void {
+  const part = cpus / Math.max(1, account.fairCpus)
+  account.debtMs = Math.max(0, Math.min(account.debtMs, termOf(account, 0)) - 2 * part * ageMs)
+  account.misses = 0
+}
+
+export function addProtected(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  millis: ArrayLike<number>,
+  nowMs: number,
+): void {
+  const { offers } = accountOf(client)
+  const own = offers.get(agent) ?? { millis: [], firstMs: nowMs, latestMs: nowMs }
+  own.latestMs = nowMs
+  offers.set(agent, own)
+  change(cluster, client, own, millis, 1)
+}
+
+/** Removes these resources from the client's protected offers of the agent. Default: all. */
+export function removeProtected(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  millis?: ArrayLike<number>,
+): void {
+  const own = client.account?.offers.get(agent)
+  if (own === undefined) return
+  // The client may also have exclusive offers from the time when it was prompt.
+  const part = own.millis.map((had, i) => (millis ? Math.min(had, millis[i] ?? 0) : had))
+  change(cluster, client, own, part, -1)
+  if (own.millis.every((amount) => amount === 0)) accountOf(client).offers.delete(agent)
+}
+
+/**
+ * In the order of shares, a protected offer counts as half of its CPUs. Counted in full, the time
+ * that a framework thinks would cost it a third of its tasks or more. Not counted at all, it would
+ * cost only the others.
+ */
+function change(
+  { names, tree }: Cluster,
+  client: Client,
+  own: ProtectedOffers,
+  millis: ArrayLike<number>,
+  sign: 1 | -1,
+): void {
+  const cpus = names.number('cpus')
+  const account = accountOf(client)
+  addMillis(own.millis, millis, sign)
+  account.cpus += sign * (millis[cpus] ?? 0)
+  invariant(account.cpus >= 0, 'a client gives back only protected offers that it has')
+  const discount = Array.from(millis, (amount, i) => sign * (i === cpus ? amount / 2 : amount))
+  tree.discount(client.leaf, discount)
+}

@@ -1,0 +1,84 @@
+/**
+ * The constants that decide who is offered what, and when. docs/reference/allocation.md states the
+ * first two groups to the authors of frameworks.
+ */
+import { invariant } from '../../src/base/invariant.ts'
+
+// Prompt and slow: see lending/standing.ts.
+
+/** How long an offer is exclusive at least. A framework that takes longer to answer is slow. */
+export const EXCLUSIVE_MS = 500
+/** Each prompt launch earns this much more. Such a framework will probably use its offer after a pause. */
+export const EARNED_MS = 100
+/** The most that a prompt framework can earn. A requested gang has it at once, because it needs many accepts. */
+export const EXCLUSIVE_MS_MAX = 2000
+/** A framework at work may pause this long, as for garbage collection, without counting as slow. */
+export const STALL_MS = 3000
+
+// Protection: see lending/account.ts.
+
+/** How long a protected offer stays exclusive. */
+export const TERM_MS = 12_000
+/** The term doubles up to this, so that a gang that gathers slowly starts in the end. */
+export const TERM_MS_MAX = 16 * TERM_MS
+/** In the long run, unused protected offers have at most this part of a framework's fair share. */
+export const WASTE_MAX = 0.2
+/** An agent's protected offers are stale when the latest has this age, or twice the age of the last accepted offer. */
+export const STALE_MS = 2000
+/** A framework below its fair share waits this long before it claims stale offers. */
+export const CLAIM_MS = 1000
+
+// When the master lends an offer: see master/offers/lending.ts.
+
+/** The time between two searches for overdue offers. */
+export const CHECK_MS = EXCLUSIVE_MS / 2
+/** How long the ACCEPT of a lent offer waits for another offer of its resources to end. */
+export const ACQUIRE_MS = 2 * EXCLUSIVE_MS
+/**
+ * A holder may take this many times as long as the quickest other framework. When the master or the
+ * broker is overloaded, all answers are late, and lending would only add work.
+ */
+export const PATIENCE_FACTOR = 4
+export const PATIENCE_MS_MAX = 5000
+/** A backlog adds at most this, so that a framework cannot keep its offers by flooding the master. */
+export const BACKLOG_MS_MAX = 10_000
+
+// Waiting and idle: see precedence.ts.
+
+/** How many offers a client may decline after a launch before it counts as idle. */
+export const DECLINES_AFTER_LAUNCH = 8
+/**
+ * For this long, freed resources also go to idle clients. They may have new work without saying so,
+ * and would otherwise lose their fair share of a full cluster.
+ */
+export const FRESH_MS = 100
+/** After such an offer, an idle client rests for this multiple of the time that it takes to answer. */
+export const REST_FACTOR = 30
+export const REST_MS_MAX = 10_000
+/** Unused time of rest that a client can save up. */
+export const REST_CREDIT_MS = 500
+
+// Runs for waiting clients: see portions.ts and pacing.ts.
+
+/** Number of offers after REVIVE. Each further portion is larger by `PORTION_GROWTH`. */
+export const FIRST_PORTION = 32
+export const PORTION_GROWTH = 4
+export const PORTION_PAUSE_MS = 25
+/** The pause after a run is this multiple of its duration, so these runs take at most a fifth of the time. */
+export const RUN_FACTOR = 4
+/** A shorter pause would gather nothing. */
+export const PAUSE_MS_MIN = 4
+/** The longest pause after a run or a portion. One framework can cause a backlog by flooding the master. */
+export const PAUSE_MS_MAX = 250
+
+invariant(EXCLUSIVE_MS + CHECK_MS < ACQUIRE_MS, 'an ACCEPT outwaits a borrower that never answers')
+invariant(EXCLUSIVE_MS_MAX <= STALL_MS, 'a framework may stall for as long as it may earn')
+invariant(PATIENCE_MS_MAX < TERM_MS, 'a protected offer outlasts any other exclusive offer')
+invariant(EXCLUSIVE_MS < STALE_MS && STALE_MS < TERM_MS, 'an offer turns stale during its term')
+invariant(EXCLUSIVE_MS + CHECK_MS < CLAIM_MS, 'overdue offers are lent before protected ones')
+invariant(
+  WASTE_MAX > 0 && WASTE_MAX < 1,
+  'a debt grows while the fair share is unused, and is repaid',
+)
+invariant(PAUSE_MS_MAX < EXCLUSIVE_MS, 'a pause alone makes no ACCEPT wait in vain')
+invariant(FRESH_MS < REST_CREDIT_MS, 'a rested client sees all that a task frees')

@@ -1,0 +1,157 @@
+/** Frameworks with the habits of real ones, beside others that keep the cluster busy. */
+import { configuredGrants } from '../../actors/master/books/grants.ts'
+import { quotaConfig } from '../support/allocation.ts'
+import { type Competitor, contest } from '../support/habits.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('protected offers')
+const slow = { timeoutMs: 120_000 }
+
+const frozen = { kind: 'frozen' } as const
+const longTasks = { runMs: [10_000, 30_000] } as const
+const oneGang = (gang: number) => ({ kind: 'gathers', gang, everyMs: 1e9 }) as const
+const hasLaunched = (framework: Competitor) => () => framework.waitsMs.length > 0
+
+function atLeast(value: number | undefined, least: number, what: string): void {
+  assert.ok(value! >= least, `${what}: ${value} is below ${least}`)
+}
+
+/** One agent, which the framework `greedy` keeps full. */
+async function busy(options = {}, habits = {}) {
+  const c = await contest({ agents: 1, ...options })
+  const greedy = await c.join('greedy', habits)
+  await c.pass(1)
+  return { ...c, greedy }
+}
+
+test(
+  'on a full cluster, frameworks that think or hold offers get 0.7 of a greedy one',
+  slow,
+  async () => {
+    const { m, join, pass } = await contest()
+    await join('greedy')
+    await join('thinks', { thinkMs: 3000 })
+    await join('holds', { kind: 'compacts' })
+    const { greedy, thinks, holds } = await pass(120)
+    atLeast(thinks! / greedy!, 0.7, 'the one that thinks')
+    atLeast(holds! / greedy!, 0.7, 'the one that holds')
+    await m.stop()
+  },
+)
+
+test('on a half-used cluster, all get their work done, and lose few launches', slow, async () => {
+  const { m, join, pass } = await contest()
+  const runMs = [5000, 5000] as const
+  const careless = { ignoresRescinds: true, cpus: 2, everyMs: 5000, runMs }
+  await join('prompt', { everyMs: 700, runMs })
+  const others = [
+    await join('thinks', { ...careless, thinkMs: 1500 }),
+    await join('fenzo', { ...careless, kind: 'holds', holdMs: 10_000 }),
+    await join('aurora', { kind: 'compacts', cpus: 6, everyMs: 10_000, runMs }),
+  ]
+  atLeast((await pass(120)).aurora, 2.5, 'the CPUs of large tasks')
+  atLeast(
+    6,
+    others.reduce((sum, { lost }) => sum + lost, 0),
+    'the limit of lost launches',
+  )
+  await m.stop()
+})
+
+test('a frozen framework wastes a fifth of its fair share, plus one term', slow, async () => {
+  const { m, join, pass } = await busy({}, longTasks)
+  const { cpuMs } = await join('frozen', frozen)
+  await pass(300)
+  atLeast(4 * (300 / 5 + 48), cpuMs.offered / 1000, 'the bound')
+  await m.stop()
+})
+
+test('after their first term, frozen frameworks take turns', slow, async () => {
+  const { m, join, pass } = await busy()
+  const all = [await join('a', frozen), await join('b', frozen), await join('c', frozen)]
+  await pass(30)
+  const before = all.map(({ cpuMs }) => cpuMs.offered)
+  await pass(70)
+  const wastedMs = all.map(({ cpuMs }, index) => cpuMs.offered - before[index]!)
+  assert.is(wastedMs.filter((ms) => ms > 10_000).length, 1)
+  await m.stop()
+})
+
+test('a framework that launches little cannot keep its whole share', slow, async () => {
+  const { m, join, pass } = await busy({ cpus: 16 }, { cpus: 2 })
+  const light = await join('light', { kind: 'holds', holdMs: 1e9, everyMs: 10_000 })
+  await pass(40)
+  atLeast(7, light.offeredCpus, 'the limit of its offers')
+  await pass(30)
+  atLeast(5000, Math.max(...light.waitsMs.slice(1)), 'the limit of its waits')
+  await m.stop()
+})
+
+test('a gang that fits the limit of its role starts without a request', async () => {
+  const { m, join, pass } = await busy({ cpus: 16 }, { cpus: 2 })
+  const quota_configs = [quotaConfig('mpi', '', 'cpus:8')]
+  await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+  const gang = await join('mpi', { ...oneGang(3), cpus: 2 })
+  await pass(20, hasLaunched(gang))
+  assert.is(gang.running.size, 3)
+  await m.stop()
+})
+
+test('a gang that gathers for longer than a term starts in a later, longer one', slow, async () => {
+  const { m, join, pass } = await busy({}, { runMs: [30_000, 120_000] })
+  const gang = await join('mpi', oneGang(4))
+  await pass(600, hasLaunched(gang))
+  assert.is(gang.running.size, 4)
+  await m.stop()
+})
+
+test('a framework whose tasks need much memory gets offers that fit', async () => {
+  const { m, join, pass } = await busy()
+  await join('heavy', { thinkMs: 1000, mem: 3072 })
+  await pass(15)
+  atLeast((await pass(20)).heavy, 1, 'its CPUs')
+  await m.stop()
+})
+
+for (const [grant, isExclusive] of [
+  ['mpi=1m', true],
+  ['mpi@mpi=1m', true],
+  ['other@mpi=1m', false],
+  ['mpi@other=1m', false],
+] as const) {
+  test(`with the grant ${grant}, offers ${isExclusive ? 'stay' : 'are not'} exclusive`, async () => {
+    const { m, join, pass } = await contest({ agents: 1, exclusive_offers_for: [grant] })
+    const holder = await join('mpi', frozen)
+    await pass(1)
+    const greedy = await join('greedy', { runMs: [1e9, 1e9] })
+    await pass(50)
+    assert.equal([holder.offeredCpus, greedy.running.size], isExclusive ? [4, 4] : [0, 8])
+    await pass(15)
+    assert.equal([holder.offeredCpus, greedy.running.size], [0, 8])
+    await m.stop()
+  })
+}
+
+test('a grant covers the guarantee of its role', async () => {
+  const { m, join, pass } = await contest({ agents: 1, exclusive_offers_for: ['mpi=1m'] })
+  const quota_configs = [quotaConfig('mpi', 'cpus:6')]
+  await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+  await join('mpi', frozen)
+  await pass(2)
+  const { offers } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
+  assert.equal([offers[0].resources[0].scalar.value, offers[0].lent], [6, undefined])
+  await m.stop()
+})
+
+test('a grant needs a role and a time', () => {
+  const parse = (text: string) => () => configuredGrants({ exclusive_offers_for: [text] })
+  assert.throws(parse('mpi'), /must be ROLE=TIME or FRAMEWORK@ROLE=TIME/)
+  assert.throws(parse('mpi=30'), /'30' /)
+  assert.throws(parse('mpi=0s'), /must be above 0/)
+  assert.throws(parse('/mpi=1h'), /must not start with a slash/)
+  assert.equal(parse(' Spark @ hpc/mpi = 1h ')(), [
+    { role: 'hpc/mpi', framework: 'Spark', timeoutMs: 3_600_000 },
+  ])
+})
+
+test.run()
