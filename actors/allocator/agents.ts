@@ -45,6 +45,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     emptiedPassedBy: NEVER,
     passedBy: NEVER,
     passedByUntilMs: 0,
+    isCandidate: true,
     run: 0,
     freedMs: Number.NEGATIVE_INFINITY,
     hasUnoffered: false,
@@ -54,6 +55,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
   }
   cluster.agents.set(agent.id, agent)
   cluster.agentsBySlot[agent.slot] = agent
+  cluster.candidates.push(agent)
   countTotal(cluster, agent, total, 1)
   planMaintenance(cluster, agent, added.unavailability)
   for (const share of added.used) {
@@ -89,7 +91,6 @@ export function removeAgent(cluster: Cluster, id: string): void {
     setLent(cluster, client, agent, EMPTY)
     clearOffered(cluster, client, agent)
   }
-  cluster.lending.agents.delete(agent)
   forgetFilters(cluster, agent)
   planMaintenance(cluster, agent, undefined)
   countTotal(cluster, agent, agent.total, -1)
@@ -149,7 +150,7 @@ export function setTotal(cluster: Cluster, agent: Agent, total: Bundle): void {
   countTotal(cluster, agent, total, 1)
   agent.total = total
   agent.profile = profileOf(agent, total, cluster.settings)
-  touch(agent)
+  touch(cluster, agent)
 }
 
 function forgetFilters(cluster: Cluster, agent: Agent): void {

@@ -22,6 +22,8 @@ export interface Cluster {
   readonly roles: Roles
   readonly agents: Map<string, Agent>
   readonly agentsBySlot: Array<Agent | undefined>
+  /** Includes every agent with free resources. Runs drop the others: see candidates.ts. */
+  candidates: Agent[]
   /** Bundles of agents' totals, by the frozen list in the master's message. */
   readonly totals: WeakMap<readonly Resource[], Bundle>
   readonly frameworks: Map<string, Framework>
@@ -66,6 +68,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     roles: new Roles(tree, quotas),
     agents: new Map(),
     agentsBySlot: [],
+    candidates: [],
     totals: new WeakMap(),
     frameworks: new Map(),
     clients: [],
@@ -97,7 +100,9 @@ export function markAllEligible(cluster: Cluster): void {
 }
 
 /** Must be called when the agent's free resources change, or the set of frameworks that suit it. */
-export function touch(agent: Agent): void {
+export function touch(cluster: Cluster, agent: Agent): void {
+  if (!agent.isCandidate) cluster.candidates.push(agent)
+  agent.isCandidate = true
   agent.available = undefined
   agent.passedBy = NEVER
 }

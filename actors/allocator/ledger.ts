@@ -40,7 +40,7 @@ export function enter(
 ): void {
   if (bundle === EMPTY) return
   const holding = holdingOf(agent, client)
-  touch(agent)
+  touch(cluster, agent)
   if (holding === undefined) {
     agent.holdings.push(
       client.agents.append({
@@ -102,7 +102,7 @@ export function replaceHolding(
   charge(cluster, agent, client, before, -1)
   charge(cluster, agent, client, bundle, 1)
   holding.bundle = bundle
-  touch(agent)
+  touch(cluster, agent)
   if (client.leaf !== NOWHERE) cluster.tree.allocated(client.leaf, difference(bundle, before))
 }
 
@@ -137,7 +137,7 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
   charge(cluster, agent, client, before, -1)
   charge(cluster, agent, client, left, 1)
   const refilled = agent.available === EMPTY && agent.emptied === before && left === EMPTY
-  touch(agent)
+  touch(cluster, agent)
   if (refilled) {
     agent.available = before
     agent.passedBy = agent.emptiedPassedBy

@@ -148,7 +148,7 @@ function allowDeclines(cluster: Cluster, client: Client, count: number): void {
 }
 
 /** A slow client reaches this point only while it is protected, and then keeps its place. */
-function isEager(client: Client, agent: Agent, nowMs: number): boolean {
+export function isEager(client: Client, agent: Agent, nowMs: number): boolean {
   if (isWaiting(client) || isSlow(client)) return true
   return isFresh(agent, nowMs) && client.restsUntilMs <= nowMs
 }
@@ -157,6 +157,6 @@ function isWaiting({ declinesLeft }: Client): boolean {
   return declinesLeft > 0
 }
 
-function isFresh({ freedMs }: Agent, nowMs: number): boolean {
+export function isFresh({ freedMs }: Agent, nowMs: number): boolean {
   return nowMs - freedMs < FRESH_MS
 }

@@ -22,14 +22,23 @@ import { makeLentOffer } from './lending/lent-offers.ts'
 import { hasRoom, noteProtectedOffer, protectedPart } from './lending/protected-offers.ts'
 import { exclusiveMsOf } from './lending/standing.ts'
 import { type Agent, type Client, isSlow, NEVER, takesOffers, wantsMore } from './model.ts'
-import { isDemandMet, isWanted, noteOffer, type Occasion, Tier, tierOf } from './precedence.ts'
+import {
+  isDemandMet,
+  isEager,
+  isFresh,
+  isWanted,
+  noteOffer,
+  type Occasion,
+  Tier,
+  tierOf,
+} from './precedence.ts'
 import { changeOffers } from './preemption/demand.ts'
 import { unclaimed } from './preemption/rooms.ts'
 import { ALL, helpsGuarantee, NOTHING, type Quota } from './quota.ts'
 import { charge } from './quota-accounts.ts'
 import { addOffered, requestedOf } from './requests.ts'
 import type { Role } from './roles.ts'
-import { END, LEAVE, NEXT, type Verdict, type Visitor } from './share-tree.ts'
+import { END, LEAVE, NEXT, SKIP, type Verdict, type Visitor } from './share-tree.ts'
 
 export interface Stage {
   /** Returns false if it has skipped the agent. */
@@ -44,6 +53,8 @@ export class Run implements Visitor, Occasion {
   readonly isGeneral: boolean
   /** Where protected offers replace lent ones. The master must rescind those first. */
   readonly replaced: Array<{ readonly agent: Agent; readonly client: Client }> = []
+  /** The kind of the current walk: its tier, and whether the agent has just freed resources. */
+  kind = 0
   readonly #cluster: Cluster
   /** The value of `Cluster.openings` at the start. */
   readonly #openings: number
@@ -60,6 +71,8 @@ export class Run implements Visitor, Occasion {
   #tier = 0
   /** The other tiers in which the walk has met clients. */
   #otherTiers = 0
+  /** By kind of walk: the tiers of the clients that the tree skips. */
+  readonly #skippedTiers = new Int32Array(8)
   /** The remaining free resources of the agent. */
   #left: Bundle = EMPTY
   #role: Role | undefined
@@ -92,6 +105,13 @@ export class Run implements Visitor, Occasion {
     this.queuedMs = queuedMs
     this.number = ++cluster.runs
     this.#openings = cluster.openings
+    this.resume()
+  }
+
+  /** Must be called before each slice, because the clients may have changed since the last. */
+  resume(): void {
+    this.#cluster.tree.forgetSkips()
+    this.#skippedTiers.fill(0)
   }
 
   /** Returns the shares allocated since the last call. */
@@ -200,11 +220,17 @@ export class Run implements Visitor, Occasion {
     const cluster = this.#cluster
     if (cluster.settings.exclusiveOffers) this.#tier = 0
     else this.#tier = isWanted(cluster, agent, this.queuedMs) ? Tier.WAITING : Tier.UNSERVED
-    cluster.tree.walk(this)
+    this.#walkTier(agent)
     while (this.#left !== EMPTY && this.#tier > 0 && this.#tier < Tier.LAST) {
       this.#tier <<= 1
-      if ((this.#otherTiers & this.#tier) !== 0) cluster.tree.walk(this)
+      if ((this.#otherTiers & this.#tier) !== 0) this.#walkTier(agent)
     }
+  }
+
+  #walkTier(agent: Agent): void {
+    this.kind = 2 * Math.min(this.#tier, 3) + Number(isFresh(agent, this.queuedMs))
+    this.#cluster.tree.walk(this)
+    this.#otherTiers |= this.#skippedTiers[this.kind]!
   }
 
   /** Whether no client was left out for its tier. The stage of guarantees may have left some out. */
@@ -265,12 +291,15 @@ export class Run implements Visitor, Occasion {
 
   visit(leaf: number): Verdict {
     const client = this.#cluster.clients[leaf]!
-    if (client.opened <= this.#passedBy || !wantsMore(client)) return NEXT
-    if (isSlow(client) && !hasRoom(client)) return NEXT
+    if (!wantsMore(client) || (isSlow(client) && !hasRoom(client))) return SKIP
+    if (client.opened <= this.#passedBy) return NEXT
     const tier = this.#tier && tierOf(this.#cluster, client, this.#agent!, this)
     if (tier !== this.#tier) {
       this.#otherTiers |= tier
-      return NEXT
+      if (isEager(client, this.#agent!, this.queuedMs)) return NEXT
+      // The tier of an idle client is the same for all agents.
+      this.#skippedTiers[this.kind]! |= tier
+      return SKIP
     }
     if (this.#awaitsQuota(client)) {
       this.#otherTiers |= Tier.NONE

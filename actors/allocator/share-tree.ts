@@ -11,6 +11,7 @@ import type { Random } from '../../src/runtime/ports.ts'
 import type { ResourceNames } from './bundle.ts'
 import { WeightedSampler } from './draw.ts'
 import type { Policy } from './policies.ts'
+import { moveBack, type Progress } from './progress.ts'
 
 export const ROOT = 0
 /** Means that there is no node. */
@@ -20,10 +21,14 @@ export const NOWHERE = -1
 export const NEXT = 0
 export const LEAVE = 1
 export const END = 2
-export type Verdict = typeof NEXT | typeof LEAVE | typeof END
+/** The same as NEXT, and later walks of the same kind need not visit the leaf. */
+export const SKIP = 3
+export type Verdict = typeof NEXT | typeof LEAVE | typeof END | typeof SKIP
 
 /** Visits the nodes of a tree. It must not change the tree during the walk. */
 export interface Visitor {
+  /** A small number. Walks of one kind skip the same leaves, until `forgetSkips`. Default 0. */
+  readonly kind?: number
   /** Whether `ignores` may return true. Ignored nodes are excluded from random draws. */
   readonly selective: boolean
   /** Whether to skip this leaf, or the whole subtree of this inner node. */
@@ -78,6 +83,8 @@ export class ShareTree {
   #held = new Float64Array(64 * 8)
   /** The part of the holdings that does not count in the order. */
   #discounted = new Float64Array(64 * 8)
+  /** By node and kind of walk. */
+  readonly #progress = new Map<number, Array<Progress | undefined>>()
   readonly #free: number[] = []
 
   constructor(options: ShareTreeOptions) {
@@ -289,29 +296,70 @@ export class ShareTree {
     this.#walkFrom(ROOT, visitor)
   }
 
+  /** Must be called before a walk if anything but allocations has happened since the last one. */
+  forgetSkips(): void {
+    this.#progress.clear()
+  }
+
+  /** Returns SKIP if that is the verdict on all leaves below. */
   #walkFrom(parent: number, visitor: Visitor): Verdict {
-    const drawn = this.#policy.order === 'drawn'
-    if (!drawn && this.#sortedAt[parent] !== this.#version) this.#sort(parent)
-    const children = drawn ? this.#drawn(parent, visitor) : this.#children[parent]!
-    const active = drawn ? children.length : this.#activeCount[parent]!
-    const sampler = drawn ? this.#sampler(parent, children, visitor) : undefined
-    for (let i = 0; i < active; i++) {
-      const node = children[sampler?.draw(this.#random) ?? i]!
-      // Inner nodes without active children are never active, so this node is a leaf.
-      if (this.#activeCount[node] === 0) {
-        const verdict = visitor.visit(node)
-        if (verdict === END) return END
-        if (verdict === LEAVE) return NEXT
-      } else if (visitor.enter(node) && this.#walkFrom(node, visitor) === END) return END
+    if (this.#policy.order === 'drawn') return this.#drawFrom(parent, visitor)
+    if (this.#sortedAt[parent] !== this.#version) this.#sort(parent)
+    const children = this.#children[parent]!
+    const active = this.#activeCount[parent]!
+    // Most walks end at the first child, and need no record.
+    let progress =
+      this.#progress.size > 0 ? this.#progress.get(parent)?.[visitor.kind ?? 0] : undefined
+    for (let i = 0; progress !== undefined && i < progress.remaining.length; i++) {
+      const verdict = this.#step(progress.remaining[i]!, visitor)
+      if (verdict === END || verdict === LEAVE) return verdict === END ? END : NEXT
+      if (verdict === SKIP) progress.remaining.splice(i--, 1)
+    }
+    for (let i = progress?.seen ?? 0; i < active; i++) {
+      const verdict = this.#step(children[i]!, visitor)
+      if (verdict === END || verdict === LEAVE) return verdict === END ? END : NEXT
+      if (active === 1) return verdict
+      if (verdict === SKIP) progress ??= this.#beginProgress(parent, visitor, i)
+      else progress?.remaining.push(children[i]!)
+      if (progress !== undefined) progress.seen = i + 1
+    }
+    return progress?.remaining.length === 0 ? SKIP : NEXT
+  }
+
+  /** The walk has met the first child that it skips, at this place. */
+  #beginProgress(parent: number, { kind = 0 }: Visitor, seen: number): Progress {
+    const byKind = this.#progress.get(parent) ?? []
+    const progress = { seen, remaining: [...this.#children[parent]!.subarray(0, seen)] }
+    byKind[kind] = progress
+    this.#progress.set(parent, byKind)
+    return progress
+  }
+
+  #drawFrom(parent: number, visitor: Visitor): Verdict {
+    const children = this.#drawn(parent, visitor)
+    const sampler = this.#sampler(parent, children, visitor)
+    for (let i = 0; i < children.length; i++) {
+      const verdict = this.#step(children[sampler.draw(this.#random)]!, visitor)
+      if (verdict === END) return END
+      if (verdict === LEAVE) break
     }
     return NEXT
+  }
+
+  #step(node: number, visitor: Visitor): Verdict {
+    // Inner nodes without active children are never active, so this node is a leaf.
+    if (this.#activeCount[node] === 0) return visitor.visit(node)
+    return visitor.enter(node) ? this.#walkFrom(node, visitor) : NEXT
   }
 
   #sort(parent: number): void {
     const active = this.#children[parent]!.subarray(0, this.#activeCount[parent])
     for (const node of active) this.#evaluate(node)
     // Most roles have only one child: the node of their own frameworks.
-    if (active.length > 1) active.sort((a, b) => this.#compare(a, b))
+    if (active.length > 1) {
+      active.sort((a, b) => this.#compare(a, b))
+      this.#progress.delete(parent)
+    }
     this.#sortedAt[parent] = this.#version
   }
 
@@ -372,6 +420,11 @@ export class ShareTree {
     if (low === from + 1) return
     children.copyWithin(from, from + 1, low)
     children[low - 1] = node
+    if (this.#progress.size === 0) return
+    for (const progress of this.#progress.get(parent) ?? []) {
+      if (progress !== undefined)
+        moveBack(progress, node, from, low - 1, (other) => this.#compare(other, node) > 0)
+    }
   }
 
   #hold(node: number, millis: Float64Array, sign: 1 | -1): void {

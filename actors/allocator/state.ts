@@ -2,6 +2,7 @@
 import { Durations } from '../../src/metrics/percentiles.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
 import { ResourceNames } from './bundle.ts'
+import type { Order } from './candidates.ts'
 import { type Cluster, newCluster } from './cluster.ts'
 import type { Timings } from './metrics.ts'
 import type { Agent, Settings } from './model.ts'
@@ -56,11 +57,9 @@ export interface AllocatorState {
   readonly timings: Timings
 }
 
-export interface RunUnderWay {
+export interface RunUnderWay extends Order {
   readonly run: Run
-  readonly agents: Agent[]
-  /** Number of agents at the start of the list that are visited in random order. */
-  readonly shuffled: number
+  readonly coversAll: boolean
   /** The remaining stages. Each covers all agents before the next one starts. */
   readonly stages: Stage[]
   /** Number of agents that this stage has processed. */

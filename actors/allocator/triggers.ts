@@ -8,7 +8,7 @@ import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import type { Cluster } from './cluster.ts'
+import { orderOf } from './candidates.ts'
 import { drawNext } from './draw.ts'
 import { rescindReplaced, reviewGrants, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
@@ -123,6 +123,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   const stages = run.stages(candidates === 'all')
   state.current = {
     run,
+    coversAll: candidates === 'all',
     agents,
     shuffled,
     stages,
@@ -144,24 +145,10 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   runSlice(state, beganMs, cx)
 }
 
-/**
- * Agents with lent offers come last, and always in the same order. Borrowers then fill the same few
- * agents, and most lent offers stay whole.
- */
-function orderOf(
-  { agents, lending }: Cluster,
-  candidates: AllocatorState['candidates'],
-): Pick<RunUnderWay, 'agents' | 'shuffled'> {
-  const all = [...(candidates === 'all' ? agents.values() : candidates)]
-  if (candidates !== 'all' || lending.size === 0) return { agents: all, shuffled: all.length }
-  const free = all.filter(({ lenders }) => lenders === 0)
-  const lent = [...lending.agents].filter(({ lenders }) => lenders > 0)
-  return { agents: free.concat(lent.reverse()), shuffled: free.length }
-}
-
 function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
   const current = state.current!
   const { run } = current
+  run.resume()
   const over = runUntil(current, beganMs + SLICE_MS, cx)
   for (const { agent, client } of run.replaced.splice(0))
     rescindReplaced(agent, client, state.master, cx)
@@ -213,7 +200,8 @@ function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolea
 }
 
 function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void {
-  const { agents, ofInterval, ms } = current
+  const { coversAll, ofInterval, ms } = current
+  const agents = coversAll ? state.cluster.inMaintenance : current.agents
   state.current = undefined
   state.timings.run.add(ms)
   const inverse_offers = requestInverseOffers(state.cluster, agents, cx.monotonic())

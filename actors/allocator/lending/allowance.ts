@@ -60,8 +60,8 @@ function hasRoomForTwo(cluster: Cluster, client: Client): boolean {
   const launch = Array.from(accountOf(client).launch)
   if (launch.some((amount, i) => 2 * amount > cluster.quotas.room(client.quota, i))) return false
   let places = 0
-  for (const agent of cluster.agents.values()) {
-    if (agent.available === EMPTY || !agent.active || !agent.listed) continue
+  for (const agent of cluster.candidates) {
+    if (agent.available === EMPTY || agent.gone || !agent.active || !agent.listed) continue
     const { plain } = availableOf(cluster, agent)
     const fits = (times: number) => launch.every((amount, i) => times * amount <= (plain[i] ?? 0))
     if (fits(1) && (fits(2) || ++places === 2)) return true

@@ -14,7 +14,6 @@ import { addMillis } from './state.ts'
 export function addLent(cluster: Cluster, client: Client, agent: Agent, bundle: Bundle): void {
   const before = client.lent.get(agent)
   const after = before ? bundleOf(add(before.resources, bundle.resources), cluster.names) : bundle
-  cluster.lending.agents.add(agent)
   setLent(cluster, client, agent, after)
 }
 

@@ -7,8 +7,6 @@ export interface Lending {
   readonly slow: Set<Client>
   /** Those of them whose standing is `granted`. */
   readonly granted: Set<Client>
-  /** The agents that have had a lent offer, in the order of their first one. */
-  readonly agents: Set<Agent>
   /** Number of pairs of a framework and an agent with lent offers. */
   size: number
   /** The accepts of lent offers that wait for another offer to end, oldest first. */
@@ -30,7 +28,6 @@ export function newLending(): Lending {
   return {
     slow: new Set(),
     granted: new Set(),
-    agents: new Set(),
     size: 0,
     acquisitions: new Set(),
     checkedLaunches: 0,
