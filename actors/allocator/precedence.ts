@@ -123,7 +123,19 @@ export function noteFreed(agent: Agent, nowMs: number): void {
 /** Must be called when the client starts or stops taking offers. */
 export function updateWaiting({ waiting }: Cluster, client: Client): void {
   if (isWaiting(client) && takesOffers(client)) waiting.add(client)
-  else if (waiting.delete(client)) client.waitingSinceMs = Number.POSITIVE_INFINITY
+  else {
+    waiting.delete(client)
+    if (!mayLackResource(client)) client.waitingSinceMs = Number.POSITIVE_INFINITY
+  }
+}
+
+/**
+ * A client that has revived and then only declined may need what none of its offers had, such as a
+ * GPU. It counts as idle, but can still claim protected offers.
+ */
+function mayLackResource(client: Client): boolean {
+  const { askedMs, mayWantMore, requests } = client
+  return takesOffers(client) && Number.isFinite(askedMs) && !mayWantMore && requests === undefined
 }
 
 /**

@@ -8,7 +8,7 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
-import { type Agent, type Client, isSlow, wantsMore } from '../model.ts'
+import { type Agent, type Client, isSlow, takesOffers, wantsMore } from '../model.ts'
 import { admits } from '../need.ts'
 import { CLAIM_MS, EXCLUSIVE_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
@@ -26,7 +26,9 @@ export interface Claimable {
 
 /** Returns the protected offers that must be lent for waiting clients. */
 export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: number): Claimable[] {
-  const waiters = [...cluster.waiting].filter((waiter) => mayClaim(waiter, nowMs))
+  const waiters = cluster.clients.filter(
+    (each): each is Client => each !== undefined && mayClaim(each, nowMs),
+  )
   if (waiters.length === 0) return []
   const stale = new Set(staleOffers(cluster, nowMs))
   const claimed: Claimable[] = []
@@ -67,7 +69,7 @@ export function lendClaimed(claims: readonly Claimable[], master: Pid, cx: Conte
 function mayClaim(waiter: Client, nowMs: number): boolean {
   const canUse = !isSlow(waiter) || (!isSilent(waiter) && hasRoom(waiter))
   const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
-  return canUse && hasWaited && wantsMore(waiter)
+  return hasWaited && canUse && takesOffers(waiter) && wantsMore(waiter)
 }
 
 /** Most CPUs first. */
@@ -95,7 +97,9 @@ function claimsOf(
   // The fair share is rounded up, so a client within one CPU of it has enough.
   const { held } = tree.amounts(waiter.leaf, cpus)
   const isBelowShare = held === 0 || held + 1000 < fairCpus
-  let lacking = Math.min(fairCpus - held, requestedCpus(waiter))
+  // The last claim may have lacked another resource than CPUs.
+  let lacking =
+    Math.min(Math.max(1000, fairCpus - held), requestedCpus(waiter)) * 2 ** waiter.claims
   const claims: Claimable[] = []
   for (const offers of stale) {
     const { holder, millis } = offers
