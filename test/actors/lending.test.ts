@@ -346,6 +346,73 @@ test('a framework with a smaller share ends the protection of another', async ()
   await m.stop()
 })
 
+test('prompt launches earn a longer exclusive time', async () => {
+  const { m, world, join } = await cluster()
+  const worker = await join('worker')
+  for (let i = 0; i < 10; i++) await run(worker, `t${i}`, await worker.offer(), 0.1)
+  await worker.offer()
+  const other = await join('other')
+  await world.advance(1200)
+  assert.equal(other.offers, [])
+  assert.is(cpusOf([await other.offer()]), 3)
+  await m.stop()
+})
+
+/** `holder` has half of the agent in a protected offer, and the other half in a lent one. */
+async function protectedHalf() {
+  const c = await lent()
+  await c.other.call('SUPPRESS')
+  await run(c.other, 'first', c.borrowed, 4)
+  await c.world.advance(5000)
+  await c.agent.update(c.other, 'first', 'TASK_FINISHED')
+  await c.world.advance(4000)
+  const exclusiveCpus = async () => {
+    const { offers } = (await c.m.operate({ type: 'GET_OFFERS' })).get_offers
+    return cpusOf(
+      offers.filter(({ lent, framework_id }) => !lent && framework_id.value === 'holder'),
+    )
+  }
+  assert.is(await exclusiveCpus(), 2)
+  return { ...c, exclusiveCpus }
+}
+
+test('a protected offer replaces a lent one without CPUs, and has memory of its own', async () => {
+  const { m, holder } = await protectedHalf()
+  const mem = holder.offers.map(({ resources }) => resources.find(({ name }) => name === 'mem'))
+  assert.equal(
+    mem.map(({ scalar }) => scalar.value),
+    [512, 512],
+  )
+  await m.stop()
+})
+
+test('a protected offer is not claimed for a task that would not fit anyway', async () => {
+  const { m, world, join, exclusiveCpus } = await protectedHalf()
+  const huge = await join('huge')
+  await huge.call('REQUEST', { request: { requests: [{ resources: [scalar('cpus', 5)] }] } })
+  await decline(huge, huge.offers)
+  await world.advance(4000)
+  assert.is(await exclusiveCpus(), 2)
+  await m.stop()
+})
+
+test('a protected offer gives way to the ACCEPT of an earlier offer', async () => {
+  const c = await cluster()
+  const [late, idle, other] = [await c.join('late'), await c.join('idle'), await c.join('other')]
+  const early = await late.offer()
+  await late.call('SUPPRESS')
+  await idle.offer()
+  const borrowed = await other.offer()
+  await other.call('SUPPRESS')
+  await run(other, 'first', borrowed, 4)
+  await c.world.advance(5000)
+  await c.agent.update(other, 'first', 'TASK_FINISHED')
+  await c.world.advance(1000)
+  await run(late, 'late', early, 4)
+  assert.equal(late.fates, [])
+  await c.m.stop()
+})
+
 test('a waiting framework gets declined and freed resources at once', async () => {
   const { m, world, agent, join } = await cluster({ allocation_interval_ms: 3_600_000 })
   const first = await join('first')
