@@ -23,6 +23,11 @@ export const TERM_MS = 12_000
 export const TERM_MS_MAX = 16 * TERM_MS
 /** In the long run, unused protected offers have at most this part of a framework's fair share. */
 export const WASTE_MAX = 0.2
+/**
+ * This part of a protected offer counts in its framework's share. With all of it, the time that a
+ * framework thinks would cost it a third of its tasks or more. With none, it would cost only others.
+ */
+export const COUNTED_PART = 0.25
 /** An agent's protected offers are stale when the latest has this age, or twice the age of the last accepted offer. */
 export const STALE_MS = 2000
 /** A framework below its fair share waits this long before it claims stale offers. */
@@ -80,5 +85,6 @@ invariant(
   WASTE_MAX > 0 && WASTE_MAX < 1,
   'a debt grows while the fair share is unused, and is repaid',
 )
+invariant(Number.isInteger(1024 * COUNTED_PART), 'shares have no rounding errors')
 invariant(PAUSE_MS_MAX < EXCLUSIVE_MS, 'a pause alone makes no ACCEPT wait in vain')
 invariant(FRESH_MS < REST_CREDIT_MS, 'a rested client sees all that a task frees')

@@ -11,7 +11,7 @@
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
-import { STALE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
+import { COUNTED_PART, STALE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
 import { addMillis } from './state.ts'
 
 export interface Account {
@@ -134,11 +134,7 @@ export function removeProtected(
   if (own.millis.every((amount) => amount === 0)) accountOf(client).offers.delete(agent)
 }
 
-/**
- * In the order of shares, a protected offer counts as half of its CPUs. Counted in full, the time
- * that a framework thinks would cost it a third of its tasks or more. Not counted at all, it would
- * cost only the others.
- */
+/** In the order of shares, a protected offer counts only as `COUNTED_PART` of its CPUs. */
 function change(
   { names, tree }: Cluster,
   client: Client,
@@ -151,6 +147,9 @@ function change(
   addMillis(own.millis, millis, sign)
   account.cpus += sign * (millis[cpus] ?? 0)
   invariant(account.cpus >= 0, 'a client gives back only protected offers that it has')
-  const discount = Array.from(millis, (amount, i) => sign * (i === cpus ? amount / 2 : amount))
+  const discount = Array.from(
+    millis,
+    (amount, i) => sign * (i === cpus ? amount * (1 - COUNTED_PART) : amount),
+  )
   tree.discount(client.leaf, discount)
 }

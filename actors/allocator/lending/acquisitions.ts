@@ -46,7 +46,10 @@ export function acquire(
   }
   if (wait_ms <= 0) return void refuse()
   acquisitions.add(acquisition)
-  lendClaimed(claimsForAccept(acquisition, cx.monotonic()), master, cx)
+  // The holders of protected offers get half of the time to use them.
+  cx.after(`claim ${cx.newId()}`, wait_ms / 2, () => {
+    if (acquisitions.has(acquisition)) lendClaimed(claimsForAccept(acquisition), master, cx)
+  })
   cx.after(`acquisition ${cx.newId()}`, wait_ms, () => {
     if (acquisitions.delete(acquisition)) refuse()
   })

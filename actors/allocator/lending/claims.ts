@@ -10,7 +10,7 @@ import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Agent, type Client, isSlow, takesOffers, wantsMore } from '../model.ts'
 import { admits } from '../need.ts'
-import { CLAIM_MS, EXCLUSIVE_MS } from '../tuning.ts'
+import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
 import type { FairCpus } from './allowance.ts'
 import { hasRoom } from './protected-offers.ts'
@@ -48,12 +48,12 @@ export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: numbe
  * Returns the protected offers that must be lent for the ACCEPT of an earlier, lent offer. That ACCEPT
  * proves a need, and losing a launch costs more than losing an offer.
  */
-export function claimsForAccept({ client, agent }: Acquisition, nowMs: number): Claimable[] {
+export function claimsForAccept({ client, agent }: Acquisition): Claimable[] {
   return agent.holdings.flatMap(({ client: holder }) => {
     const offers = holder.account?.offers.get(agent)
     const isSpared =
       holder === client || holder.standing === 'gang' || holder.standing === 'granted'
-    if (offers === undefined || isSpared || nowMs - offers.latestMs < EXCLUSIVE_MS) return []
+    if (offers === undefined || isSpared) return []
     return { holder, agent, millis: offers.millis }
   })
 }

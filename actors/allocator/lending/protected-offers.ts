@@ -3,7 +3,7 @@
  * an offer has the other resources in proportion to its CPUs. A client that declines such an offer,
  * or is known to need more, gets whole ones.
  */
-import { countRanges, merge, portRanges } from '../../../src/resources/index.ts'
+import { countRanges, merge, portRanges, subtract } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import { chop, firstPorts } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
@@ -49,8 +49,10 @@ export function protectedPart(
     unique.some(({ name }) => name === 'ports'),
   )
   if (namesPorts || (fraction === 1 && requests === undefined)) return part
-  const ports = Math.min(fraction, 0.5) * countRanges(portRanges(part.resources))
-  return bundleOf(merge(firstPorts(part.resources, ports)), names)
+  // Prompt frameworks use the lowest ports.
+  const others = Math.floor(Math.max(1 - fraction, 0.5) * countRanges(portRanges(part.resources)))
+  const lowest = firstPorts(part.resources, others).filter(({ name }) => name === 'ports')
+  return bundleOf(subtract(part.resources, merge(lowest)), names)
 }
 
 /**
