@@ -43,8 +43,6 @@ import { END, LEAVE, NEXT, SKIP, type Verdict, type Visitor } from './share-tree
 export interface Stage {
   /** Returns false if it has skipped the agent. */
   serve(agent: Agent): boolean
-  /** It makes lent offers. Their order is random, or all holders would launch on the same agent. */
-  readonly isLending?: boolean
   /** Whether the remaining agents can be left out. */
   readonly isComplete?: (() => boolean) | undefined
 }
@@ -141,7 +139,6 @@ export class Run implements Visitor, Occasion {
       if (!takesOffers(client) || !(this.isGeneral || client.askedRun === this.number)) continue
       const stage = {
         serve: (agent: Agent) => this.#offerLent(agent, client),
-        isLending: true,
         isComplete: () => !wantsMore(client),
       }
       if (hasRoom(client)) stages.push(stage)

@@ -60,8 +60,6 @@ export interface AllocatorState {
 export interface RunUnderWay extends Order {
   readonly run: Run
   readonly coversAll: boolean
-  /** A copy of `agents` for the stages that shuffle all of them. */
-  forLending?: Agent[]
   /** The remaining stages. Each covers all agents before the next one starts. */
   readonly stages: Stage[]
   /** Number of agents that this stage has processed. */

@@ -176,15 +176,12 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
 
 /** Continues until the deadline. Returns whether the run is complete. */
 function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolean {
-  const { run, shuffled, stages } = current
+  const { run, agents, shuffled, stages } = current
   for (let walked = 0; stages.length > 0; stages.shift()) {
     const stage = stages[0]!
-    if (stage.isLending) current.forLending ??= [...current.agents]
-    const agents = (stage.isLending && current.forLending) || current.agents
     while (current.done < agents.length) {
       // The order is drawn step by step, because a run for waiting clients usually ends early.
       if (current.done < shuffled) drawNext(agents, current.done, shuffled, cx.random)
-      else if (stage.isLending) drawNext(agents, current.done, agents.length, cx.random)
       const { made } = run
       if (!stage.serve(agents[current.done++]!)) continue
       if (stage.isComplete?.()) break

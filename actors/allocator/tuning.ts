@@ -30,6 +30,8 @@ export const WASTE_MAX = 0.2
 export const COUNTED_PART = 0.25
 /** An agent's protected offers are stale when the latest has this age, or twice the age of the last accepted offer. */
 export const STALE_MS = 2000
+/** For this long after a lost launch, a framework gets protected offers even if the cluster has room. */
+export const LOSS_MS = 5 * TERM_MS
 /** A framework below its fair share waits this long before it claims stale offers. */
 export const CLAIM_MS = 1000
 

@@ -39,8 +39,9 @@ export interface Account {
   offeredMs: number
   /** The resources of its last launch, even if it lost it. */
   launch: ArrayLike<number>
-  /** When a launch last succeeded. */
+  /** When a launch last succeeded, and when one was last lost. */
   launchedMs: number
+  lostMs: number
   /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
   needsWholeOffers: boolean
   /** It declines two offers of one agent at once, as Aurora does. */
@@ -67,6 +68,7 @@ export function newAccount(nowMs: number): Account {
     rivalLaunches: 0,
     acceptMs: 0,
     unusedSinceMs: Number.POSITIVE_INFINITY,
+    lostMs: Number.NEGATIVE_INFINITY,
     lateMs: Number.NEGATIVE_INFINITY,
     offeredMs: Number.NEGATIVE_INFINITY,
     launch: [],

@@ -39,6 +39,7 @@ export function acquire(
     // The client has shown what it needs and how long it takes, so its next offers can fit both.
     if (account !== undefined) {
       account.launch = bundle.millis
+      account.lostMs = cx.monotonic()
       account.needsWholeOffers = true
       account.acceptMs = Math.max(account.acceptMs, answer_ms)
     }

@@ -4,6 +4,7 @@ import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Client, takesOffers } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
+import { LOSS_MS } from '../tuning.ts'
 import { accountOf, termOf } from './account.ts'
 import { isContended } from './standing.ts'
 
@@ -51,8 +52,9 @@ function hasProtection(cluster: Cluster, client: Client, nowMs: number): boolean
   const account = accountOf(client)
   const termMs = termOf(account, 0)
   if (standing === 'unprotected' && nowMs - askedMs >= termMs) return false
-  // While there is room, lent offers serve it well. Protected ones would cut the agents into pieces.
-  return nowMs - account.launchedMs >= termMs || !hasRoomForTwo(cluster, client)
+  // While it launches without losses, and there is room, protected offers would only cut up agents.
+  const isWellServed = nowMs - account.launchedMs < termMs && nowMs - account.lostMs >= LOSS_MS
+  return !isWellServed || !hasRoomForTwo(cluster, client)
 }
 
 /** Whether the resources that nobody wants would be enough for two more launches like its last. */
