@@ -32,6 +32,8 @@ export const COUNTED_PART = 0.25
 export const STALE_MS = 2000
 /** For this long after a lost launch, a framework gets protected offers even if the cluster has room. */
 export const LOSS_MS = 5 * TERM_MS
+/** A requested gang ends if its request is not repeated for this long. The SDK repeats it every 10 s. */
+export const GANG_MS = 2 * TERM_MS
 /** A framework below its fair share waits this long before it claims stale offers. */
 export const CLAIM_MS = 1000
 

@@ -1,11 +1,15 @@
 /**
  * A client's standing says which of its offers are exclusive. Only this file changes it.
  *
- *                  an offer is lent              no debt, and others launch
- *     prompt ─────> (stalled) ─────> unprotected ─────────────────────────> protected
- *        ^                             │   ^  <──────────────────────────────────┘
- *        │ a prompt answer, in any     │   │    a term of debt, or without a launch
- *        └─ standing but `granted`     └> gang: while it repeats its request
+ *     prompt            -> stalled, unprotected   one of its offers is lent
+ *     stalled           -> unprotected            it stays silent
+ *     unprotected       -> protected              it has no debt, and others launch
+ *     protected         -> unprotected            it owes a term, or launches nothing for a term
+ *     any slow standing -> gang                   it requests a gang, and others launch
+ *     gang              -> unprotected            it stops repeating the request
+ *     any slow standing -> prompt                 it answers in time, and keeps no offer
+ *
+ * Only the operator begins and ends `granted`.
  */
 import type { Request } from '../../../protocol/v1/framework.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
@@ -18,6 +22,7 @@ import {
   EARNED_MS,
   EXCLUSIVE_MS,
   EXCLUSIVE_MS_MAX,
+  GANG_MS,
   STALL_MS,
   TERM_MS,
   WASTE_MAX,
@@ -39,8 +44,6 @@ export type Standing =
   /** The operator has granted it exclusive offers up to its fair share. */
   | 'granted'
 
-/** A gang ends if its request is not repeated for this long. */
-const GANG_MS = 2 * TERM_MS
 /** Stands for "no term". */
 const DAY_MS = 86_400_000
 
