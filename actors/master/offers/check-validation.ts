@@ -77,10 +77,10 @@ export function environmentProblem(
     }
     if (secret === undefined) return `${where}: must have a secret`
     if (value !== undefined) return `${where}: must not have both a secret and a value`
-    const isReference = secret.type === 'REFERENCE' && secret.reference !== undefined
-    const isValue = secret.type === 'VALUE' && secret.value !== undefined
-    const both = secret.reference !== undefined && secret.value !== undefined
-    if (both || (!isReference && !isValue)) {
+    const kind = secret.reference === undefined ? 'VALUE' : 'REFERENCE'
+    const hasOne = (secret.reference === undefined) !== (secret.value === undefined)
+    // Mesos takes a secret without a type for what it has.
+    if (!hasOne || ![kind, 'UNKNOWN', undefined].includes(secret.type)) {
       return `${where}: its secret must be a REFERENCE with a reference, or a VALUE with a value`
     }
     if (secret.value?.data.includes(0)) return `${where}: must not contain a NUL byte`

@@ -3,7 +3,6 @@
  * field, and becomes the message of TASK_ERROR.
  */
 
-import { isDeepStrictEqual } from 'node:util'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import {
   type ExecutorInfo,
@@ -26,7 +25,6 @@ import {
   withoutAllocation,
   withReservations,
 } from '../../../src/resources/index.ts'
-import { seal } from '../../../src/security/secrets/index.ts'
 import { featuresNeeded, unknownFeature } from '../../../src/workloads/fit/features.ts'
 import { oncePerDocument } from '../books/interning.ts'
 import {
@@ -36,6 +34,7 @@ import {
   healthCheckProblem,
   type Problem,
 } from './check-validation.ts'
+import { isSameExecutor } from './same-executor.ts'
 
 /** The context for checks of a task: its offers, agent and framework. */
 export interface LaunchContext {
@@ -224,8 +223,7 @@ function executorProblem(executor: ExecutorInfo, context: LaunchContext): Proble
     return 'executor.container.linux_info.share_cgroups: must not be true'
   }
   const running = context.runningExecutor(executor_id.value)
-  // Agents get an executor as it was given, because a master of 0.4.0 compares it in that form.
-  if (running && !isDeepStrictEqual(plain(running), plain(withReservations(executor)))) {
+  if (running && !isSameExecutor(running, executor)) {
     return `executor: differs from the running executor '${executor_id.value}' on the agent`
   }
   return (
@@ -233,14 +231,6 @@ function executorProblem(executor: ExecutorInfo, context: LaunchContext): Proble
     containerProblem(container, 'executor.container') ??
     ignoredProblem(executor, context, 'executor.container')
   )
-}
-
-/**
- * Without prototypes and undefined fields, which would count as differences. Secrets are no longer
- * known.
- */
-function plain(value: unknown): unknown {
-  return JSON.parse(JSON.stringify(seal(value)))
 }
 
 function groupProblem(
@@ -284,7 +274,7 @@ function orderProblem(
 
 function memberProblem(task: TaskInfo, executor: ExecutorInfo, context: LaunchContext): Problem {
   const { container, health_check } = task
-  if (task.executor !== undefined && !isDeepStrictEqual(plain(task.executor), plain(executor))) {
+  if (task.executor !== undefined && !isSameExecutor(task.executor, executor)) {
     return 'executor: must be the same as for the group'
   }
   if (container?.type === 'DOCKER') return 'container.type: must not be DOCKER in a group'
