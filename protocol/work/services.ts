@@ -7,6 +7,7 @@ import { PROXY_ADDRESSES_MAX, Route, ShadowedRoute, UNSERVED_MAX, UnservedPort }
 import { Double, mapOf, named, Uint32 } from '../schema.ts'
 import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
+import { EntityVersions } from './entity-versions.ts'
 import { identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
 import { NodeProblems } from './problems.ts'
@@ -35,6 +36,17 @@ const Unrestored = Type.Object({
 })
 /** Data whose restore has begun, and has not finished. */
 export type Unrestored = Static<typeof Unrestored>
+
+const StateReplicas = Type.Object({
+  /** Its `state_replicas`. */
+  count: Uint32,
+  /** The instances that have volumes for a replica, whether they run or not. */
+  placed: Type.Array(Type.Object({ index: Uint32, hostname: Type.String() })),
+  /** All of its instances must be on one host. */
+  tied: Type.Optional(Type.Boolean()),
+})
+/** Where the replicas of a service's state are. */
+export type StateReplicas = Static<typeof StateReplicas>
 
 const serviceState = Type.Object({
   name: Type.String(),
@@ -73,6 +85,8 @@ const serviceState = Type.Object({
   problems: Type.Optional(NodeProblems),
   /** Absent: none. */
   unrestored: Type.Optional(Type.Array(Unrestored)),
+  /** Absent without `state_replicas`, or while its count is 0. */
+  replicas: Type.Optional(StateReplicas),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */
@@ -165,6 +179,8 @@ const version = Type.Object({
   author: Type.Optional(Type.String()),
   /** The secret whose new value has caused it. */
   secret: Type.Optional(Type.String()),
+  /** The versions of its types of entities, by label. Absent unless an instance has reported them. */
+  entity_versions: Type.Optional(EntityVersions),
   /** Absent until its update has ended, and if a newer one came first. */
   outcome: Type.Optional(
     Type.Object({

@@ -39,7 +39,11 @@ export interface TaskGroup {
   readonly waiting?: number
   /** Says that it has lost tasks to another role, if it has. */
   readonly preempted?: string | undefined
+  /** Number of its first instances that hold a replica of its state. */
+  readonly replicas?: number | undefined
   template(version: number): Template
+  /** Where its wanted instances have data, by index. */
+  homes?(): ReadonlyMap<number, VolumeBinding>
   /** Ids of the agents that get this task only if no other fits. */
   agentsToAvoid?(pendingTask: PendingTask): readonly string[]
   /** Until this time, the task would rather wait for a busy agent than go to one of those. */

@@ -15,13 +15,21 @@ import type { Misfit } from '../core/reasons.ts'
 import { tieOf } from '../data/ties.ts'
 import { FirstHosts } from './colocated-host.ts'
 import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
+import { FreeAgents, roleOf } from './free-agents.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
 import { considerHold, inOrder, isHoldUnfair, notePassing } from './hold.ts'
 import type { Launch } from './launch/placed.ts'
-import { levelsOf, Shares } from './order.ts'
+import { levelsOf, Shares, topRoleOf } from './order.ts'
 import type { Pools } from './pools.ts'
 import { OfferPool, OfferSearch, placeAll } from './search.ts'
-import { FIRST_HOST_PATIENCE_MS, patienceOf, UnofferedAgents } from './spread.ts'
+import {
+  awaitPlaces,
+  FIRST_HOST_PATIENCE_MS,
+  isLimited,
+  noteLaunch,
+  patienceOf,
+  spreadingOf,
+} from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
 import { Turn } from './turn.ts'
 
@@ -46,7 +54,7 @@ export class Assignment {
   /** There are more tasks than it has tried, and they may fit. */
   isIncomplete = false
   readonly #state: PlacementState
-  readonly #unoffered: UnofferedAgents
+  readonly #free: FreeAgents
   readonly #firstHosts: FirstHosts
   readonly #pools: Pools
   readonly #turns = new Map<Waiter, Turn>()
@@ -54,6 +62,8 @@ export class Assignment {
   readonly #unplaced: Waiter[] = []
   /** Groups that want more than they got. */
   readonly #wanting: Waiter[] = []
+  /** Top-level roles in which a service waits for better agents. Jobs would use up the limit meanwhile. */
+  readonly #keptLimits = new Set<string>()
   #isContended = false
   /** Made when the first task with `headroom` has its turn. */
   #headrooms: Headrooms | undefined
@@ -61,7 +71,7 @@ export class Assignment {
   constructor(state: PlacementState, pools: Pools) {
     this.#state = state
     this.#pools = pools
-    this.#unoffered = new UnofferedAgents(state)
+    this.#free = new FreeAgents(state)
     this.#firstHosts = new FirstHosts(state.data)
   }
 
@@ -79,6 +89,7 @@ export class Assignment {
     let line = inOrder(state, shares, [...waiters]).reverse()
     for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
       const { group, workload, role, isLasting, wait } = waiter
+      if (!isLasting && this.#keptLimits.has(topRoleOf(role))) continue
       const room = LAUNCHES_MAX - this.launches.length
       if (room <= 0) {
         this.isIncomplete = true
@@ -131,9 +142,7 @@ export class Assignment {
       ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.offers.length))
       : Number.POSITIVE_INFINITY
     const isOpen = (each: RemainingOffer) => each.tasks < perOffer && !isWanted(each)
-    const isOffered = (agentId: string) => usable.onAgent(agentId).offers.some(isOpen)
     const nowMs = this.#state.cx.monotonic()
-    if (usable.offers.length > 0) waiter.wait.offeredMs ??= nowMs
     const patienceMs = patienceOf(waiter, nowMs)
     const suspected = waiter.isLasting ? [] : this.#state.failingHosts.suspected(waiter.role)
     while (launches.length < most) {
@@ -151,7 +160,7 @@ export class Assignment {
         this.#failed(waiter, known, turn.placed === 0)
         return { launches, mayGoOn: false }
       }
-      const search = turn.searchFor(usable, request, this.#unoffered)
+      const search = turn.searchFor(usable, request, this.#free)
       const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
       const without = (ids: readonly string[]) =>
         new OfferSearch(usable, request).best(
@@ -178,20 +187,41 @@ export class Assignment {
         }
         return { launches, mayGoOn: false }
       }
-      if (patienceMs > 0 && !request.binding?.used && search.hasRival(best, isOffered)) {
-        this.spreading.set(waiter, patienceMs)
+      if (patienceMs > 0 && !request.binding?.used && search.hasRival(best, avoided)) {
+        this.#awaitBetter(waiter, best, avoided)
         // What it has declined earlier may be the best place now.
-        for (const { placed } of launches)
-          this.yielded.add(placed.offer.allocation_info?.role ?? '')
+        if (launches.length > 0) this.yielded.add(roleOf(best))
         return { launches, mayGoOn: false }
       }
+      // Its role has declined offers, or was offered only what it asked for.
+      if (spreadingOf(waiter, nowMs) !== undefined) this.yielded.add(roleOf(best))
+      noteLaunch(waiter, patienceMs, nowMs)
       this.#state.placementFailures.delete(group.name)
       delete waiter.wait.avoidsHost
-      launches.push({ group, pendingTask, placed: this.#pools.place(best, request) })
+      const placed = this.#pools.place(best, request)
+      launches.push({ group, pendingTask, placed })
+      this.#free.occupy(request, placed)
       if (isDriver) this.#headrooms?.add(waiter, best.offer.agent_id.value)
       turn.placed++
     }
     return { launches, mayGoOn: true }
+  }
+
+  /** Works out where its other tasks belong, and waits for those agents. */
+  #awaitBetter(waiter: Waiter, best: RemainingOffer, avoided: readonly string[]): void {
+    const turn = this.#turnOf(waiter)
+    const nowMs = this.#state.cx.monotonic()
+    const rest = waiter.group.pending.slice(turn.placed + turn.passed)
+    const next = rest[0] as PendingTask
+    const places = this.#free.placesFor(best, turn.trialOf(next), {
+      count: Math.min(LAUNCHES_MAX, rest.filter(({ binding }) => !binding?.used).length),
+      avoided,
+      // The limit may be too low for all of its tasks, and then the best places must come first.
+      isFirstRound: spreadingOf(waiter, nowMs) !== undefined,
+    })
+    awaitPlaces(this.#state, waiter, { role: roleOf(best), version: next.version, places })
+    this.spreading.set(waiter, patienceOf(waiter, nowMs))
+    if (isLimited(this.#state, roleOf(best))) this.#keptLimits.add(topRoleOf(roleOf(best)))
   }
 
   #leavingHeadroom(waiter: Waiter, pool: OfferPool): OfferPool {
@@ -214,7 +244,7 @@ export class Assignment {
     const nowMs = this.#state.cx.monotonic()
     wait.offeredMs ??= nowMs
     const patienceMs = wait.offeredMs + FIRST_HOST_PATIENCE_MS - nowMs
-    const others = patienceMs > 0 ? this.#unoffered.besides(pool, request) : []
+    const others = patienceMs > 0 ? this.#free.besides(fitting, request) : []
     const chosen = this.#firstHosts.choose(group, tie, fitting, others)
     if (chosen === undefined) this.spreading.set(waiter, patienceMs)
     return chosen && pool.onAgent(chosen.agent_id)

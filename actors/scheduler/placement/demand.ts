@@ -1,7 +1,8 @@
 /**
  * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
  * for them, so the demand has only those that would use the room.
- * Every master is told about the group that holds offers, so that it does not lend them to others.
+ * Every master is told about the group that holds offers, so that it does not lend them to others,
+ * and about the agents that a service waits for (spread.ts).
  */
 
 import type { Need } from '../../../src/framework/index.ts'
@@ -17,6 +18,7 @@ import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import { topRoleOf } from './order.ts'
+import { spreadingOf } from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
 
 /** In one request. */
@@ -25,18 +27,23 @@ export const NEEDS_MAX = 100
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
   const { driver, hold, offers } = state
   const { isPreempting } = state.master
-  const exact = needsOfHolder(state)
-  const isExact = exact.length > 0
-  if (hold === undefined && !isPreempting && state.demand === undefined) return
+  const ofHolder = needsOfHolder(state)
+  const places = ofHolder.length > 0 ? [] : waiters.flatMap((each) => awaitedPlaces(state, each))
+  const isExact = ofHolder.length + places.length > 0
+  if (hold === undefined && !isPreempting && !isExact && state.demand === undefined) return
   const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : gangOf(state)
-  const needs = isExact ? exact : inTurns(state, joined(waiting)).slice(0, NEEDS_MAX)
+  // Other needs of the same role could take the whole limit again.
+  const asking = new Set(places.map(({ role }) => role))
+  const others = joined(waiting).filter(({ role }) => !asking.has(role))
+  const needs =
+    ofHolder.length > 0 ? ofHolder : inTurns(state, [...places, ...others]).slice(0, NEEDS_MAX)
   const demand = JSON.stringify([isExact, needs])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
   driver.request(needs, { wholeOffers: !isExact && (isPreempting || needs.length > 0) })
-  if (!isExact) return
-  const held = [...offers.values()].filter((each) => each.allocation_info?.role === exact[0]?.role)
+  if (ofHolder.length === 0) return
+  const held = [...offers.values()].filter((each) => each.allocation_info?.role === needs[0]?.role)
   for (const { id } of held) offers.delete(id.value)
   driver.decline(held, { refuse_seconds: 0 })
 }
@@ -62,6 +69,21 @@ function needsOfHolder({ hold, surveyor }: PlacementState): Need[] {
     return []
   const need = needOf(nextTemplateOf(group), group.place, role)
   return [...places].map(([agentId, count]) => ({ ...need, agentId, count }))
+}
+
+/** The room that a service asks for, because it has waited for those agents long enough. */
+function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
+  const spreading = spreadingOf(waiter, cx.monotonic())
+  if (spreading === undefined || cx.monotonic() < spreading.asksMs) return []
+  const { group, workload } = waiter
+  const { role, version, places } = spreading
+  if (!roles.has(role) || !group.pending.some((task) => task.version === version)) return []
+  const template = group.template(version)
+  const need = needOf(template, group.place, role)
+  const disk = Object.values(ownStorage(template) ?? {}).reduce((a, b) => a + b, need.disk ?? 0)
+  // The master preempts nothing for revocable resources, as the class "spare" requires.
+  const kind = { ...need, disk, on: {}, ...(workload.rank === 0 && { revocable: true }) }
+  return [...places].slice(0, NEEDS_MAX).map(([agentId, count]) => ({ ...kind, agentId, count }))
 }
 
 function needsOf(state: PlacementState, { group, workload, wait }: Waiter): Need[] {

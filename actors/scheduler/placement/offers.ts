@@ -3,6 +3,14 @@
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { resources } from '../../../src/resources/index.ts'
+import {
+  type Amounts,
+  addAmounts,
+  excessOf,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
+import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { Assignment } from './assign.ts'
 import { RemainingOffer } from './fit.ts'
@@ -11,7 +19,7 @@ import { portsToLeave } from './host-ports.ts'
 import { Launcher } from './launch/launcher.ts'
 import type { Launch } from './launch/placed.ts'
 import { Pools } from './pools.ts'
-import { lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
+import { getsStorage, isLimited, lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
 import { FRESH_MS, OUTDATED_MS } from './survey.ts'
 import { avoidsHosts } from './turn.ts'
@@ -20,8 +28,9 @@ const REFUSE_SECONDS = 5
 /** Long enough for the allocator to offer it to another role. */
 const LEND_SECONDS = 1
 const QUICK_AGENTS_MAX = 100
-/** With this many offers and one for each instance, a service has enough choice, and a survey would take long. */
+/** With this many offers that fit, and one for each instance, a service has enough choice, and a survey would take long. */
 const AMPLE_OFFERS = 100
+const RECENT_MS = 1000
 
 /** Launches what fits, and declines the offers that nobody holds. Returns when to call it again, ms. */
 export function launchAll(
@@ -88,20 +97,42 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
   const isContended = waiters.some(
     (each) => each.role !== waiters[0]?.role || wantsHold(each, cx.monotonic()),
   )
-  const spreads =
-    offers.size > 0 &&
-    waiters.some(
-      (each) =>
-        offers.size < Math.max(AMPLE_OFFERS, each.group.pending.length) &&
-        (patienceOf(each, cx.monotonic()) > 0 || lacksHost(state, each)),
-    )
+  const fitting = fittingCounter(offers.values())
+  const spreading = waiters.filter((each) => {
+    if (offers.size === 0) return false
+    if (patienceOf(each, cx.monotonic()) === 0 && !lacksHost(state, each)) return false
+    const ample = Math.max(AMPLE_OFFERS, each.group.pending.length)
+    const count = fitting(each, ample)
+    return count > 0 && count < ample
+  })
+  const spreads = spreading.length > 0
   const uncounted = offers.size > 0 ? waiters.filter(lacksPlaces) : []
   const avoids = offers.size > 0 && waiters.some((each) => avoidsHosts(state, each))
   if (!isContended && !spreads && !avoids && uncounted.length === 0) return false
-  surveyor.keepFresh()
-  if (!surveyor.isFresh(spreads ? FRESH_MS : OUTDATED_MS)) return true
+  // An agent that has just joined may be the best place, and a limit keeps it out of the offers.
+  const isStrict = spreading.some(({ group, role }) => getsStorage(group) || isLimited(state, role))
+  const freshMs = isStrict ? RECENT_MS : FRESH_MS
+  surveyor.keepFresh(freshMs)
+  if (!surveyor.isFresh(spreads ? freshMs : OUTDATED_MS)) return true
   if (surveyor.last !== undefined) for (const each of uncounted) refreshPlaces(each, surveyor.last)
   return false
+}
+
+/** Counts the agents whose offers are large enough for the next task of a group, up to `most`. */
+function fittingCounter(offers: Iterable<Offer>): (waiter: Waiter, most: number) => number {
+  let sizes: Amounts[] | undefined
+  return ({ group }, most) => {
+    sizes ??= [...groupBy(offers, ({ agent_id }) => agent_id.value).values()].map((own) => {
+      const sum = noAmounts()
+      for (const { name, scalar } of own.flatMap((each) => each.resources ?? []))
+        addAmounts(sum, { [name]: scalar?.value })
+      return sum
+    })
+    const needed = launchAmounts(nextTemplateOf(group))
+    let count = 0
+    for (const size of sizes) if (excessOf(needed, size) === undefined && ++count === most) break
+    return count
+  }
 }
 
 function lacksHost({ data: { colocations } }: PlacementState, { group }: Waiter): boolean {

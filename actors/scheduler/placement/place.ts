@@ -15,6 +15,7 @@ import { Holders } from './holders.ts'
 import { launchAll } from './offers.ts'
 import { waitersOf } from './order.ts'
 import { preempt } from './preempt.ts'
+import { nextSpreadingMs } from './spread.ts'
 import type { PlacementState } from './state.ts'
 import { Surveyor } from './survey.ts'
 
@@ -61,9 +62,13 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
   const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
   checkFeasibility(state, all, isNew || isRevived)
   stateDemand(state, waiters)
+  const wasSpreading = waiters.some(({ wait }) => wait.spreading)
   const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
   const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
-  return Math.min(launchMs, preemptForAll(state, groups))
+  // A service may have begun or ceased to wait for better agents.
+  if (wasSpreading || waiters.some(({ wait }) => wait.spreading)) stateDemand(state, waiters)
+  const spreadMs = nextSpreadingMs(waiters, state.cx.monotonic())
+  return Math.min(launchMs, spreadMs, preemptForAll(state, groups))
 }
 
 export function addOffer({ offers, agents, cx }: PlacementState, offer: Offer): void {

@@ -173,7 +173,7 @@ export function siblingsOn(
   candidate: RemainingOffer,
   { constraints: { spread }, counts }: PlacementRequest,
 ): number {
-  return counts.of(spread, candidate.valueOf(spread) ?? '')
+  return counts.forSpreading(spread, candidate.valueOf(spread) ?? '')
 }
 
 /** Places a task on an offer that fits it. */
@@ -183,7 +183,10 @@ export function placeOn(
   pools: Iterable<OfferPool>,
 ): Placement {
   const placed = candidate.take(request)
-  request.counts.add(placed.places)
+  const { counts, binding, constraints } = request
+  counts.add(placed.places)
+  // Its data has counted in its place (turn.ts).
+  if (binding?.used) counts.release(constraints.spread, placed.places[constraints.spread] ?? '')
   for (const pool of pools) pool.noteTask(candidate)
   return placed
 }

@@ -75,8 +75,10 @@ export interface Wait {
   group: TaskGroup
   /** From when on it may hold resources, since smaller tasks have passed it. */
   impatientMs?: number
-  /** When it first had offers to choose from. */
+  /** When it first had offers from which to choose the host of its group (colocated-host.ts). */
   offeredMs?: number
+  /** Its last wait for better agents, unless that has succeeded. */
+  spreading?: Spreading
   /** Number of its holds that have run out. */
   tries: number
   /** When it may hold resources again. */
@@ -94,6 +96,22 @@ export interface Wait {
   /** Whether the survey that such a task has caused is complete. */
   isSurveyed?: boolean
   forecast?: { readonly value: Forecast | undefined; readonly atMs: number }
+}
+
+/** A service declines offers, because other agents have fewer of its instances (spread.ts). */
+export interface Spreading {
+  /** The role whose offers it needs, and the version of its next task. */
+  readonly role: string
+  readonly version: number
+  /** How many of its tasks each agent should get, by id. */
+  readonly places: ReadonlyMap<string, number>
+  /** From when on it asks the master for these places, and when it gives up (monotonic). */
+  readonly asksMs: number
+  readonly untilMs: number
+  /** It has waited in vain before, and has launched nothing since. */
+  readonly isRepeated: boolean
+  /** Its last launch since it gave up (monotonic). */
+  launchedMs?: number
 }
 
 /** When and where a group can start. */

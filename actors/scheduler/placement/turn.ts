@@ -5,6 +5,7 @@
 
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work/names.ts'
+import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
@@ -14,8 +15,9 @@ import { idOf } from '../data/volumes/on-agents.ts'
 import type { FirstHosts } from './colocated-host.ts'
 import type { PlacementRequest } from './fit.ts'
 import { wholeAgent } from './forecast.ts'
+import type { FreeAgents } from './free-agents.ts'
 import { type OfferPool, OfferSearch, placeAll } from './search.ts'
-import type { UnofferedAgents } from './spread.ts'
+import { getsStorage } from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
 
 /** Whether its place depends on agents that have no offer now. */
@@ -30,7 +32,7 @@ interface Search {
   /** The request that it began with. */
   readonly request: PlacementRequest
   readonly offers: OfferSearch
-  readonly hasRival: ReturnType<UnofferedAgents['rivalsOf']>
+  readonly hasRival: ReturnType<FreeAgents['rivalsOf']>
 }
 
 export class Turn {
@@ -56,7 +58,7 @@ export class Turn {
     this.#waiter = waiter
     this.#firstHosts = firstHosts
     this.#constraints = new Constraints(group.place, state.master.region)
-    this.#counts = SpreadCounts.ofTasks(siblingsOf(group))
+    this.#counts = countsOf(state, group)
     const barred = isLasting ? undefined : state.failingHosts.barred(role, group.members)
     if (barred?.size && this.#fitsWithout(barred)) {
       this.#barred = barred
@@ -102,8 +104,13 @@ export class Turn {
       yield this.request(each, counts)
   }
 
+  /** For a task like this one, beside those that it has placed. Placing it leaves the turn as it is. */
+  trialOf({ index, version }: PendingTask): PlacementRequest {
+    return this.request({ index, version }, this.#counts.copy())
+  }
+
   /** Goes on with the search for the last task, if this one needs the same. */
-  searchFor(pool: OfferPool, request: PlacementRequest, unoffered: UnofferedAgents): Search {
+  searchFor(pool: OfferPool, request: PlacementRequest, free: FreeAgents): Search {
     const { template, binding } = request
     const last = this.#search
     if (
@@ -113,7 +120,7 @@ export class Turn {
     )
       return last
     const offers = new OfferSearch(binding?.used ? pool.onAgent(binding.agent_id) : pool, request)
-    this.#search = { pool, request, offers, hasRival: unoffered.rivalsOf(request) }
+    this.#search = { pool, request, offers, hasRival: free.rivalsOf(request) }
     return this.#search
   }
 
@@ -138,6 +145,29 @@ export class Turn {
       .map((agent) => wholeAgent(agent, role))
     return Array.isArray(placeAll(this.trial(), others))
   }
+}
+
+/**
+ * An instance with data counts on its host even while it is down. A new replica of a state minds only
+ * the other replicas, since the loss of a host must not take several of them.
+ */
+function countsOf({ surveyor }: PlacementState, group: TaskGroup): SpreadCounts {
+  const { place, pending, replicas = 0 } = group
+  const siblings = siblingsOf(group)
+  const counts = SpreadCounts.ofTasks(siblings)
+  if (!getsStorage(group)) return counts
+  const isForReplica = pending.some(({ index, binding }) => index < replicas && !binding?.used)
+  const matters = (index: number) => !isForReplica || index < replicas
+  const staying = siblings.filter(({ ending }) => ending !== true)
+  const present = new Set(staying.map(({ index }) => index))
+  for (const { index, places } of staying)
+    if (!matters(index)) counts.weigh(place.spread, places[place.spread] ?? '', -1)
+  for (const [index, { agent_id, host }] of group.homes?.() ?? []) {
+    if (present.has(index) || !matters(index)) continue
+    const info = surveyor.last?.agents.find((agent) => idOf(agent) === agent_id)?.agent_info
+    counts.weigh(place.spread, attributeOf(info ?? { hostname: host }, place.spread) ?? '', 1)
+  }
+  return counts
 }
 
 /** An unreachable task may have written data, even if nobody has heard that it runs. */

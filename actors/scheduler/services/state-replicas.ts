@@ -3,8 +3,10 @@
  * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
  */
 import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
+import type { StateReplicas } from '../../../protocol/work/index.ts'
 import { nodeNameOf } from '../../../protocol/work/names.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { setCount } from './scaling/indexes.ts'
 import { isAvailable, type Service, versionOf } from './service.ts'
 
@@ -27,6 +29,23 @@ export function stateVariables(
     // A volume keeps its size when the document changes.
     [STATE_STORAGE_MB]: String(service.homes?.[instance]?.volumes.data ?? storage?.data),
   }
+}
+
+/** Where the wanted instances have data, by index. */
+export function usedHomes({ homes = {}, count }: Service): Map<number, VolumeBinding> {
+  const all = Object.entries(homes).map(([index, home]) => [Number(index), home] as const)
+  return new Map(all.filter(([index, { used }]) => used && index < count))
+}
+
+/** @param tied all of its instances must be on one host */
+export function replicasOf(service: Service, tied: boolean): StateReplicas | undefined {
+  const count = versionOf(service)?.template.state_replicas
+  if (count === undefined || service.count === 0) return undefined
+  const placed = [...Array(count).keys()].flatMap((index) => {
+    const home = service.homes?.[index]
+    return home === undefined ? [] : { index, hostname: home.host }
+  })
+  return { count, placed, ...(tied && { tied }) }
 }
 
 /** Why a service cannot have this count: the end of a sentence. With 0, all data stays as it is. */

@@ -50,7 +50,7 @@ import {
   type Version,
   versionOf,
 } from './service.ts'
-import { stateVariables } from './state-replicas.ts'
+import { stateVariables, usedHomes } from './state-replicas.ts'
 import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.ts'
 import { peerVariables } from './traffic/peers.ts'
 import { initDeployments, trackDeployments } from './updates/deployments.ts'
@@ -333,7 +333,9 @@ export class ServiceWorkload implements Workload {
       replacesUnreachable: !isGlobal(this.document) && !hasStorage(this.document),
       agentsToAvoid: ({ index }) => agentsToAvoid(this.document, index),
       preempted: explainPreempted(this.document),
+      replicas: versionOf(this.document)?.template.state_replicas,
       template: (number) => version(number).template,
+      homes: () => usedHomes(this.document),
       imageChoice: (number, image) => imageChoice(this.document, number, image),
       generationOf: (number) => generationOf(this.document, number),
       newPeers: () => peerVariables(this.document, this.#context.find),

@@ -20,6 +20,7 @@ interface Sibling {
 /** Counts the tasks of a service or run by the attributes of their agents. */
 export class SpreadCounts {
   readonly #counts = new Map<string, number>()
+  readonly #weights = new Map<string, number>()
   #ending: SpreadCounts | undefined
 
   /** A task that is about to end no longer spreads its group, but still counts for `max_per`. */
@@ -44,6 +45,30 @@ export class SpreadCounts {
 
   of(name: string, value: string): number {
     return this.#counts.get(`${name}=${value}`) ?? 0
+  }
+
+  /** Makes a place look more or less crowded for spreading. `max_per` still counts only tasks. */
+  weigh(name: string, value: string, change: number): void {
+    const key = `${name}=${value}`
+    this.#weights.set(key, (this.#weights.get(key) ?? 0) + change)
+  }
+
+  /** Takes back the weight that has stood for an absent task, if the place has any. */
+  release(name: string, value: string): void {
+    if ((this.#weights.get(`${name}=${value}`) ?? 0) > 0) this.weigh(name, value, -1)
+  }
+
+  forSpreading(name: string, value: string): number {
+    const weight = this.#weights.size > 0 ? this.#weights.get(`${name}=${value}`) : 0
+    return this.of(name, value) + (weight ?? 0)
+  }
+
+  copy(): SpreadCounts {
+    const copy = new SpreadCounts([])
+    for (const [key, count] of this.#counts) copy.#counts.set(key, count)
+    for (const [key, weight] of this.#weights) copy.#weights.set(key, weight)
+    copy.#ending = this.#ending
+    return copy
   }
 
   withEnding(name: string, value: string): number {

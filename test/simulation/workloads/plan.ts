@@ -22,6 +22,17 @@ export type Action = { readonly at: number } & (
   | { readonly type: 'submit'; readonly job: 'array' | 'gang' }
 )
 
+/** A role with a limit, and how its service grows. The limit suffices, but one host could use it up. */
+export interface Team {
+  readonly role: string
+  readonly limits: Readonly<Record<string, number>>
+  readonly hasStorage: boolean
+  readonly counts: readonly number[]
+}
+
+/** Of an instance of a team. */
+export const teamAmounts = { cpus: 0.1, mem: 64 }
+
 export interface WorkPlan {
   readonly cluster: Plan
   readonly schedulers: readonly string[]
@@ -29,6 +40,7 @@ export interface WorkPlan {
   readonly isCalm: boolean
   readonly budgets: Readonly<Record<ServiceName, Budget>>
   readonly actions: readonly Action[]
+  readonly teams: readonly Team[]
 }
 
 export const healthyAfterMs = 6000
@@ -71,7 +83,18 @@ export function drawWorkPlan(seed: string): WorkPlan {
     api: { count: 3, surge: draw.int(2), min_available: 1 + draw.int(2) },
     web: { count, surge: 1 + draw.int(2), min_available: count - draw.int(2) },
   }
-  return { cluster, schedulers, isCalm, budgets, actions: drawActions(draw) }
+  const actions = drawActions(draw)
+  const teams = [drawTeam(draw, 'shop', true), drawTeam(draw, 'lab', false)]
+  return { cluster, schedulers, isCalm, budgets, actions, teams }
+}
+
+function drawTeam(draw: Random, role: string, hasStorage: boolean): Team {
+  const first = 2 + draw.int(3)
+  const last = first + 1 + draw.int(3)
+  const room = last + pick(draw, [0, 1, 20])
+  const { cpus, mem } = { cpus: room / 10, mem: room * teamAmounts.mem }
+  const limits = pick<Team['limits']>(draw, [{ cpus }, { mem }, { cpus, mem }])
+  return { role, limits, hasStorage, counts: [first, last] }
 }
 
 function drawActions(draw: Random): Action[] {

@@ -17,6 +17,7 @@ export interface Instance {
   readonly taskId: string
   readonly service: string
   readonly index: number
+  readonly host: string
   readonly quality: Quality
   /** Infinity: never. */
   readonly readyMs: number
@@ -71,7 +72,7 @@ export class Programs {
     const check = (passes: boolean): Behaviour => ({ runMs: 0, exitCode: passes ? 0 : 1 })
     const isUp = ({ env }: SpawnOptions) =>
       this.up(env.MESETA_SERVICE ?? '').some(({ taskId }) => taskId === env.MESOS_TASK_ID)
-    script('serve', (options) => this.#serve(options))
+    script('serve', (options) => this.#serve(options, name))
     script('compute', (options) => this.#compute(options, name))
     script('is-up', (options) => check(isUp(options)))
     // As the members of a database do.
@@ -90,7 +91,7 @@ export class Programs {
     }
   }
 
-  #serve({ env }: SpawnOptions): Behaviour {
+  #serve({ env }: SpawnOptions, host: string): Behaviour {
     const { MESOS_TASK_ID: taskId = '', MESETA_SERVICE: service = '', NEEDS: needs } = env
     const quality = env.QUALITY as Quality
     const fails =
@@ -101,6 +102,7 @@ export class Programs {
       taskId,
       service,
       index: Number(env.MESETA_INDEX),
+      host,
       quality,
       readyMs,
     }

@@ -1,7 +1,7 @@
 /** Each rule of the scheduler's simulation is shown a bad history. */
 import { assert, suite } from '../../support/suite.ts'
 import { checkAlone, checkCurrent } from './data-rules.ts'
-import { checkBudget, checkRevertTarget, checkStart } from './rules.ts'
+import { checkBudget, checkRevertTarget, checkSpread, checkStart } from './rules.ts'
 
 const test = suite('rules for the scheduler')
 
@@ -43,6 +43,19 @@ test('W3: an element starts again only after a failure, and in the same run', ()
   check({})
   for (const earlier of [{ isOver: false }, { hasFinished: true }, { run: '2' }, { taskId: 'b' }])
     assert.throws(() => check(earlier), /runs as b/)
+})
+
+test('W5: no host has two instances more than another', () => {
+  const check = (...hosts: string[]) =>
+    checkSpread(
+      'db',
+      hosts.map((host) => ({ host })),
+      ['a', 'b', 'c'],
+    )
+  check('a', 'c')
+  check('a', 'b', 'c', 'a', 'b')
+  assert.throws(() => check('a', 'a', 'b'), /db has 2 on a, 1 on b, 0 on c/)
+  assert.throws(() => check('a', 'b', 'c', 'a', 'a'), /3 on a/)
 })
 
 test('D1: only tasks of one workload, or of workloads that share, write side by side', () => {

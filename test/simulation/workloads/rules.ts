@@ -61,3 +61,15 @@ export function checkStart(key: string, element: Element, earlier: readonly Elem
   if (other !== undefined)
     throw new Violation('W3', `${key} runs as ${element.taskId} after ${JSON.stringify(other)}`)
 }
+
+/** W5: if every host has room, none gets two instances more than another, whatever the role's limit is. */
+export function checkSpread(
+  service: string,
+  instances: ReadonlyArray<Pick<Instance, 'host'>>,
+  hosts: readonly string[],
+): void {
+  const counts = hosts.map((name) => instances.filter(({ host }) => host === name).length)
+  if (Math.max(...counts) - Math.min(...counts) <= 1) return
+  const places = hosts.map((name, at) => `${counts[at]} on ${name}`)
+  throw new Violation('W5', `${service} has ${places.join(', ')}`)
+}

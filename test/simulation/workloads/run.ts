@@ -1,6 +1,7 @@
 /**
- * One run of the scheduler of services and jobs in a simulated cluster: start, chaos, heal, and a
- * gang amid endless small work. The rules of the cluster are checked as in any other run.
+ * One run of the scheduler of services and jobs in a simulated cluster: start, chaos, heal, a gang
+ * amid endless small work, and services in roles with limits. The rules of the cluster are checked
+ * as in any other run.
  */
 import Value from 'typebox/value'
 import schedulerModule from '../../../actors/scheduler/index.ts'
@@ -15,7 +16,13 @@ import { runStory } from '../story.ts'
 import { watch } from '../watchers.ts'
 import { serviceNames, type WorkPlan } from './plan.ts'
 import { Programs } from './programs.ts'
-import { checkBudget, checkRevertTarget, checkStart, type KnownVersion } from './rules.ts'
+import {
+  checkBudget,
+  checkRevertTarget,
+  checkSpread,
+  checkStart,
+  type KnownVersion,
+} from './rules.ts'
 import { jobs, User } from './user.ts'
 
 /** For anything that must happen without faults. It exceeds the longest back-off. */
@@ -109,6 +116,7 @@ class WorkRun {
     await this.#until('every service returns to a good version', () => this.#unsettledService())
     await this.#until('every accepted run finishes', () => this.#unfinishedRun())
     await this.#gangAmidSmallWork()
+    await this.#growWithinLimits()
   }
 
   async #chaos(): Promise<void> {
@@ -149,6 +157,26 @@ class WorkRun {
       return 'it waits'
     })
     await this.#until('the small work finishes', () => this.#unfinishedRun())
+  }
+
+  /** W5: all hosts have room, but a role is offered only one of them at a time. */
+  async #growWithinLimits(): Promise<void> {
+    const { teams, cluster } = this.#plan
+    const hosts = cluster.agents.map(({ name }) => name)
+    await this.#user.setLimits(teams)
+    for (const step of [0, 1]) {
+      await this.#user.grow(teams, step)
+      for (const { role, counts } of teams) {
+        const name = `${role}/app`
+        const alive = () =>
+          this.#programs.instances.filter((each) => each.service === name && !each.endedMs)
+        await this.#until(
+          `${name} grows`,
+          async () => alive().length !== counts[step] && 'it waits',
+        )
+        checkSpread(name, alive(), hosts)
+      }
+    }
   }
 
   /** @param obstacle says what is still missing */

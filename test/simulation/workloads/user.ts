@@ -1,10 +1,18 @@
 /** The user of a simulated scheduler: applies documents, submits runs, and looks at the results. */
 import { decode, encode } from '../../../protocol/codec.ts'
 import { defaultCluster, subjects } from '../../../protocol/subjects.ts'
+import { mapValues } from '../../../src/base/map-values.ts'
 import type { Clock, Connection } from '../../../src/runtime/ports.ts'
 import { Requests } from '../../../src/runtime/remote/requests.ts'
 import { operatorsHost } from '../air.ts'
-import { type Action, healthyAfterMs, type ServiceName, type WorkPlan } from './plan.ts'
+import {
+  type Action,
+  healthyAfterMs,
+  type ServiceName,
+  type Team,
+  teamAmounts,
+  type WorkPlan,
+} from './plan.ts'
 import type { Quality } from './programs.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers, looked into by rules
@@ -61,6 +69,29 @@ export class User {
     })
   }
 
+  async setLimits(teams: readonly Team[]): Promise<void> {
+    const quota_configs = teams.map(({ role, limits }) => ({
+      role,
+      limits: mapValues(limits, (value) => ({ value })),
+    }))
+    const call = { type: 'UPDATE_QUOTA', update_quota: { force: true, quota_configs } }
+    const isDone = (answer: Answer) => answer !== undefined && answer.error === undefined
+    while (!isDone(await this.#send(call, subjects(defaultCluster).masterCall)))
+      await this.pass(retryMs)
+  }
+
+  /** Gives the service of each team the count of this step. */
+  async grow(teams: readonly Team[], step: number): Promise<void> {
+    const documents = teams.map(({ role, hasStorage, counts }) => [
+      `${role}/app`,
+      {
+        ...{ command: 'serve', count: counts[step], env: { QUALITY: 'good' }, ...teamAmounts },
+        ...(hasStorage && { storage: 10 }),
+      },
+    ])
+    await this.change('APPLY_WORK', { work: { service: Object.fromEntries(documents) } })
+  }
+
   async submit(job: keyof typeof jobs): Promise<void> {
     const token = `${job}-${++this.#ids}`
     const answer = await this.change('START_JOB', { name: job, env: { TOKEN: token } })
@@ -91,17 +122,12 @@ export class User {
     return new Promise((resolve) => this.#clock.setTimeout(resolve, ms))
   }
 
-  #send(call: object): Promise<Answer> {
+  #send(call: object, subject = subjects(defaultCluster).workCall): Promise<Answer> {
     return new Promise((resolve) => {
-      this.#requests.request(
-        subjects(defaultCluster).workCall,
-        encode(call),
-        timeoutMs,
-        (outcome) => {
-          const decoded = outcome.ok ? decode(outcome.value) : undefined
-          resolve(decoded?.ok ? decoded.value.value : undefined)
-        },
-      )
+      this.#requests.request(subject, encode(call), timeoutMs, (outcome) => {
+        const decoded = outcome.ok ? decode(outcome.value) : undefined
+        resolve(decoded?.ok ? decoded.value.value : undefined)
+      })
     })
   }
 }

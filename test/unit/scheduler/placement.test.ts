@@ -117,6 +117,28 @@ test('groups that take turns get the offers that a look at all of them would cho
   }
 })
 
+test('a weight changes the choice of a host, but does not count for max_per', () => {
+  const counts = new SpreadCounts([{ places: { host: 'a' } }])
+  counts.weigh('host', 'a', -1)
+  counts.weigh('host', 'b', 1)
+  const of = (host: string) => [counts.forSpreading('host', host), counts.withEnding('host', host)]
+  assert.equal(
+    [of('a'), of('b')],
+    [
+      [0, 1],
+      [1, 0],
+    ],
+  )
+  for (const host of ['a', 'b', 'b']) counts.release('host', host)
+  assert.equal(
+    [of('a'), of('b')],
+    [
+      [0, 1],
+      [0, 0],
+    ],
+  )
+})
+
 for (const spread of ['host', 'zone']) {
   test(`the work for a task does not grow with the cluster, if it is spread by ${spread}`, () => {
     const looksPerTask = (size: number) => {

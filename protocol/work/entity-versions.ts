@@ -1,0 +1,13 @@
+/**
+ * The versions of the types of entities that a program hosts. Its node keeps them in a file in its sandbox, as it
+ * does its problems (problems.ts). The scheduler remembers them for each version of the service, so that a revert can
+ * tell whether the older program reads what a newer one has stored.
+ */
+import { mapOf, Uint32 } from '../schema.ts'
+
+/** By the label of the type. */
+export const EntityVersions = mapOf(Uint32)
+export type EntityVersions = Readonly<Record<string, number>>
+
+/** The file in the sandbox of a node, with its `EntityVersions` in JSON. */
+export const ENTITY_VERSIONS_FILE = '.entity-versions'
