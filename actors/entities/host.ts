@@ -33,6 +33,7 @@ import { Placement } from './placement.ts'
 import { isQuery, Query } from './queries.ts'
 import { idProblem, nameOf } from './record.ts'
 import { RecordSweep } from './record-sweep.ts'
+import { reportVersions } from './report-versions.ts'
 import type { Request } from './requests.ts'
 import { Storage } from './storage.ts'
 import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
@@ -212,6 +213,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       host.crashes.close()
     }
     cx.job((ended) => new Promise(() => ended.addEventListener('abort', dropAll)))
+    reportVersions(cx, args.types.values())
     join(host, cx)
     return host
   },

@@ -21,6 +21,8 @@ import { followVolumes } from './data/volumes/moved.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { addOffer, dropAgent, dropOffer, onSubscribed } from './placement/place.ts'
 import { followImages } from './services/images.ts'
+import { learnEntityVersions } from './services/updates/entity-versions.ts'
+import { ServiceWorkload } from './services/workload.ts'
 import type { SchedulerState } from './state.ts'
 
 const TEAMS_AGAIN_MS = 5000
@@ -158,6 +160,8 @@ export function onStatusUpdate(
     }
     if (applyStatus(task, status, nowMs) || isPlaced) {
       if (task.leaving) setMaintenance(state, task.agent_id, nowMs)
+      if (task.healthy && workload instanceof ServiceWorkload)
+        learnEntityVersions(state, workload, task)
       saveWorkload(state, workload)
     }
     return undefined

@@ -44,6 +44,7 @@ export const severities = {
   'entities-failing': 'warning',
   'entities-old-mail': 'warning',
   'backup-overdue': 'warning',
+  'quorum-on-one-host': 'notice',
   'entities-given-up': 'notice',
   'agent-deactivated': 'notice',
   'single-master': 'notice',

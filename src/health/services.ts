@@ -5,6 +5,7 @@ import { restoreProblems } from './backups.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
+import { quorumNotices } from './quorums.ts'
 import { reportedProblems } from './reported.ts'
 import { stepsOnAny } from './steps.ts'
 import { tellOperator } from './verdict.ts'
@@ -35,6 +36,7 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   for (const each of services.flatMap(restoreProblems))
     yield verdict ? { ...each, next: tellOperator } : each
   yield* services.flatMap(reportedProblems)
+  yield* quorumNotices(facts)
   if (without_proxy.length > 0)
     yield problem(
       'no-proxy',

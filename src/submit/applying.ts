@@ -19,6 +19,7 @@ import {
   withPlaceWarnings,
   withQuotaWarnings,
 } from './planning.ts'
+import { withQuorumWarnings } from './quorums.ts'
 
 /** A change, or a removal that a command makes by itself. */
 export type ShownChange = Omit<PlannedChange, 'change'> & {
@@ -49,7 +50,7 @@ export async function applyWork(
       explained.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
     return { ...change, ...(warnings && { warnings }), ...(findings && { findings }) }
   })
-  return withQuotaWarnings(client, documents, await withPlaceWarnings(client, documents, warned))
+  return withWarnings(client, documents, warned)
 }
 
 /** What `applyWork` would change. */
@@ -61,9 +62,19 @@ export async function planWork(
   const packed = await packFiles(given)
   const { documents, files } = packed
   const changes = planned ?? (await dryRun(client, packed))
-  const placed = await withPlaceWarnings(client, documents, changes)
-  const warned = await withQuotaWarnings(client, documents, placed)
-  return explainChanges(client, documents, warned, files)
+  return explainChanges(client, documents, await withWarnings(client, documents, changes), files)
+}
+
+/** The warnings that are the same before and after the changes are made. */
+async function withWarnings(
+  client: ClusterClient,
+  documents: Partial<WorkloadDocuments>,
+  changes: readonly AnsweredChange[],
+): Promise<readonly AnsweredChange[]> {
+  let warned = changes
+  for (const add of [withPlaceWarnings, withQuorumWarnings, withQuotaWarnings])
+    warned = await add(client, documents, warned)
+  return warned
 }
 
 /** @throws CommandError whose details have all refusals */

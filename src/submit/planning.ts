@@ -190,7 +190,7 @@ export async function noRoomFor(
 }
 
 /** The scheduler answers with full names, in which it may have filled in the role. */
-function documentFor(
+export function documentFor(
   documents: Partial<WorkloadDocuments>,
   { kind, name }: WorkChange,
 ): ServiceDocument | JobDocument {

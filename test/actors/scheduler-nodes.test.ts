@@ -1,4 +1,5 @@
 /** Services and jobs whose tasks are actor nodes, as the scheduler runs them. */
+import type { WorkVersion } from '../../protocol/work/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -128,6 +129,36 @@ test('a service has the totals of the problems that its nodes report', async () 
   )
   assert.equal(totals, { 'state-nearly-full': 85, 'entities-unreadable': 6 })
   assert.is(await problemsAfter('{}', '{"entities-failing":"many"}', 'no JSON'), undefined)
+})
+
+test('a version remembers the entities that its nodes report, unless the report has other text', async () => {
+  const versionsAfter = async (report: string) => {
+    for (const { disk, processes } of agents.map(w.world.ports))
+      for (const { env } of processes.running().map(({ options }) => options))
+        await w.world.run(
+          disk.writeFile(`${env.MESOS_SANDBOX}/.entity-versions`, Buffer.from(report)),
+        )
+    await w.world.advance(11_000)
+    const answer = await w.call({ type: 'GET_VERSIONS', get_versions: { name: 'shop' } })
+    return answer.get_versions.versions.map((each: WorkVersion) => each.entity_versions)
+  }
+  await run(stateful(1, 1))
+  for (const bad of ['{"or', 'null', '{"order":"two"}', '{"run rm -rf":1}'])
+    assert.equal(await versionsAfter(bad), [undefined])
+  assert.equal(await versionsAfter('{"order":1}'), [{ order: 1 }])
+  await run({ ...stateful(1, 1), env: { BUILD: '2' } })
+  assert.equal(await versionsAfter('{"order":2}'), [{ order: 1 }, { order: 2 }])
+})
+
+test('a service tells the hosts of its replicas', async () => {
+  await run({ ...stateful(1, 4), place: { not_on: { host: 'a3' } } })
+  const hostsOf = async () => (await w.instances('shop')).map(({ hostname }) => hostname)
+  const before = await hostsOf()
+  await run(stateful(5, 5))
+  assert.equal(await hostsOf(), [...before, 'a3'])
+  const { replicas } = await w.service('shop')
+  const placed = [...before, 'a3'].map((hostname, index) => ({ index, hostname }))
+  assert.equal(replicas, { count: 5, placed })
 })
 
 test('the count cannot fall below the instances that hold the state', async () => {

@@ -451,6 +451,8 @@ test('each kind of problem has a row, unless the nodes of a service report it', 
   const codes = [...stages.flatMap(({ rows }) => Object.keys(rows)), ...nodeProblemCodes]
   // backup-data-long.test.ts follows the advice for this one.
   codes.push('data-unrestored')
+  // state-advice-long.test.ts follows the advice for this one.
+  codes.push('quorum-on-one-host')
   assert.equal([...new Set(codes)].sort(), Object.keys(severities).sort())
 })
 

@@ -77,6 +77,13 @@ const reporting = (problems: Record<string, number>): Facts => {
 }
 const lone = { version: 0, replicas: ['s'], quorum: 1 }
 
+function replicasOn(hosts: readonly string[], active = 3, tied = false): Facts {
+  const placed = hosts.map((hostname, index) => ({ index, hostname }))
+  const replicas = { count: hosts.length, placed, tied }
+  const services = [{ ...reporting({}).services![0]!, replicas }]
+  return { ...facts(), agents: { active, agents: [] }, services }
+}
+
 const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'no-quorum': [{ reports: facts({ down: ['b', 'c'] }).reports }, /1 of 3/, 'server-down'],
   'no-leader': [{ reports: facts().reports }, /no master leads/],
@@ -93,6 +100,10 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'data-unrestored': [
     { ...facts(), services: [{ ...reporting({}).services![0]!, unrestored: [{ index: 0 }] }] },
     /data of shop has not finished.*backup accept shop/,
+  ],
+  'quorum-on-one-host': [
+    replicasOn(['a', 'a', 'a']),
+    /shop has 3 of the 3 replicas of its state on a.*"meseta service move shop 1" and "meseta service move shop 2"/,
   ],
   'state-nearly-full': [reporting({ 'state-nearly-full': 85 }), /85 % .*variablesMax/],
   'storage-nearly-full': [reporting({ 'storage-nearly-full': 90 }), /90 % of its storage/],
@@ -190,6 +201,16 @@ function nextOf(given: Facts, code: Code): string {
   const { problems, notices } = judge(given)
   return [...problems, ...notices].find((each) => each.code === code)?.next ?? `no ${code}`
 }
+
+test('replicas may share a host as long as a majority is elsewhere, or there is no other host', () => {
+  const next = (...given: Parameters<typeof replicasOn>) =>
+    nextOf(replicasOn(...given), 'quorum-on-one-host')
+  for (const hosts of ['a', 'abc', 'abcab']) assert.match(next([...hosts]), /^no /)
+  assert.match(next([...'aaa'], 1), /^no /)
+  assert.is(next([...'abcaa']), 'Run "meseta service move shop 4".')
+  assert.is(next([...'aba'], 2), 'Add a third host, and run "meseta service move shop 2".')
+  assert.match(next([...'aaa'], 3, true), /same_host/)
+})
 
 const noSpace = { code: 'NO_SPACE', path: '/d', message: 'ENOSPC' }
 const mostAreFull = facts({

@@ -3,33 +3,34 @@
  * Nothing is stored, because a new leader reads them again.
  */
 import { checker } from '../../../protocol/message.ts'
-import { ReadFile } from '../../../protocol/operator/index.ts'
 import {
   NodeProblems,
   nodeProblemCodes,
   nodeProblems,
   PROBLEMS_FILE,
 } from '../../../protocol/work/problems.ts'
-import { sandboxPath } from '../../../src/client/task.ts'
-import { partsOf } from '../../../src/workloads/parts.ts'
-import { ask } from '../core/requests.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { type Service, versionOf } from './service.ts'
+import { readNodeFile } from './node-files.ts'
+import type { Service } from './service.ts'
 import type { ServicesState } from './state.ts'
+import { learnEntityVersions } from './updates/entity-versions.ts'
 import { serviceWorkloads } from './workload.ts'
 
 /** Longer than a request takes to time out. */
 const POLL_MS = 10_000
-const FILE_BYTES_MAX = 4096
 const UINT32_MAX = 2 ** 32 - 1
 const checkProblems = checker('problems', NodeProblems)
 
 export function watchNodeProblems(state: ServicesState): void {
   state.cx.after('node problems', POLL_MS, () => watchNodeProblems(state))
-  for (const { document: service } of serviceWorkloads(state)) {
+  for (const workload of serviceWorkloads(state)) {
+    const service = workload.document
     if (!service.state_holders) continue
-    for (const task of service.members)
-      if (task.state === 'running') readReport(state, service, task)
+    const running = service.members.filter((task) => task.state === 'running')
+    for (const task of running) readReport(state, service, task)
+    // The attempt at its first health check may have failed, or was due under another leader.
+    for (const task of new Map(running.map((each) => [each.version, each])).values())
+      learnEntityVersions(state, workload, task)
   }
 }
 
@@ -48,25 +49,8 @@ export function problemsOf(state: ServicesState, { members }: Service): NodeProb
 
 /** The last report stays while the agent does not answer. */
 function readReport(state: ServicesState, service: Service, task: TaskRecord): void {
-  const template = versionOf(service, task.version)?.template
-  if (template?.state_replicas === undefined) return
-  const executor = sandboxPath({
-    framework_id: { value: state.driver.frameworkId },
-    task_id: { value: task.task_id },
+  readNodeFile(state, service, task, PROBLEMS_FILE, (report) => {
+    const isValid = report !== undefined && checkProblems(report) === undefined
+    state.nodeProblems.set(task, isValid ? (report as NodeProblems) : {})
   })
-  const sandbox = partsOf(template).length > 0 ? `${executor}/tasks/${task.task_id}` : executor
-  const read_file = { path: `${sandbox}/${PROBLEMS_FILE}`, offset: 0, length: FILE_BYTES_MAX }
-  ask(state.cx, { agent: task.agent_id }, ReadFile, { read_file }, (answer) => {
-    if (answer?.ok) state.nodeProblems.set(task, parseReport(answer.value.read_file.data))
-  })
-}
-
-/** A task can write anything into its sandbox. */
-function parseReport(data: Uint8Array): NodeProblems {
-  try {
-    const report = JSON.parse(new TextDecoder().decode(data))
-    return checkProblems(report) === undefined ? report : {}
-  } catch {
-    return {}
-  }
 }

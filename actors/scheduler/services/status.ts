@@ -45,6 +45,7 @@ import {
   versionOf,
 } from './service.ts'
 import type { ServicesState } from './state.ts'
+import { replicasOf } from './state-replicas.ts'
 import { explainUnserved } from './traffic/unserved.ts'
 import { awaitsPromotion } from './updates/updates.ts'
 import { documentOfVersion } from './updates/versions.ts'
@@ -76,6 +77,7 @@ export function serviceState(
     service.unrestored && because('DATA_UNRESTORED', 'the restore of its data has not finished'),
   ]
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
+  const isTied = state.data.colocations.get(workload.record) !== undefined
   const moving = movingCount(service)
   const completed = completedInstances(service).size
   const deployment = service.deployments?.at(-1)
@@ -96,6 +98,7 @@ export function serviceState(
     ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
     ...defined({ demand: demand?.wanted, scaling_problem: demand?.problem }),
     ...defined({ problems: problemsOf(state, service), unrestored: service.unrestored }),
+    ...defined({ replicas: replicasOf(service, isTied) }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {
       outcome: { version: outcome.version, ended: outcome.ended_ms / 1000, reason: outcome.reason },
@@ -283,11 +286,20 @@ export function completions(service: Service): ServiceCompletion[] {
 }
 
 export function versionState(service: Service, version: Version): WorkVersion {
-  const { number, created_ms, author, secret, images, outcome: end } = version
+  const { number, created_ms, author, secret, images, entity_versions, outcome: end } = version
   const document = { ...documentOfVersion(service, version) }
   const outcome =
     end && defined({ state: end.state, ended: end.ended_ms / 1000, reason: end.reason })
-  return defined({ number, created: created_ms / 1000, document, images, author, secret, outcome })
+  return defined({
+    number,
+    created: created_ms / 1000,
+    document,
+    images,
+    author,
+    secret,
+    entity_versions,
+    outcome,
+  })
 }
 
 /** Undefined unless an instance waits for its data, or for a transfer. */

@@ -18,6 +18,7 @@ import * as option from '../../../settings/option.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
 import {
+  advisedName,
   callScheduler,
   describeService,
   listInstances,
@@ -28,6 +29,7 @@ import { shortDigest } from '../../../submit/images.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
+import { unreadableEntities } from '../../../submit/reverts.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { percent } from '../../../workloads/fields.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec.ts'
@@ -39,7 +41,8 @@ export const update = command({
   name: 'update',
   operands: '<file>',
   summary: 'Update services from a document and wait for the result.',
-  about: 'Like "apply", but waits until the update is complete, and exits with 1 if it fails.',
+  about:
+    'Like "apply", but waits until the update is complete, and exits with 1 if it fails. It leaves out the jobs of the file.',
   examples: [
     ['meseta service update shop.toml', 'returns when all instances are updated'],
     [
@@ -195,7 +198,8 @@ export const revert = clusterCommand({
   name: 'revert',
   operands: '<name> [version]',
   summary: 'Return to an earlier version: the last one that worked, or the given one.',
-  about: 'Restores the whole document of that version. "service history" lists the versions.',
+  about:
+    'Restores the whole document of that version. "service history" lists the versions. Warns if that version cannot read the entities that a newer one has stored.',
   examples: [['meseta service revert web', 'also during an update']],
   shared: roleSetting,
   async run({ operands: [given = '', text], client, terminal }) {
@@ -219,6 +223,12 @@ export const revert = clusterCommand({
     terminal.out(renderFieldChanges(fieldChanges(before.document, after.document)))
     if (wanted?.outcome?.state === 'failed')
       terminal.note(`warning: version ${wanted.number} has failed before: ${wanted.outcome.reason}`)
+    const unreadable = wanted ? unreadableEntities(wanted, versions) : []
+    for (const line of unreadable) terminal.note(`warning: ${line}`)
+    if (unreadable.length > 0)
+      terminal.note(
+        `They refuse requests, but nothing is lost. To use them again, apply a corrected newer version, or run: meseta service revert ${advisedName(client, name)} ${before.service.version}`,
+      )
     warn?.(terminal)
   },
 })

@@ -197,9 +197,10 @@ function render(summary: Summary, terminal: Terminal): string {
   return `${facts}\n${table}${omitted}${advice}`
 }
 
+/** Of the notices, it shows only the one that nobody has chosen. */
 function adviceOf({ health }: Summary, { color }: Terminal): string {
   return health
-    .filter(({ severity }) => severity !== 'notice')
+    .filter(({ code, severity }) => severity !== 'notice' || code === 'quorum-on-one-host')
     .map(
       ({ code, cause, next }) => `\n${color.yellow(cause)} ${color.dim(`(${code})`)}\n  ${next}\n`,
     )

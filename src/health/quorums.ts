@@ -1,0 +1,50 @@
+/** Replicated states of services that would lose their quorum with one host. */
+import type { ServiceState, StateReplicas } from '../../protocol/work/index.ts'
+import { groupBy } from '../base/group-by.ts'
+import type { Facts } from './facts.ts'
+import { listed, type Problem, problem } from './problems.ts'
+
+/** With fewer, some host has too many replicas, whatever their number is. */
+const HOSTS_MIN = 3
+
+/** How many replicas a state can lose. */
+export function spareReplicas(count: number): number {
+  return Math.floor((count - 1) / 2)
+}
+
+export function quorumNotices({ services = [], agents }: Facts): Problem[] {
+  const away = agents?.agents.filter(({ state }) => state !== 'active') ?? []
+  const hosts = (agents?.active ?? 0) + away.length
+  return services.flatMap(({ name, replicas }) => {
+    const risk = quorumRisk({ name, replicas }, hosts)
+    if (risk === undefined) return []
+    return problem('quorum-on-one-host', name, `the service ${name} ${risk.cause}`, risk.next)
+  })
+}
+
+/**
+ * `cause` follows the name of the service. A single replica and a single host promise nothing.
+ * @param hosts the number of all hosts of the cluster
+ */
+export function quorumRisk(
+  { name, replicas }: { name: ServiceState['name']; replicas: StateReplicas | undefined },
+  hosts: number,
+): Pick<Problem, 'cause' | 'next'> | undefined {
+  if (replicas === undefined || replicas.count === 1 || hosts < 2) return undefined
+  const { count, placed, tied } = replicas
+  const spare = spareReplicas(count)
+  const crowded = [...groupBy(placed, ({ hostname }) => hostname)].filter(
+    ([, own]) => own.length > spare,
+  )
+  const [first] = crowded
+  if (first === undefined) return undefined
+  const [host, own] = first
+  const cause = `has ${own.length} of the ${count} replicas of its state on ${host}, so the loss of that host would stop it`
+  if (tied) return { cause, next: TIED_ADVICE }
+  const moves = own.slice(spare).map(({ index }) => `"meseta service move ${name} ${index}"`)
+  const run = hosts < HOSTS_MIN ? 'Add a third host, and run' : 'Run'
+  return { cause, next: `${run} ${listed(moves)}.` }
+}
+
+export const TIED_ADVICE =
+  'Its place.same_host or its named storage keeps all instances on one host. Remove that from its document, and then use "meseta service move".'
