@@ -18,6 +18,10 @@ export interface SettingKeywords {
   readonly path?: boolean | 'or-json' | 'or-text'
   /** What stands between several paths in one text. */
   readonly separator?: string
+  /** The key of another setting of the command. The flag has no effect unless that one is on, or not empty. */
+  readonly onlyWith?: string
+  /** The same for a setting with which the flag has no effect. */
+  readonly notWith?: string
 }
 
 export interface SettingSchema extends SettingKeywords {

@@ -48,6 +48,7 @@ export const watchSettings = {
   interval_ms: option.integer('refresh interval of --watch, in milliseconds', 2000, {
     minimum: 100,
     placeholder: 'MS',
+    onlyWith: 'watch',
   }),
 }
 

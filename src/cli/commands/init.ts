@@ -42,6 +42,7 @@ const own = {
   }),
   passphrase_file: Type.String({
     description: 'file with the passphrase of that backup',
+    onlyWith: 'from_backup',
     default: '',
     placeholder: 'FILE',
   }),

@@ -17,10 +17,11 @@ import { outputFile } from '../options/output-file.ts'
 
 const stateSettings = {
   ...serviceSetting,
-  state: option.text('id of the state', 'ID', { default: 'state' }),
+  state: option.text('id of the state', 'ID', { default: 'state', notWith: 'folder' }),
   node: option.text(
     'node of the state to use (default: any, if all are replicas of one state)',
     'NAME',
+    { notWith: 'folder' },
   ),
   folder: option.text('use this folder of openEntities in place of a cluster', 'DIR'),
 }

@@ -31,6 +31,7 @@ export const topCommand = clusterCommand({
     once: option.flag('print once, even on a terminal'),
     refresh_ms: option.integer('refresh interval, in milliseconds', 2000, {
       minimum: 500,
+      notWith: 'once',
       placeholder: 'MS',
     }),
   },

@@ -13,6 +13,7 @@ import { resolveSettings, type Sources, section, type Values } from '../../setti
 import { configSetting } from '../../settings/shared-settings.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
+import { ignoredFlags } from './ignored-flags.ts'
 import { recorded } from './recorded.ts'
 import { addShortHelp, type Highlights, SettingOption, sharedHeading } from './short-help.ts'
 import { fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
@@ -129,6 +130,8 @@ export function command<
         let given: Invocation<Options> | undefined
         try {
           given = invocation(flagsFor(built))
+          const settings = [...own.settings, ...shared.settings]
+          for (const line of ignoredFlags(settings, given.options, given.sources.flags)) warn(line)
           host.exit(
             (await recorded(fullName(built), given, (own) => spec.run(own))) ?? exitCodes.ok,
           )

@@ -78,17 +78,23 @@ export const taskSettings = {
     'health check: a shell command that runs beside the task, or http://localhost:PORT/PATH or tcp://localhost:PORT. A task whose check fails repeatedly is killed',
     'COMMAND|URL',
   ),
-  health_interval: option.text('with --health: time between checks', 'TIME', { default: '10s' }),
-  health_timeout: option.text('with --health: time limit of a check', 'TIME', { default: '10s' }),
+  health_interval: option.text('with --health: time between checks', 'TIME', {
+    default: '10s',
+    onlyWith: 'health',
+  }),
+  health_timeout: option.text('with --health: time limit of a check', 'TIME', {
+    default: '10s',
+    onlyWith: 'health',
+  }),
   health_retries: option.integer(
     'with --health: consecutive failures after which the task is killed',
     3,
-    { minimum: 1 },
+    { minimum: 1, onlyWith: 'health' },
   ),
   health_start_period: option.text(
     'with --health: start-up time during which failures are ignored',
     'TIME',
-    { default: '10s' },
+    { default: '10s', onlyWith: 'health' },
   ),
   stop_signal: option.text(
     "signal that asks a task to end, or 'image' for the image's own (default: the image's if its own command runs, otherwise SIGTERM)",

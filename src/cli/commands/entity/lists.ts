@@ -14,6 +14,7 @@ import { serviceSetting } from '../../../cluster/service-actors.ts'
 import * as option from '../../../settings/option.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { command } from '../../options/command.ts'
+import { ignoredText } from '../../options/ignored-flags.ts'
 import { reaching, shared } from './reaching.ts'
 
 type Listed = EntityPage['entities'][number]
@@ -45,6 +46,8 @@ export const ls = command({
         'For example: meseta entity ls order --state unpaid',
       )
     if (state && prefix) throw usage('--state and --prefix cannot be combined', 'Leave one out.')
+    if (type === undefined && options.limit !== undefined)
+      terminal.note(`warning: ${ignoredText(['--limit'], 'without a type')}`)
     const after = positionOf(options.after)
     return reaching(options, async (reach) => {
       if (type === undefined) {

@@ -14,7 +14,10 @@ export const jobSettings = {
     'run when the last run of this job has succeeded, and after its later ones; or once, after the run with this id; JOB:failure and JOB:end for other results',
     'JOB',
   ),
-  zone: option.text('time zone of the schedule', 'string', { default: 'UTC' }),
+  zone: option.text('time zone of the schedule', 'string', {
+    default: 'UTC',
+    onlyWith: 'schedule',
+  }),
   count: option.integer('number of tasks in a run', 1, { minimum: 1, short: 'n' }),
   together: option.flag('start all tasks together or none'),
   parallelism: option.integer('maximum number of tasks of a run at a time; 0: as many as fit', 0, {

@@ -51,7 +51,7 @@ const inputSettings = {
   replace: option.text(
     'text in the command that stands for the line of --each; empty: none',
     'TEXT',
-    { default: PLACEHOLDER },
+    { default: PLACEHOLDER, onlyWith: 'each' },
   ),
 }
 

@@ -13,6 +13,7 @@ import { joinTokenPrefix } from '../../../security/servers/join-tokens.ts'
 import * as option from '../../../settings/option.ts'
 import { yesSetting } from '../../../settings/shared-settings.ts'
 import { command } from '../../options/command.ts'
+import { ignoredText } from '../../options/ignored-flags.ts'
 import { joinWithCredentials } from './credentials.ts'
 
 const own = {
@@ -46,7 +47,14 @@ export const joinCommand = command({
   async run({ options, operands: [given = '', servers = ''], terminal, sources }) {
     const text = (given === '-' ? readInput() : given).trim()
     const isLogin = servers === '' ? !text.startsWith(joinTokenPrefix) : text.startsWith('meseta1.')
-    if (isLogin) return joinWithCredentials(text, options.dir, terminal)
+    if (isLogin) {
+      const used = ['--dir', '--yes', '--config']
+      const flags = [...sources.flags.keys()].filter((flag) => !used.includes(flag))
+      const ignored = servers === '' ? flags : [servers, ...flags]
+      if (ignored.length > 0)
+        terminal.note(`warning: ${ignoredText(ignored, 'with the token of a login')}`)
+      return joinWithCredentials(text, options.dir, terminal)
+    }
     const host = new Host(options.dir, terminal.env)
     const wasServer = host.server !== undefined
     requireOriginal(host)

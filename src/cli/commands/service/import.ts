@@ -37,13 +37,16 @@ export const serviceImport = command({
     const files = openForeignFiles(operands)
     const project = projectIn(files, options, terminal)
     if (project !== undefined) return importProject(project, options, terminal)
-    const all = files.flatMap(({ file }) => importDocuments(file.content))
+    const found = files.map(({ file }) => importDocuments(file.content))
+    const all = found.flat()
     if (all.length === 0) {
       throw usage(
         `${operands.join(', ')}: no apps or jobs found`,
         'Use a Compose file, or the answer to GET /v2/apps of Marathon or GET /v1/scheduler/jobs of Chronos.',
       )
     }
+    for (const { path } of files.filter((_, at) => found[at]?.length === 0))
+      terminal.note(`warning: ${path} is ignored, because it has no apps or jobs`)
     for (const { name, notes } of all) for (const note of notes) terminal.note(`${name}: ${note}`)
     terminal.out(renderWork(all, options.output))
   },

@@ -14,6 +14,7 @@ import { groupBy } from '../../../base/group-by.ts'
 import { availabilityText, shownState } from '../../../client/service-state.ts'
 import { visibleAgents } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { listed } from '../../../health/problems.ts'
 import * as option from '../../../settings/option.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, localAuthor, renderChanges } from '../../../submit/applying.ts'
@@ -58,7 +59,13 @@ export const update = command({
     ),
   },
   run: ({ options, operands, terminal }) => {
-    const service = withCanaries(readWork(operands).service, options.canary)
+    const work = readWork(operands)
+    const service = withCanaries(work.service, options.canary)
+    const jobs = Object.keys(work.job)
+    if (jobs.length > 0)
+      terminal.note(
+        `warning: this updates only services, and leaves out ${jobs.length === 1 ? 'the job' : 'the jobs'} ${listed(jobs)}. For jobs: meseta apply -f ${operands[0]}`,
+      )
     return withCluster(options, async (client) => {
       const changes = await applyWork(client, { service })
       terminal.out(renderChanges(changes, options.output, terminal))
