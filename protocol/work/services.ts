@@ -48,6 +48,15 @@ const StateReplicas = Type.Object({
 /** Where the replicas of a service's state are. */
 export type StateReplicas = Static<typeof StateReplicas>
 
+/** The data that a service had before a restore. */
+export const ReplacedData = Type.Object({
+  number: Uint32,
+  /** When it was replaced, in seconds since the Unix epoch. */
+  replaced: Double,
+  hosts: Type.Array(Type.String()),
+})
+export type ReplacedData = Static<typeof ReplacedData>
+
 const serviceState = Type.Object({
   name: Type.String(),
   /** The login that created it, if that has a name. */
@@ -87,6 +96,8 @@ const serviceState = Type.Object({
   unrestored: Type.Optional(Type.Array(Unrestored)),
   /** Absent without `state_replicas`, or while its count is 0. */
   replicas: Type.Optional(StateReplicas),
+  /** What restores have set aside, oldest first. Absent: nothing. */
+  replaced: Type.Optional(Type.Array(ReplacedData)),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */
