@@ -6,6 +6,7 @@ import { isTerminal } from '../../../../protocol/v1/status.ts'
 import { lacksInstances } from '../../../client/service-state.ts'
 import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
 import { readWork, type Work } from '../../../cluster/work-health.ts'
+import { backupFacts } from '../../../health/backups.ts'
 import { judge, readFacts } from '../../../health/index.ts'
 import {
   connectionSettings,
@@ -66,7 +67,7 @@ async function summarise(client: ClusterClient, cluster: string) {
   ])
   const { master_info, elected_time } = get_master
   const counts = countsOf(get_state)
-  const { healthy, problems, notices, logs } = judge({ ...facts, ...work })
+  const { healthy, problems, notices, logs, backups } = judge({ ...facts, ...work })
   const unreachable = facts.agents.agents.filter(({ state }) => state === 'unreachable').length
   return {
     cluster,
@@ -83,6 +84,7 @@ async function summarise(client: ClusterClient, cluster: string) {
     ...(unreachable > 0 && { unreachable_agents: unreachable }),
     scheduler: work.scheduler,
     ...(work.scheduler === 'up' && workOf(work)),
+    ...(backups.length > 0 && { backups }),
     resources: resourcesOf(get_state),
   }
 }
@@ -178,6 +180,7 @@ function render(summary: Summary, terminal: Terminal): string {
       ],
       ['tasks', counted],
       ...workFacts(summary, terminal),
+      ...backupFacts(summary.backups),
     ],
     terminal,
   )
