@@ -1,6 +1,7 @@
 /** The rules for launching a task. */
 import {
   type LaunchContext,
+  normaliseExecutor,
   normaliseTask,
   validateTask,
   validateTaskGroup,
@@ -106,6 +107,47 @@ test('an executor that already runs claims nothing more', () => {
   delete (task as Partial<TaskInfo>).command
   const verdict = validateTask(normaliseTask(task, context), context, remaining)
   assert.equal(verdict.ok && verdict.claimed.executor, [])
+})
+
+test('a task may describe its running executor in other words, as in Mesos', () => {
+  const [a, b] = ['A', 'B'].map((name) => ({ name, value: '1' }))
+  const running: ExecutorInfo = {
+    executor_id: { value: 'e' },
+    command: { value: 'x', environment: { variables: [a, b] } },
+    resources: [scalar('cpus', 1), scalar('mem', 32)],
+  }
+  const own = { ...context, runningExecutor: () => normaliseExecutor(running, '*', 'F0') }
+  const { command: _, ...task } = good
+  const isValid = (change: Partial<ExecutorInfo>) => {
+    const launched = normaliseTask({ ...task, executor: { ...running, ...change } }, own)
+    return validateTask(launched, own, remaining).ok
+  }
+  const variables = [{ ...b, type: 'VALUE' }, a]
+  const same = [
+    { command: { value: 'x', shell: true, uris: [], environment: { variables } } },
+    { resources: [scalar('mem', 32), scalar('cpus', 0.5), scalar('cpus', 0.5)] },
+    { type: 'CUSTOM', labels: { labels: [{ key: 'run' }] }, name: '' },
+  ]
+  const different = [
+    { command: { value: 'x', environment: { variables: [a] } } },
+    { command: { ...running.command, user: 'root' } },
+    { resources: [scalar('cpus', 1)] },
+    { container: { type: 'MESOS' } },
+    { data: new Uint8Array([1]) },
+  ]
+  for (const change of same) assert.ok(isValid(change), JSON.stringify(change))
+  for (const change of different) assert.not(isValid(change), JSON.stringify(change))
+})
+
+test('a secret needs no type, but must not contradict it', () => {
+  const withSecret = (secret) => {
+    const variables = [{ name: 'A', type: 'SECRET' as const, secret }]
+    return problem({ command: { value: 'x', environment: { variables } } })
+  }
+  const value = { data: new Uint8Array([65]) }
+  assert.is(withSecret({ value }), 'valid')
+  for (const secret of [{}, { type: 'REFERENCE', value }, { value, reference: { name: 'a' } }])
+    assert.match(withSecret(secret), 'its secret must be')
 })
 
 const pod: ExecutorInfo = {
