@@ -68,7 +68,10 @@ export function fitErrors(bytes: Uint8Array, bytesMax: number): Uint8Array {
 
 /** @param spared fields of up to this size stay */
 function shrinkErrors(bytes: Uint8Array, excess: number, spared: number): Uint8Array {
-  const [value, details = []] = partsOf(bytes)
+  const decoded = decode(bytes)
+  // The decoder refuses what is far too large.
+  if (!decoded.ok) return bytes
+  const [value, details = []] = decoded.value.value as [unknown, Details?]
   const found = details
     .flatMap(([, detail]) => (detail === true ? [] : [detail[1]]))
     .flatMap((fields) => fields.map((field) => ({ fields, field, size: field[2]?.length ?? 0 })))

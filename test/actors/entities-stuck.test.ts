@@ -227,8 +227,8 @@ test('a state and an answer lose the largest fields of their errors only if they
   const { errors } = await stateOf(e, 'x')
   assert.equal([kept(errors), errors.at(-1).cause.page.length], [[17, 30], 60_000])
   assert.equal(kept(await run(e, 'x', (state, cx) => cx.reply(state.errors))), [4, 30])
-  const grow = (state) => (state.rest = new Uint8Array(2 ** 20))
-  assert.is(await run(e, 'x', grow), 'ENTITY_LIMIT')
+  for (const bytes of [2 ** 20, 70_000_000])
+    assert.is(await run(e, 'x', (state) => (state.rest = new Uint8Array(bytes))), 'ENTITY_LIMIT')
   await e.w.stop()
 })
 
