@@ -27,9 +27,7 @@ export function EntityServicesPage({ view: { rows } }: PageProps<EntityServicesV
           <Command>meseta start ./shop.mjs</Command>
         </EmptyState>
       )}
-      <p class="foot">
-        For the entities of a team, open its <a href={href('services')}>service</a>.
-      </p>
+      <p class="foot">The entities of a team are on the page of their service.</p>
     </>
   )
 }
