@@ -45,6 +45,7 @@ export const severities = {
   'entities-old-mail': 'warning',
   'backup-overdue': 'warning',
   'quorum-on-one-host': 'notice',
+  'data-replaced': 'notice',
   'entities-given-up': 'notice',
   'agent-deactivated': 'notice',
   'single-master': 'notice',

@@ -6,6 +6,7 @@ import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
 import { quorumNotices } from './quorums.ts'
+import { replacedNotices } from './replaced-data.ts'
 import { reportedProblems } from './reported.ts'
 import { stepsOnAny } from './steps.ts'
 import { tellOperator } from './verdict.ts'
@@ -36,6 +37,7 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   for (const each of services.flatMap(restoreProblems))
     yield verdict ? { ...each, next: tellOperator } : each
   yield* services.flatMap(reportedProblems)
+  yield* services.flatMap(replacedNotices)
   yield* quorumNotices(facts)
   if (without_proxy.length > 0)
     yield problem(

@@ -101,6 +101,15 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
     { ...facts(), services: [{ ...reporting({}).services![0]!, unrestored: [{ index: 0 }] }] },
     /data of shop has not finished.*backup accept shop/,
   ],
+  'data-replaced': [
+    {
+      ...facts(),
+      services: [
+        { ...reporting({}).services![0]!, replaced: [{ number: 1, replaced: 0, hosts: ['w'] }] },
+      ],
+    },
+    /shop keeps the data that a restore has replaced: number 1 .* on w.*backup undo shop/,
+  ],
   'quorum-on-one-host': [
     replicasOn(['a', 'a', 'a']),
     /shop has 3 of the 3 replicas of its state on a.*"meseta service move shop 1" and "meseta service move shop 2"/,

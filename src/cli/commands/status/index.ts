@@ -200,10 +200,12 @@ function render(summary: Summary, terminal: Terminal): string {
   return `${facts}\n${table}${omitted}${advice}`
 }
 
-/** Of the notices, it shows only the one that nobody has chosen. */
+/** The notices that call for an action. */
+const shownNotices: readonly string[] = ['quorum-on-one-host', 'data-replaced']
+
 function adviceOf({ health }: Summary, { color }: Terminal): string {
   return health
-    .filter(({ code, severity }) => severity !== 'notice' || code === 'quorum-on-one-host')
+    .filter(({ code, severity }) => severity !== 'notice' || shownNotices.includes(code))
     .map(
       ({ code, cause, next }) => `\n${color.yellow(cause)} ${color.dim(`(${code})`)}\n  ${next}\n`,
     )
