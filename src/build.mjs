@@ -216,6 +216,7 @@ function entryPoints() {
     'src/containers/images/main.ts',
     'src/containers/volumes/main.ts',
     'src/modules/shared-packages.ts',
+    'src/modules/worker-main.ts',
     'src/names/main.ts',
     'src/bench/peer-main.ts',
     'src/bench/publisher-main.ts',

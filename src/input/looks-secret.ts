@@ -98,7 +98,7 @@ export function isClusterLogin(text: string): boolean {
   return text.search(clusterLogin) >= 0
 }
 
-function hasSecretForm(text: string): boolean {
+export function hasSecretForm(text: string): boolean {
   if (isClusterLogin(text) || text.search(knownForm) >= 0 || text.search(bareLogin) >= 0)
     return true
   // A login without a password is a user's name, or a token in its place.

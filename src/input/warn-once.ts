@@ -1,8 +1,12 @@
-const warned = new Set<string>()
+const said = new Set<string>()
 
-/** A command may read a module several times, but warns of each subject once. */
-export function warnOnce(subject: string, text: string): void {
-  if (warned.has(subject)) return
-  warned.add(subject)
-  process.stderr.write(`warning: ${text}\n`)
+/** A command may read a module several times, but says each thing once. */
+export function noteOnce(text: string): void {
+  if (said.has(text)) return
+  said.add(text)
+  process.stderr.write(`${text}\n`)
+}
+
+export function warnOnce(text: string): void {
+  noteOnce(`warning: ${text}`)
 }

@@ -14,17 +14,36 @@ import type {
   OnResolveResult,
   PluginBuild,
 } from 'esbuild'
+import { isCommonJs } from './commonjs.ts'
 import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
 import { replacement } from './shared-packages.ts'
 import type { Destination } from './survey.ts'
-import { ANY_TYPESCRIPT, CODE, esbuild, loaderOf, messagesOf, sourceFor } from './typescript.ts'
+import { warnOfSettings } from './tsconfig.ts'
+import {
+  ANY_TYPESCRIPT,
+  CODE,
+  esbuild,
+  isFile,
+  loaderOf,
+  messagesOf,
+  sourceFor,
+} from './typescript.ts'
 
 export interface ModuleBundle {
   readonly code: string
   /** Belongs in `OUTFILE.map`. A bundle for the project contains its map instead. */
   readonly map: string | undefined
-  /** The files whose code it has. */
-  readonly inputs: readonly string[]
+  /** The files whose code it has, each with the specifiers of its imports. */
+  readonly inputs: ReadonlyMap<string, ReadonlySet<string>>
+}
+
+export interface BundleOptions {
+  /** Where the bundle will be, in the folder of its entry file. */
+  readonly outfile?: string
+  /** Whether an agent has this package in a `node_modules`, so that the bundle leaves it out. */
+  isSent?(name: string, installed: Package): boolean
+  /** Where a file would lie on an agent, which its `import.meta` must say. */
+  placeOf?(path: string): string
 }
 
 /** Matches the code that may read the files around it. */
@@ -33,6 +52,8 @@ export const USES_LOCATION = /\bimport\s*\.\s*meta\b|\b__(?:dir|file)name\b/
 /** Smaller bundles keep their lines, so that `meseta plan` can show what has changed. */
 const READABLE_LENGTH_MAX = 2 ** 21
 const ERRORS_SHOWN_MAX = 10
+/** The namespace of CommonJS that Node loads itself. Through `require`, its exports look as they would in the bundle. */
+const REQUIRED = 'required'
 
 const banner = `const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);
 function __importMetaOf(path) {
@@ -41,26 +62,40 @@ function __importMetaOf(path) {
   return { url, filename, dirname: dirname(filename), resolve: (name) => name[0] === '.' ? new URL(name, url).href : import.meta.resolve(name) };
 }`
 
+export function isBundle(code: string): boolean {
+  return code.includes(`${banner}\n`)
+}
+
 /**
  * @param entry a path without links
- * @param outfile where the bundle will be, in the same folder
  * @throws Error with a line for each problem, which names its file and line
  */
 export async function bundleModule(
   entry: string,
   destination: Destination,
-  outfile = `${entry}.mjs`,
+  options: BundleOptions = {},
 ): Promise<ModuleBundle> {
+  const { outfile = `${entry}.mjs` } = options
   const folder = dirname(entry)
   const build = async (minifyWhitespace: boolean): Promise<ModuleBundle> => {
     const { outputFiles, metafile } = await esbuild().build({
-      ...buildOptions(entry, destination, outfile),
+      ...buildOptions(entry, destination, options),
       minifyWhitespace,
     })
     const textOf = (path: string) => outputFiles.find((file) => file.path === path)?.text
-    const inputs = Object.keys(metafile.inputs).map((path) =>
-      resolve(folder, path.replace(/ with \{.*/, '')),
+    const inputs = new Map(
+      Object.entries(metafile.inputs)
+        .filter(([path]) => !path.startsWith(`${REQUIRED}:`))
+        .map(([path, { imports }]) => [
+          resolve(folder, path.replace(/ with \{.*/, '')),
+          new Set(
+            imports.flatMap(({ kind, original, path }) =>
+              kind === 'require-resolve' ? [] : (original ?? path),
+            ),
+          ),
+        ]),
     )
+    warnOfSettings([...inputs.keys()].filter((path) => ANY_TYPESCRIPT.test(path) && isFile(path)))
     return { code: textOf(outfile) as string, map: textOf(`${outfile}.map`), inputs }
   }
   try {
@@ -89,7 +124,7 @@ export async function watchModule(
       if (outcome !== last && !isOver) changed(problem)
       last = outcome
     })
-  const options = buildOptions(entry, 'project', `${entry}.mjs`)
+  const options = buildOptions(entry, 'project', {})
   const plugins = [...options.plugins, { name: 'watch', setup }]
   await (await esbuild().context({ ...options, plugins })).watch()
   return () => {
@@ -98,10 +133,15 @@ export async function watchModule(
   }
 }
 
-function buildOptions(entry: string, destination: Destination, outfile: string) {
+function buildOptions(entry: string, destination: Destination, options: BundleOptions) {
+  const { outfile = `${entry}.mjs`, isSent = () => false, placeOf = (path) => path } = options
   const setup = (build: PluginBuild) => {
-    build.onResolve({ filter: /^/, namespace: 'file' }, externalImports(build, destination))
-    build.onLoad({ filter: CODE, namespace: 'file' }, ({ path }) => load(path, entry))
+    build.onResolve({ filter: /^/, namespace: 'file' }, externalImports(build, destination, isSent))
+    build.onResolve({ filter: /^/, namespace: REQUIRED }, () => ({ external: true }))
+    build.onLoad({ filter: /^/, namespace: REQUIRED }, ({ path }) => ({
+      contents: `module.exports = require(${JSON.stringify(path)})`,
+    }))
+    build.onLoad({ filter: CODE, namespace: 'file' }, ({ path }) => load(path, entry, placeOf))
   }
   return {
     absWorkingDir: dirname(entry),
@@ -131,7 +171,11 @@ function buildOptions(entry: string, destination: Destination, outfile: string) 
 }
 
 /** Finds the imports that stay out of the bundle. For all others, esbuild must resolve the path, or it ignores tsconfig.json. */
-function externalImports(build: PluginBuild, destination: Destination) {
+function externalImports(
+  build: PluginBuild,
+  destination: Destination,
+  isSent: NonNullable<BundleOptions['isSent']>,
+) {
   const natives = new Map<string, boolean>()
   const hasAddon = (found: Package) => {
     if (!natives.has(found.folder)) natives.set(found.folder, isNative(found))
@@ -141,6 +185,18 @@ function externalImports(build: PluginBuild, destination: Destination) {
     if (importer === '' || isBuiltin(path)) return undefined
     if (replacement(path, importer) !== undefined) return { external: true }
     const installed = /^[./]/.test(path) ? undefined : findPackage(path, importer)
+    if (
+      installed !== undefined &&
+      (destination === 'project' || isSent(packageName(path), installed))
+    ) {
+      const { path: found } = await build.resolve(path, { kind, resolveDir })
+      const isRequired = found !== '' && isCommonJs(found)
+      if (destination === 'agent')
+        return isRequired ? { path, namespace: REQUIRED } : { external: true }
+      // In a bundle, a computed `require` would look in the wrong folder.
+      if (isRequired && packageOf(found) && !hasAddon(installed))
+        return { path: found, namespace: REQUIRED }
+    }
     const isAddon = path.endsWith('.node') || (installed !== undefined && hasAddon(installed))
     if (kind === 'import-statement' && !isAddon) return undefined
     const { path: found } = await build.resolve(path, { kind, resolveDir })
@@ -158,11 +214,11 @@ function withoutAddon(specifier: string, importer: string): OnResolveResult {
   const { optionalDependencies, peerDependencies } = packageOf(importer) ?? {}
   if (packageName(specifier) in { ...optionalDependencies, ...peerDependencies })
     return { external: true }
-  const text = `${specifier} is a native addon, which a bundle cannot contain. Use a package in JavaScript or WebAssembly. Or, if the agents have this machine's system and processor, name the project's folder as the module`
+  const text = `${specifier} is a native addon, which a bundle cannot contain. Use a package in JavaScript or WebAssembly. Or, if the agents have this machine's system and processor, name the package in module_include, or the project's folder as the module`
   return { errors: [{ text }] }
 }
 
-function load(path: string, entry: string): OnLoadResult {
+function load(path: string, entry: string, placeOf: (path: string) => string): OnLoadResult {
   const mayBeOutput = ANY_TYPESCRIPT.test(entry) && !path.includes('/node_modules/')
   const source = mayBeOutput ? sourceFor(path) : undefined
   if (source !== undefined) {
@@ -173,7 +229,7 @@ function load(path: string, entry: string): OnLoadResult {
   const text = readFileSync(path, 'utf8')
   if (!USES_LOCATION.test(text)) return {}
   // On the first line, so that all lines keep their numbers.
-  const meta = `var __importMeta = /* @__PURE__ */ __importMetaOf(${JSON.stringify(relative(dirname(entry), path))});`
+  const meta = `var __importMeta = /* @__PURE__ */ __importMetaOf(${JSON.stringify(relative(dirname(entry), placeOf(path)))});`
   return { contents: meta + text.replace(/^#!/, '//'), loader: loaderOf(path) }
 }
 

@@ -1,68 +1,314 @@
-/** What agents get for the entry file of a module: its own files if they can run as they are, and otherwise a bundle. */
-import { realpathSync } from 'node:fs'
-import { dirname, relative, sep } from 'node:path'
-import { FILES_BYTES_MAX } from '../../protocol/work/task-files.ts'
-import { warnOnce } from '../input/warn-once.ts'
-import { bundleModule } from './bundle.ts'
-import { filesBeside, filesNamedBy, type NamedFile } from './named-files.ts'
-import { survey } from './survey.ts'
-
-/** The path of a local file or folder, or the contents of a generated file. */
-export type Source = string | Buffer
-
-export interface ModuleFiles {
-  /** The path of the file to start. Empty for a folder. */
-  readonly main: string
-  /** By their paths in the module. */
-  readonly sources: ReadonlyMap<string, Source>
-}
-
 /**
- * @param hasPackages whether the document itself gives its tasks packages
- * @throws Error if the module cannot be bundled
+ * What agents get for the entry file of a module: its code, and what that needs at run time.
+ *
+ * The same project must make the same files in every release, or applying it would restart its service. So the tracer only
+ * adds what the program would lack. What cannot be added gets a warning, and is never a reason to refuse the module.
  */
-export async function moduleFiles(entry: string, hasPackages: boolean): Promise<ModuleFiles> {
-  try {
-    return await collect(entry, hasPackages)
-  } catch (error) {
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, posix, relative } from 'node:path'
+import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../protocol/work/task-files.ts'
+import { groupBy } from '../base/group-by.ts'
+import { type Assembly, assemble } from './assembly.ts'
+import type { Fits, ModuleFiles } from './module-files.ts'
+import { commonFolder, needsOfOwnFile, type OwnNeeds } from './own-needs.ts'
+import {
+  filesIn,
+  type Need,
+  namesText,
+  needsOfPackage,
+  traceFrom,
+  wholePackage,
+} from './package-needs.ts'
+import { nearestPackage, type Package, packageName, packageOf } from './packages.ts'
+import { privateFiles } from './private-files.ts'
+import { Program } from './program.ts'
+import { SHARED } from './shared-packages.ts'
+import { CODE, isFile } from './typescript.ts'
+
+export interface ModuleDocument {
+  /** Packages by their names, and files and folders by their absolute paths. */
+  readonly include: readonly string[]
+  /** Whether the document itself gives its tasks packages. */
+  readonly hasPackages: boolean
+  /** Whether it puts anything beside the module's folder, which code may reach through `..`. */
+  readonly usesSandbox: boolean
+  /** Whether it puts something at this path, which is relative to the module's folder. */
+  provides(path: string): boolean
+  readonly fits: Fits
+  /** The text continues a sentence about the service or job. */
+  warn(text: string): void
+}
+
+const LIMITS = `the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB and ${FILES_COUNT_MAX} files`
+/** These start a worker only for a transport of pino. */
+const FOR_TRANSPORTS = /^(?:pino|thread-stream)$/
+const USES_TRANSPORT = /\btargets?\s*:|\btransport\s*[(:,]/
+
+/** @throws Error if the module cannot be bundled */
+export async function moduleFiles(entry: string, document: ModuleDocument): Promise<ModuleFiles> {
+  const whole = document.include
+    .filter((each) => !isAbsolute(each))
+    .map((name) => wholePackage(name, entry))
+  const compile = async (hasPackages: boolean) => {
+    const program = new Program(hasPackages, { isSent: sentAmong(whole) })
+    return new Collection(
+      program,
+      await program.addEntry(entry),
+      { ...document, hasPackages },
+      whole,
+    )
+  }
+  const collection = await compile(document.hasPackages).catch(async (error: Error) => {
     // The module may never reach a `require` or an `import()`, or its hosts may have that package.
-    const files = await collect(entry, true)
-    warnOnce(entry, `${entry} is sent without its packages: ${(error as Error).message}`)
-    return files
+    const withoutPackages = await compile(true)
+    document.warn(`is sent without its packages: ${error.message}`)
+    return withoutPackages
+  })
+  return collection.complete()
+}
+
+function sentAmong(needs: readonly Need[]) {
+  const shared = needs.flatMap(({ shared = [] }) => shared)
+  return (name: string, { folder }: Package) =>
+    shared.find((link) => link.name === name)?.folder === realpathSync(folder)
+}
+
+class Collection {
+  readonly #program: Program
+  readonly #main: string
+  readonly #document: ModuleDocument
+  /** Those that are sent. */
+  readonly #needs: Need[]
+  /** By the files that have them. */
+  readonly #own = new Map<string, OwnNeeds>()
+
+  constructor(program: Program, main: string, document: ModuleDocument, whole: readonly Need[]) {
+    this.#program = program
+    this.#main = main
+    this.#document = document
+    this.#needs = [...whole]
+  }
+
+  async complete(): Promise<ModuleFiles> {
+    for (const path of this.#document.include.filter(isAbsolute)) await this.#include(path)
+    // The caller refuses it.
+    if (!this.#fitsWith([])) return this.#assembled()
+    const undo = this.#program.checkpoint()
+    const { length } = this.#needs
+    try {
+      await this.#addTraced()
+    } catch (error) {
+      undo()
+      this.#needs.length = length
+      this.#document.warn(
+        `may lack files on an agent, because its code cannot be traced: ${(error as Error).message}. Add what it opens or loads to module_include`,
+      )
+    }
+    return this.#assembled()
+  }
+
+  async #addTraced(): Promise<void> {
+    // The map grows meanwhile.
+    for (const file of this.#program.running.keys())
+      if (CODE.test(file) && isFile(file) && !packageOf(file)) await this.#addNeedsOf(file)
+    if (!this.#document.hasPackages) await this.#addPackages(await this.#neededPackages())
+    this.#warnOfOwnFiles(this.#assembled())
+  }
+
+  #assembled(more: readonly Need[] = []): Assembly {
+    return assemble(this.#program, this.#main, [...this.#needs, ...more])
+  }
+
+  #fitsWith(more: readonly Need[]): boolean {
+    return this.#document.fits(this.#assembled(more).sources)
+  }
+
+  async #include(path: string): Promise<void> {
+    if (!existsSync(path)) throw new Error(`module_include has ${path}, which does not exist`)
+    // A bundle has the paths of its files without links.
+    const isBundle = !this.#program.runsFromDisk(this.#main)
+    const real = isBundle ? join(realpathSync(dirname(path)), basename(path)) : path
+    for (const file of statSync(real).isDirectory() ? filesIn(real) : [real])
+      await this.#program.addModule(file)
+  }
+
+  async #addNeedsOf(file: string): Promise<void> {
+    const program = this.#program
+    const needs = await needsOfOwnFile(file, program)
+    this.#own.set(file, needs)
+    const data = needs.data.filter((path) => !program.sources.has(path))
+    const modules = needs.modules.filter((path) =>
+      CODE.test(path) ? !program.runsFromDisk(path) : !program.sources.has(path),
+    )
+    const withheld = privateFiles([...data, ...modules.filter((path) => !CODE.test(path))])
+    const add = async (path: string, how: () => Promise<void>) => {
+      const problem = withheld.get(path) ?? (await this.#problemOfAdding(path, how))
+      if (problem === undefined || this.#document.provides(relative(this.#assembled().root, path)))
+        return
+      const remedy = withheld.has(path)
+        ? '. If an agent needs it, use secrets, or add it to module_include'
+        : ''
+      this.#document.warn(
+        `does not get ${shown(path)}, which ${basename(file)} uses: it ${problem}${remedy}`,
+      )
+    }
+    for (const path of data) await add(path, () => program.addFile({ path, isWorker: false }))
+    for (const path of modules) await add(path, () => program.addModule(path))
+    for (const path of needs.workers)
+      if (!program.isWorker(path) && `${path}.mjs` !== this.#main)
+        await add(path, () => program.addWorker(path))
+  }
+
+  /** Leaves the program as it was if there is a problem. */
+  async #problemOfAdding(path: string, add: () => Promise<void>): Promise<string | undefined> {
+    const { root } = this.#assembled()
+    if (this.#document.provides(relative(root, path))) return 'is in files'
+    const undo = this.#program.checkpoint()
+    const problem = await add().then(
+      () => {
+        if (!this.#fitsWith([])) return `does not fit ${LIMITS}`
+        const isMoved = this.#assembled().root !== root && this.#document.usesSandbox
+        return isMoved ? "is above the module's folder. Add it to module_include" : undefined
+      },
+      (error: Error) => `cannot be bundled: ${error.message}`,
+    )
+    if (problem !== undefined) undo()
+    return problem
+  }
+
+  async #neededPackages(): Promise<Need[]> {
+    const { running } = this.#program
+    const ownTexts = [...this.#own.keys()].map((file) => readFileSync(file, 'utf8'))
+    const needs = [...this.#own.values()].flatMap(({ packages }) => packages)
+    const bundled = [...running].filter(
+      ([file, { isBundled }]) => isBundled && CODE.test(file) && isFile(file) && packageOf(file),
+    )
+    let loadsByName = false
+    for (const [folder, inputs] of groupBy(bundled, ([file]) => packageOf(file)?.folder ?? '')) {
+      const name = folder.replace(/^.*\/node_modules\//, '')
+      if (FOR_TRANSPORTS.test(name) && !ownTexts.some((text) => USES_TRANSPORT.test(text))) continue
+      const found = await needsOfPackage(
+        folder,
+        name,
+        new Map(inputs.map(([file, { imports }]) => [file, imports])),
+      )
+      needs.push(await this.#withImportsOfShared(found.need))
+      loadsByName ||= found.loadsByName
+      if (found.doubt !== undefined)
+        this.#document.warn(
+          `may lack files on an agent, because the package ${name} ${found.doubt}. If so, add "${name}" and what it loads to module_include`,
+        )
+    }
+    for (const { name, addons } of needs)
+      for (const addon of addons.filter((each) => !this.#document.include.includes(each)))
+        this.#document.warn(
+          `does not get the native addon ${addon}${addon === name ? '' : `, which ${name} may load`}. If the agents have this machine's system and processor, add "${addon}" to module_include`,
+        )
+    if (loadsByName) this.#warnOfNamedPackages(ownTexts, [...this.#needs, ...needs])
+    return needs.filter((need) => this.#isLacking(need))
+  }
+
+  /** A package that leaves the bundle must also have the files that the bundle imports. */
+  async #withImportsOfShared(need: Need): Promise<Need> {
+    const [files, links] = [[...need.files], [...need.links]]
+    for (const { name, importer } of need.shared ?? []) {
+      const specifiers = [...this.#program.running.values()].flatMap(({ imports }) => [...imports])
+      const loads = [...new Set(specifiers.filter((each) => packageName(each) === name))].flatMap(
+        (specifier) => [true, false].map((isRequired) => ({ specifier, isRequired })),
+      )
+      const trace = await traceFrom(importer, loads)
+      files.push(...trace.files)
+      links.push(...trace.links)
+    }
+    return { ...need, files, links }
+  }
+
+  #isLacking({ files, links }: Need): boolean {
+    const isIdle = (file: string) =>
+      basename(file) === 'package.json' && nearestPackage(file)?.type !== 'module'
+    return (
+      links.length > 0 ||
+      files.some((file) => packageOf(file) && !this.#program.sources.has(file) && !isIdle(file))
+    )
+  }
+
+  async #addPackages(needs: readonly Need[]): Promise<void> {
+    if (needs.length === 0) return
+    const withMaps = this.#program.checkpoint()
+    const roomWithMaps = this.#fitting(needs)
+    if (roomWithMaps.length < needs.length) this.#program.dropSourceMaps()
+    const fitting = roomWithMaps.length < needs.length ? this.#fitting(needs) : roomWithMaps
+    if (fitting.length === roomWithMaps.length) withMaps()
+    else
+      this.#document.warn(
+        `goes without its source map, to fit ${LIMITS}. Stack traces name lines of the bundle`,
+      )
+    const added = fitting.length === roomWithMaps.length ? roomWithMaps : fitting
+    for (const { name } of needs.filter((need) => !added.includes(need)))
+      this.#document.warn(
+        `does not get the files that the package ${name} needs, because they do not fit ${LIMITS}. Import fewer packages`,
+      )
+    this.#needs.push(...added)
+    const { root, moved } = this.#assembled()
+    if (moved.size === 0 && !added.some(({ shared }) => shared?.length)) return
+    await this.#program.bundleAgain({
+      isSent: sentAmong(this.#needs),
+      placeOf(path) {
+        const home = packageOf(path)?.folder ?? ''
+        const place = moved.get(home)
+        return place === undefined ? path : join(root, place, relative(home, path))
+      },
+    })
+  }
+
+  #fitting(needs: readonly Need[]): readonly Need[] {
+    if (this.#fitsWith(needs)) return needs
+    const fitting: Need[] = []
+    for (const need of needs) if (this.#fitsWith([...fitting, need])) fitting.push(need)
+    return fitting
+  }
+
+  /** The name of a dependency in a text may be what another package is told to load. */
+  #warnOfNamedPackages(ownTexts: readonly string[], needs: readonly Need[]): void {
+    const { dependencies, devDependencies } = nearestPackage(this.#main) ?? {}
+    const sent = needs.flatMap(({ links, addons }) => [...links.map(({ name }) => name), ...addons])
+    const imported = [...this.#program.running.values()].flatMap(({ imports }) => [...imports])
+    const known = new Set([...sent, ...imported.map(packageName)])
+    for (const name of Object.keys({ ...dependencies, ...devDependencies }))
+      if (!known.has(name) && !SHARED.test(name) && ownTexts.some((text) => namesText(text, name)))
+        this.#document.warn(
+          `names the package ${name} in a text. If another package loads it by that name, add "${name}" to module_include`,
+        )
+  }
+
+  #warnOfOwnFiles({ root }: Assembly): void {
+    const { provides, warn, include } = this.#document
+    for (const [file, { matched, inWorkingDirectory, loadsByName }] of this.#own) {
+      const left = matched.filter(
+        (path) => !this.#program.sources.has(path) && !provides(relative(root, path)),
+      )
+      // One warning for each folder beside the file, or beside a folder above it.
+      const branchOf = (path: string) =>
+        relative(join(file, '..'), path).replace(/^((?:\.\.\/)*[^/]+).*/, '$1')
+      for (const paths of groupBy(left, branchOf).values()) {
+        const folder = shown(commonFolder(paths))
+        warn(
+          `does not get the folder ${folder}, which ${basename(file)} uses. If it reads those files, add the folder to module_include`,
+        )
+      }
+      for (const path of inWorkingDirectory.filter((each) => !provides(posix.join('..', each))))
+        warn(
+          `reads ${path} in its working directory, which on an agent is its sandbox. Add it to files`,
+        )
+      if (loadsByName && matched.length === 0 && include.length === 0)
+        warn(
+          `loads modules by a computed name in ${basename(file)}. Add their folder or packages to module_include`,
+        )
+    }
   }
 }
 
-async function collect(entry: string, hasPackages: boolean): Promise<ModuleFiles> {
-  const sources = new Map<string, Source>()
-  const needsBundle = async (path: string) =>
-    (await survey(path, 'agent', (name) => hasPackages && !name.startsWith('.'))).needsBundle
-
-  async function addFile({ path, isWorker }: NamedFile): Promise<void> {
-    if (sources.has(path)) return
-    sources.set(path, path)
-    if (isWorker && !path.endsWith('.cjs') && (await needsBundle(path)))
-      return addBundle(realpathSync(path), path, realpathSync(path))
-    for (const named of await filesNamedBy(path)) await addFile(named)
-  }
-
-  async function addBundle(source: string, path: string, outfile = path): Promise<void> {
-    const { code, map = '', inputs } = await bundleModule(source, 'agent', outfile)
-    if (Buffer.byteLength(code) + Buffer.byteLength(map) > FILES_BYTES_MAX)
-      throw new Error(
-        `the bundle of ${source} exceeds the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB of files; import fewer packages`,
-      )
-    sources.set(path, Buffer.from(code)).set(`${path}.map`, Buffer.from(map))
-    for (const input of inputs) for (const named of await filesBeside(input)) await addFile(named)
-  }
-
-  const main = (await needsBundle(entry)) ? `${realpathSync(entry)}.mjs` : entry
-  if (main === entry) await addFile({ path: entry, isWorker: false })
-  else await addBundle(realpathSync(entry), main)
-  let root = dirname(main)
-  const isOutside = (file: string) => relative(root, file).startsWith(`..${sep}`)
-  while ([...sources.keys()].some(isOutside)) root = dirname(root)
-  return {
-    main: relative(root, main),
-    sources: new Map([...sources].map(([path, source]) => [relative(root, path), source])),
-  }
+function shown(path: string): string {
+  const near = relative('.', path)
+  return near.startsWith('..') ? path : `./${near}`
 }

@@ -1,41 +1,65 @@
-/** The part of a project's folder that runs: its own files and its dependencies, without the packages that agents provide. */
-import { readdirSync, realpathSync } from 'node:fs'
+/** What agents get for a module that is a folder. */
+import { existsSync, readdirSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ModuleFiles } from './files.ts'
-import { findPackage, packageAt, packageFolders } from './packages.ts'
-import { replacement } from './shared-packages.ts'
+import { warnOnce } from '../input/warn-once.ts'
+import {
+  type Dependencies,
+  installedDependencies,
+  isProvided,
+  layOut,
+  packagesIn,
+} from './layout.ts'
+import type { Fits, ModuleFiles } from './module-files.ts'
+import { tsconfigOf } from './tsconfig.ts'
+import { isFile } from './typescript.ts'
 
-/** Far more than a service can send. A cycle of conflicting versions would nest for ever. */
-const PACKAGES_MAX = 2000
-
-/** Lays the packages out as npm does, because the links of pnpm cannot be sent. */
-export function runningPart(project: string): ModuleFiles {
-  const sources = new Map<string, string>()
-  /** Local folders, by their paths in the module. */
-  const folders = new Map([['/', realpathSync(project)]])
-  for (const [path, folder] of folders) {
-    if (folders.size > PACKAGES_MAX) throw new Error(`${project} has too many packages`)
-    for (const name of readdirSync(folder))
-      if (name !== 'node_modules' && name !== '.git')
-        sources.set(join(path, name).slice(1), join(folder, name))
-    for (const [name, needed] of dependenciesOf(folder)) {
-      const visible = packageFolders(join(path, 'package.json'))
-        .map((each) => folders.get(join(each, name)))
-        .find((each) => each !== undefined)
-      if (visible !== needed)
-        folders.set(join(visible === undefined ? '/' : path, 'node_modules', name), needed)
-    }
-  }
-  return { main: '', sources }
+/** The whole folder if it fits. Otherwise only the dependencies of its package.json go with its own files. */
+export function folderFiles(folder: string, fits: Fits): ModuleFiles {
+  const project = realpathSync(folder)
+  warnOfOuterTsconfig(project)
+  const modules = join(project, 'node_modules')
+  const installed = existsSync(modules) ? packagesIn(modules) : []
+  const whole = copiesLosePackages(installed, modules)
+    ? withPackages(
+        project,
+        installed.filter(([name]) => !isProvided(name, modules)),
+      )
+    : new Map([['', folder]])
+  const sources = fits(whole) ? whole : withPackages(project, installedDependencies(project))
+  return { main: '', root: project, sources, origins: new Map(), inlined: [] }
 }
 
-function dependenciesOf(folder: string): Array<[name: string, folder: string]> {
-  const { dependencies, optionalDependencies, peerDependencies } = packageAt(folder) ?? {}
-  const importer = join(folder, 'package.json')
-  return Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })
-    .filter((name) => replacement(name, importer) === undefined)
-    .flatMap((name) => {
-      const found = findPackage(name, importer)
-      return found === undefined ? [] : [[name, realpathSync(found.folder)]]
-    })
+/** A link is sent as a copy. Node looks for the dependencies of a link beside its target, but those of a copy beside the copy. */
+function copiesLosePackages(installed: Dependencies, modules: string): boolean {
+  const beside = new Map(installed)
+  return [...beside]
+    .filter(([name, folder]) => folder !== join(modules, name) && !isProvided(name, modules))
+    .some(([, folder]) =>
+      [...installedDependencies(folder)].some(
+        ([name, needed]) =>
+          beside.get(name) !== needed && needed !== join(folder, 'node_modules', name),
+      ),
+    )
+}
+
+function withPackages(project: string, packages: Dependencies): Map<string, string> {
+  const places = layOut([['/', project]], (folder) =>
+    folder === project ? packages : installedDependencies(folder),
+  )
+  return new Map(
+    [...places].flatMap(([path, folder]) =>
+      readdirSync(folder)
+        .filter((name) => name !== 'node_modules' && name !== '.git')
+        .map((name) => [join(path, name).slice(1), join(folder, name)] as const),
+    ),
+  )
+}
+
+/** The agent compiles the folder, with only the settings that are in it. */
+function warnOfOuterTsconfig(project: string): void {
+  const index = ['index.ts', 'index.mts'].map((name) => join(project, name)).find(isFile)
+  const path = index === undefined ? undefined : tsconfigOf(index)?.path
+  if (path === undefined || path === join(project, 'tsconfig.json')) return
+  const text = `${path} is outside the module's folder, so it has no effect on agents. Name ${index} as the module`
+  warnOnce(text)
 }

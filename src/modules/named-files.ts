@@ -1,4 +1,7 @@
-/** Finds the files that code names by a relative path, including those that a bundler does not follow. */
+/**
+ * Finds the files that code names by a literal, relative path. The tracer cannot take this over: it finds other files, and
+ * the files of a module are its version.
+ */
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { USES_LOCATION } from './bundle.ts'
@@ -70,7 +73,7 @@ async function withoutComments(text: string, file: string): Promise<string | und
   return result?.code
 }
 
-function fileOf(specifier: string, importer: string, isImport: boolean): string | undefined {
+export function fileOf(specifier: string, importer: string, isImport: boolean): string | undefined {
   const exact = resolve(join(dirname(importer), specifier))
   const source = TYPESCRIPT.test(importer) ? sourceFor(exact) : undefined
   if (isImport && source !== undefined) return source

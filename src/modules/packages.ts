@@ -8,9 +8,12 @@ type Versions = Readonly<Record<string, string>>
 export interface Package {
   readonly folder: string
   readonly version: string
+  readonly type?: string
   readonly dependencies?: Versions
   readonly optionalDependencies?: Versions
   readonly peerDependencies?: Versions
+  readonly peerDependenciesMeta?: Readonly<Record<string, unknown>>
+  readonly devDependencies?: Versions
 }
 
 export function packageAt(folder: string): Package | undefined {
@@ -32,6 +35,17 @@ export function findPackage(specifier: string, importer: string): Package | unde
 export function packageOf(path: string): Package | undefined {
   const folder = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]
   return folder === undefined ? undefined : packageAt(folder)
+}
+
+/** The package.json that decides what kind of module a file is. Node reports one that it cannot read. */
+export function nearestPackage(path: string): Package | undefined {
+  const folder = dirname(path)
+  if (folder === path) return undefined
+  try {
+    return packageAt(folder) ?? nearestPackage(folder)
+  } catch {
+    return undefined
+  }
 }
 
 export function packageName(specifier: string): string {

@@ -4,10 +4,11 @@
  * needs no project, and the process has one instance of each. The same hooks compile its TypeScript.
  */
 import { readFileSync } from 'node:fs'
-import Module, { type LoadHook, type ResolveHook } from 'node:module'
+import Module, { type LoadHook, type ResolveFnOutput, type ResolveHook } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import manifest from '../../package.json' with { type: 'json' }
 import { installedFile } from '../installed.ts'
+import { importedUrl, wrapperOf } from './commonjs.ts'
 import { findPackage, packageFolders } from './packages.ts'
 import { compile, isEsModule, sourceFor, TYPESCRIPT } from './typescript.ts'
 
@@ -71,13 +72,25 @@ export function sharePackages(typeScript?: Compiled): void {
 /** Node's hook for `import`. */
 export const resolve: ResolveHook = (specifier, context, next) => {
   const { parentURL = '' } = context
-  if (/^file:.*\.m?ts(?:$|\?)/.test(parentURL) && /^\.\.?\//.test(specifier)) {
+  const isInTypeScript = /^file:.*\.m?ts(?:$|\?)/.test(parentURL)
+  if (isInTypeScript && /^\.\.?\//.test(specifier)) {
     const source = sourceFor(fileURLToPath(new URL(specifier, parentURL)))
     if (source !== undefined) return next(pathToFileURL(source).href, context)
   }
   const isCandidate = parentURL.startsWith('file:') && SHARED.test(specifier)
   const replaced = isCandidate ? replacement(specifier, fileURLToPath(parentURL)) : undefined
-  if (replaced === undefined) return next(specifier, context)
+  if (replaced === undefined) {
+    const resolved = next(specifier, context)
+    const isRequired = context.conditions?.includes('require')
+    if (!isInTypeScript || parentURL.endsWith('?bundle') || isRequired || hasCompiler)
+      return resolved
+    const asTscDoes = (found: ResolveFnOutput) => ({
+      ...found,
+      url: importedUrl(found.url, specifier, fileURLToPath(parentURL)),
+    })
+    // Hooks in a thread of their own are asynchronous, and the others must not be.
+    return resolved instanceof Promise ? resolved.then(asTscDoes) : asTscDoes(resolved)
+  }
   if (SHARED.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
   return { url: pathToFileURL(replaced).href, shortCircuit: true }
 }
@@ -87,8 +100,8 @@ export const load: LoadHook = (url, context, next) => {
   const path = url.startsWith('file:') ? fileURLToPath(url) : ''
   const ready = compiled.get(url)
   compiled.delete(url)
-  if (ready !== undefined && url.endsWith('?bundle'))
-    return { format: 'module', source: ready, shortCircuit: true }
+  const generated = url.endsWith('?bundle') ? ready : wrapperOf(url)
+  if (generated !== undefined) return { format: 'module', source: generated, shortCircuit: true }
   if (!TYPESCRIPT.test(path) || hasCompiler) return next(url, context)
   const source = readFileSync(path, 'utf8')
   if (!isEsModule(source)) return next(url, context)

@@ -11,6 +11,7 @@ import type { OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from '
 import { warnOnce } from '../input/warn-once.ts'
 import { findPackage, packageOf } from './packages.ts'
 import { SHARED } from './shared-packages.ts'
+import { isAlias, type Settings, settingsOf, tsconfigOf } from './tsconfig.ts'
 import {
   ANY_TYPESCRIPT,
   CODE,
@@ -28,13 +29,23 @@ export type Destination = 'project' | 'agent'
 
 export interface Survey {
   readonly needsBundle: boolean
-  /** The user's own files that were reached, each with its JavaScript if it was compiled. */
-  readonly files: ReadonlyMap<string, string | undefined>
+  /** The user's own files that were reached. */
+  readonly files: ReadonlyMap<string, SurveyedFile>
+}
+
+export interface SurveyedFile {
+  /** The specifiers of its imports. */
+  readonly imports: Set<string>
+  /** Set for TypeScript, like `settings`. */
+  code?: string
+  settings?: Settings
 }
 
 /** Outside its namespace `file`, esbuild resolves nothing itself. It reports such an import, unless the code catches its failure. */
 const namespace = 'survey'
 const external = { external: true }
+/** Like `external`, but esbuild has not found it. */
+const absent = { external: true }
 const UNLINKED = /^(?:Could not resolve "|No matching export)/
 
 /** @param isProvided whether the destination has a package by other means */
@@ -43,17 +54,45 @@ export async function survey(
   destination: Destination,
   isProvided: (specifier: string) => boolean = () => false,
 ): Promise<Survey> {
-  const files = new Map<string, string | undefined>()
+  const asSet = await link(entry, destination, isProvided, settingsOf)
+  const [keeper] = [...asSet.files].find(([, file]) => file.settings?.importsNotUsedAsValues) ?? []
+  if (keeper === undefined || !(asSet.needsBundle || asSet.lacksImport)) return asSet
+  // An import that is only kept for its effects may lead to nothing but types.
+  const withoutUnused = await link(entry, destination, isProvided, (path) => {
+    const { importsNotUsedAsValues: _, ...rest } = settingsOf(path)
+    return rest
+  })
+  if (withoutUnused.needsBundle || withoutUnused.lacksImport) return asSet
+  const text = `${tsconfigOf(keeper)?.path}: unused imports are dropped despite verbatimModuleSyntax, because one of them cannot be loaded. Write "import type" for types`
+  warnOnce(text)
+  return withoutUnused
+}
+
+async function link(
+  entry: string,
+  destination: Destination,
+  isProvided: (specifier: string) => boolean,
+  settingsFor: (path: string) => Settings,
+): Promise<Survey & { readonly lacksImport: boolean }> {
+  const files = new Map<string, SurveyedFile>()
+  let lacksImport = false
   const setup = (build: PluginBuild) => {
-    build.onResolve({ filter: /^/ }, (args) => {
+    build.onResolve({ filter: /^/ }, async (args) => {
       if (args.kind === 'entry-point') return { path: entry, namespace }
       if (args.namespace !== namespace) return undefined
-      const { path, kind } = args
+      const { path, kind, importer } = args
+      if (kind !== 'require-resolve') files.get(importer)?.imports.add(path)
       if (isBuiltin(path) || SHARED.test(path) || /^(?:\/|\w+:)/.test(path)) return external
       if (kind !== 'import-statement' && isProvided(path)) return external
-      return follow(build, args, destination)
+      const followed = await follow(build, args, destination)
+      lacksImport ||= followed === absent && kind === 'import-statement'
+      return followed
     })
-    build.onLoad({ filter: /^/, namespace }, ({ path }) => load(path, files))
+    build.onLoad({ filter: /^/, namespace }, ({ path }) => {
+      const file = { imports: new Set<string>() }
+      files.set(path, file)
+      return load(path, file, settingsFor)
+    })
   }
   const errors = await esbuild()
     .build({
@@ -68,7 +107,7 @@ export async function survey(
     .then(() => [], messagesOf)
   // Other errors do not count, because esbuild refuses some JavaScript that Node runs.
   const needsBundle = errors.some(({ text, pluginName }) => pluginName || UNLINKED.test(text))
-  return { needsBundle, files }
+  return { needsBundle, files, lacksImport }
 }
 
 /** Undefined if only a bundler can follow the import. */
@@ -86,12 +125,19 @@ async function follow(
   // A bundle would not help, and the code may never get there.
   if (found === '' && kind !== 'import-statement') return external
   // The document's `files` may put it beside the module.
-  if (found === '' && destination === 'agent' && path.startsWith('../')) return external
+  if (found === '' && destination === 'agent' && path.startsWith('../')) return absent
   if (isRelative || destination === 'agent') return undefined
-  if (!findPackage(path, importer) && !requiredFile(path, importer)) return undefined
-  // A package of the same workspace is the user's own code.
-  return found === '' || packageOf(found) ? external : { path: found, namespace }
+  const installed = findPackage(path, importer)
+  const required = requiredFile(path, importer)
+  if (installed === undefined && required === undefined) return undefined
+  if (found === '') return absent
+  if (packageOf(found)) return external
+  // A package of the same workspace is the user's own code. Node would ignore an entry in `paths` that leads to its sources.
+  return isAlias(path, importer) && found !== required ? undefined : { path: found, namespace }
 }
+
+/** Where tsc has run, every source has such a file. */
+let hasWarnedOfHiddenFile = false
 
 function relativeFile({
   path,
@@ -104,11 +150,12 @@ function relativeFile({
     return undefined
   const exact = resolve(dirname(importer), path.replace(/[?#].*/, ''))
   const source = TYPESCRIPT.test(importer) ? sourceFor(exact) : undefined
-  if (source !== undefined && isFile(exact))
+  if (source !== undefined && isFile(exact) && !hasWarnedOfHiddenFile) {
+    hasWarnedOfHiddenFile = true
     warnOnce(
-      'hidden JavaScript',
       `${exact} is ignored, because in TypeScript its name means ${basename(source)}. Delete such files if tsc wrote them, or else rename them.`,
     )
+  }
   return source ?? (isFile(exact) ? exact : undefined)
 }
 
@@ -122,16 +169,21 @@ export function requiredFile(specifier: string, importer: string): string | unde
 }
 
 /** @throws Error if the file runs only in a bundle */
-async function load(path: string, files: Map<string, string | undefined>): Promise<OnLoadResult> {
-  files.set(path, undefined)
+async function load(
+  path: string,
+  file: SurveyedFile,
+  settingsFor: (path: string) => Settings,
+): Promise<OnLoadResult> {
   if (!CODE.test(path)) return { contents: 'module.exports = {}' }
-  if (path.endsWith('x')) throw new Error('JSX needs the settings of tsconfig.json')
+  if (path.endsWith('x')) throw new Error('JSX imports its runtime')
   const source = readFileSync(path, 'utf8')
   if (!ANY_TYPESCRIPT.test(path)) return { contents: withAttributes(source) }
-  const { code } = await esbuild().transform(source, compileOptions(path))
-  if (/^var __decorat/m.test(code)) throw new Error('decorators need the settings of tsconfig.json')
+  const settings = settingsFor(path)
+  const { code } = await esbuild().transform(source, compileOptions(path, settings))
+  if (/^var __decorat/m.test(code))
+    throw new Error('older agents compile decorators without their settings')
   if (isEsModule(source) && (await needsCommonJs(code))) throw new Error('it must be converted')
-  files.set(path, code)
+  Object.assign(file, { code, settings })
   return { contents: withAttributes(code) }
 }
 

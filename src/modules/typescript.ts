@@ -1,9 +1,10 @@
-/** Compiles a user's TypeScript file by file, for every supported Node. It checks no types, and reads no tsconfig.json. */
+/** Compiles a user's TypeScript file by file, for every supported Node. It checks no types. */
 import { readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename } from 'node:path'
 import type { BuildFailure, Loader, Message, TransformOptions } from 'esbuild'
 import { installedFile } from '../installed.ts'
+import { type Settings, settingsOf } from './tsconfig.ts'
 
 export const TYPESCRIPT = /\.m?ts$/
 /** With the kinds of files that may need a bundle to run at all. */
@@ -59,9 +60,10 @@ export function isEsModule(source: string): boolean {
 }
 
 /** The result has a map that gives stack traces the lines of the source. */
-export function compileOptions(path: string): TransformOptions {
+export function compileOptions(path: string, settings: Settings): TransformOptions {
   return {
     loader: 'ts',
+    tsconfigRaw: { compilerOptions: settings },
     target: `node${process.versions.node}`,
     sourcefile: path,
     sourcemap: 'inline',
@@ -73,13 +75,25 @@ export function compileOptions(path: string): TransformOptions {
 /** @throws SyntaxError with the file and the line */
 export function compile(source: string, path: string): string {
   try {
-    return esbuild().transformSync(source, compileOptions(path)).code
+    return esbuild().transformSync(source, compileOptions(path, settingsOf(path))).code
   } catch (error) {
     const lines = messagesOf(error).map(
       ({ location, text }) => `${path}:${location?.line}: ${text}`,
     )
     throw new SyntaxError(lines.join('\n'))
   }
+}
+
+/** Whether a file compiles to other code with these settings than without them. */
+export async function dependsOn(settings: Settings, path: string): Promise<boolean> {
+  if (Object.keys(settings).length === 0) return false
+  const source = readFileSync(path, 'utf8')
+  const compiled = [settings, {}].map((each) =>
+    esbuild()
+      .transform(source, { ...compileOptions(path, each), sourcemap: false })
+      .then(({ code }) => code, String),
+  )
+  return new Set(await Promise.all(compiled)).size > 1
 }
 
 /** What esbuild has found wrong with the code. Any other error is thrown again. */

@@ -11,8 +11,10 @@ import {
 } from '../../protocol/work/task-files.ts'
 import { usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { type ModuleFiles, moduleFiles, type Source } from '../modules/files.ts'
-import { runningPart } from '../modules/folder.ts'
+import { warnOnce } from '../input/warn-once.ts'
+import { moduleFiles } from '../modules/files.ts'
+import { folderFiles } from '../modules/folder.ts'
+import type { Source } from '../modules/module-files.ts'
 import { isFile } from '../modules/typescript.ts'
 import { localModuleOf } from '../workloads/module.ts'
 import { mapDocuments } from '../workloads/sources.ts'
@@ -23,8 +25,9 @@ import type {
   WorkloadDocuments,
 } from '../workloads/spec.ts'
 import { substituteAll, type Variables } from '../workloads/substitution.ts'
-import { isLocal, mapFiles } from '../workloads/task-files.ts'
+import { isBelow, isLocal, mapFiles, normalPath } from '../workloads/task-files.ts'
 import { tomlKey } from '../workloads/toml-text.ts'
+import { noteModuleFiles, warnOfPrivateFiles } from './module-notes.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
 
 type Document = ServiceDocument | JobDocument
@@ -43,64 +46,53 @@ export interface PackedWork<Documents = Partial<WorkloadDocuments>> {
 export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
   given: Documents,
 ): Promise<PackedWork<Documents>> {
-  const modules = await findModules(given)
   const files: Array<readonly [string, FileToSend]> = []
   const problems: string[] = []
+  const withModules: Array<{ document: Document; kind: string; name: string; room: Room }> = []
+  const send = (name: string, entries: readonly PackedEntry[], place: string) => {
+    const packed = fileToSend(packEntries(entries), PACKED_NAME, place)
+    files.push([name, packed])
+    return packed.address
+  }
   const documents = mapDocuments(given, (document, kind, name) => {
     const room = { bytes: FILES_BYTES_MAX, count: FILES_COUNT_MAX }
-    const send = (entries: readonly PackedEntry[], place: string) => {
-      const packed = fileToSend(packEntries(entries), PACKED_NAME, place)
-      files.push([name, packed])
-      return packed.address
-    }
     const sent = mapFiles<Document, TaskDocument>(document, (file, path, task) => {
       const { source, content = '', substitute } = file
       if (source !== undefined && !isLocal(source)) return file
       const place = [kind, name, ...path].map(tomlKey).join('.')
       try {
-        const entries =
-          source === undefined ? [{ path: '', data: Buffer.from(content) }] : read(source, room)
+        const walked = source === undefined ? undefined : walk(source, room)
+        if (walked !== undefined && document.module !== undefined)
+          warnOfPrivateFiles(`${kind} ${name}`, localFilesOf(walked).values())
+        const entries = walked ? entriesOf(walked) : [{ path: '', data: Buffer.from(content) }]
         const tried = substitute ? substituteAll(entries, variablesOf(document, task)) : undefined
         if (tried?.ok === false) throw new Error(`${source ?? 'content'}${tried.error}`)
-        return source === undefined ? file : { ...file, source: send(entries, place) }
+        return source === undefined ? file : { ...file, source: send(name, entries, place) }
       } catch (error) {
         problems.push(`${place}: ${(error as Error).message}`)
         return file
       }
     })
-    const module = localModuleOf(document)
-    if (module === undefined) return sent
+    if (localModuleOf(sent) !== undefined) withModules.push({ document: sent, kind, name, room })
+    return sent
+  })
+  const packed = new Map<Document, Document>()
+  for (const { document, kind, name, room } of withModules) {
     const place = [kind, name, 'module'].map(tomlKey).join('.')
     try {
-      if (Object.hasOwn(sent.files ?? {}, MODULE_FOLDER))
-        throw new Error(`it is sent as "${MODULE_FOLDER}", so files cannot have that path too`)
-      const found = modules.get(document)
-      if (found instanceof Error) throw found
-      const address = send(readModule(module, found, room), place)
-      const files = { ...sent.files, [MODULE_FOLDER]: address }
-      return { ...sent, module: posix.join(MODULE_FOLDER, found?.main ?? ''), files }
+      const { main, entries } = await readModule(document, `${kind} ${name}`, room)
+      const files = { ...document.files, [MODULE_FOLDER]: send(name, entries, place) }
+      const sent = { ...document, module: posix.join(MODULE_FOLDER, main), files }
+      // It is done with, and older schedulers do not know it.
+      Reflect.deleteProperty(sent, 'module_include')
+      packed.set(document, sent)
     } catch (error) {
       problems.push(`${place}: ${(error as Error).message}`)
-      return sent
     }
-  })
+  }
   if (problems.length > 0)
     throw usage(problems.join('\n'), 'docs/run/files.md describes the field.')
-  return { documents, files }
-}
-
-/** The files of each module that is named by its entry file, or why they cannot be sent. */
-async function findModules({ service = {}, job = {} }: Partial<WorkloadDocuments>) {
-  const modules = new Map<Document, ModuleFiles | Error>()
-  for (const document of [...Object.values(service), ...Object.values(job)]) {
-    const module = localModuleOf(document)
-    if (module === undefined || !isFile(module)) continue
-    const hasPackages =
-      'NODE_PATH' in document.env ||
-      Object.keys(document.files ?? {}).some((path) => path.includes('node_modules'))
-    modules.set(document, await moduleFiles(module, hasPackages).catch((error: Error) => error))
-  }
-  return modules
+  return { documents: mapDocuments(documents, (each) => packed.get(each) ?? each), files }
 }
 
 /** What a service or job may still have. */
@@ -109,17 +101,82 @@ interface Room {
   count: number
 }
 
-function readModule(module: string, found: ModuleFiles | undefined, room: Room): PackedEntry[] {
-  if (found !== undefined)
-    return read(module, room, found.sources, 'import fewer packages, or get its data with fetch')
-  try {
-    return read(module, { ...room })
-  } catch (error) {
-    if (!existsSync(module)) throw error
-    // The whole folder is too large, or has a link that cannot be followed.
-    const advice = 'name its entry file as the module, so that only the code in use is sent'
-    return read(module, room, runningPart(module).sources, advice)
+/** @param subject as in `service shop` */
+async function readModule(document: Document, subject: string, room: Room) {
+  const { module = '', module_include: include = [], env, files = {} } = document
+  const paths = Object.keys(files)
+  if (paths.includes(MODULE_FOLDER))
+    throw new Error(`it is sent as "${MODULE_FOLDER}", so files cannot have that path too`)
+  if (!existsSync(module)) throw new Error(`${module} does not exist`)
+  const isFolder = !isFile(module)
+  if (isFolder && include.length > 0)
+    throw new Error('a folder is sent whole: leave out module_include, or name its entry file')
+  const fits = (sources: ReadonlyMap<string, Source>) => {
+    try {
+      return walk(module, { ...room }, sources).size > 0
+    } catch {
+      // It is too large, or has a link that cannot be followed.
+      return false
+    }
   }
+  const inSandbox = [...paths, ...mountedPaths(document)]
+  const found = isFolder
+    ? folderFiles(module, fits)
+    : await moduleFiles(module, {
+        include,
+        hasPackages: 'NODE_PATH' in env || paths.some((path) => path.includes('node_modules')),
+        usesSandbox: inSandbox.length > 0 || Boolean(document.fetch?.length || document.init),
+        provides(path) {
+          const wanted = posix.join(MODULE_FOLDER, path)
+          return inSandbox.some(
+            (each) => each === wanted || isBelow(wanted, each) || isBelow(each, wanted),
+          )
+        },
+        fits,
+        warn: (text) => warnOnce(`${subject} ${text}`),
+      })
+  const advice = isFolder
+    ? 'name its entry file as the module, so that only the code in use is sent'
+    : `${include.length > 0 ? 'put less into module_include, ' : ''}import fewer packages, or get its data with fetch`
+  const walked = walk(module, room, found.sources, advice)
+  noteModuleFiles(subject, found, localFilesOf(walked))
+  return { main: found.main, entries: entriesOf(walked) }
+}
+
+/** Those of its storage, volumes and secret files. */
+function mountedPaths(document: Document): string[] {
+  const { volumes = [], secrets = {}, storage = {} } = document
+  return [
+    ...volumes.map((volume) => volume.split(':')[1] ?? ''),
+    ...Object.keys(secrets).filter((name) => name.includes('/')),
+    ...Object.keys(storage),
+  ].map(normalPath)
+}
+
+/** A folder has no source. */
+interface WalkedFile {
+  readonly source?: Source
+  readonly executable?: true
+}
+
+type Walked = ReadonlyMap<string, WalkedFile>
+
+function localFilesOf(walked: Walked): Map<string, string> {
+  return new Map(
+    [...walked].flatMap(([path, { source }]) =>
+      typeof source === 'string' ? [[path, source]] : [],
+    ),
+  )
+}
+
+function entriesOf(walked: Walked): PackedEntry[] {
+  return [...walked].map(([path, { source, executable }]) => ({
+    path,
+    ...(source !== undefined && {
+      data: typeof source === 'string' ? readFileSync(source) : source,
+    }),
+    ...(executable && { executable }),
+  }))
 }
 
 /**
@@ -128,32 +185,32 @@ function readModule(module: string, found: ModuleFiles | undefined, room: Room):
  * @param sources by the paths that they get; default: all of `root`
  * @param advice what to do if there is no room
  */
-function read(
+function walk(
   root: string,
   room: Room,
   sources: ReadonlyMap<string, Source> = new Map([['', root]]),
   advice = 'put more into an image, or use fetch',
-): PackedEntry[] {
-  const entries = new Map<string, PackedEntry>()
+): Walked {
+  const entries = new Map<string, WalkedFile>()
   const tooMuch = (limit: string) =>
     new Error(`${root} exceeds the limit of ${limit} for a service or job; ${advice}`)
-  const enter = (path: string, bytes = 0, contents: () => Partial<PackedEntry> = () => ({})) => {
+  const enter = (path: string, bytes = 0, file: WalkedFile = {}) => {
     const folder = path.replace(/\/?[^/]*$/, '')
     if (path !== '' && !entries.has(folder)) enter(folder)
     if (--room.count < 0) throw tooMuch(`${FILES_COUNT_MAX} files and folders`)
     room.bytes -= bytes
     if (room.bytes < 0) throw tooMuch(`${FILES_BYTES_MAX / 2 ** 20} MiB of files`)
-    entries.set(path, { path, ...contents() })
+    entries.set(path, file)
   }
   const add = (path: string, source: Source, above: readonly string[]) => {
-    if (typeof source !== 'string') return enter(path, source.length, () => ({ data: source }))
+    if (typeof source !== 'string') return enter(path, source.length, { source })
     const stats = statSync(source, { throwIfNoEntry: false })
     if (stats === undefined) throw new Error(`${source} does not exist`)
     if (stats.isFile())
-      return enter(path, stats.size, () => ({
-        data: readFileSync(source),
+      return enter(path, stats.size, {
+        source,
         ...((stats.mode & 0o100) !== 0 && { executable: true }),
-      }))
+      })
     if (!stats.isDirectory()) throw new Error(`${source} is not a file or a folder`)
     const real = realpathSync(source)
     if (above.includes(real)) throw new Error(`${source} is a link to a folder above it`)
@@ -165,7 +222,7 @@ function read(
   const keyOf = (path: string) => path.replaceAll('/', '\0')
   for (const [path, source] of [...sources].sort(([a], [b]) => (keyOf(a) < keyOf(b) ? -1 : 1)))
     add(path, source, [])
-  return [...entries.values()]
+  return entries
 }
 
 /** Sends what the scheduler does not have yet. */

@@ -6,6 +6,7 @@ import {
   duration,
   type Field,
   integer,
+  list,
   normalized,
   orNone,
   text,
@@ -18,6 +19,15 @@ import { isBelow, normalPath, type TaskFiles } from './task-files.ts'
 const path = text('the path of a module, as in ./shop.mjs', /^[^\0\n]+$/)
 
 export const module = normalized(path, normalPath)
+
+/** As in an import, a path begins with a dot or a slash. The command sends all of these with the module, and removes the field. */
+export const moduleInclude = list(
+  text('the name of a package, or a path as in ./views', /^[^\0\n]+$/),
+)
+
+export function isIncludedPath(entry: string): boolean {
+  return /^(?:\.\.?(?:\/|$)|\/)/.test(entry)
+}
 
 export const stateReplicas = withRule(integer(1, 7), (count) =>
   count % 2 === 0

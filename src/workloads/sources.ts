@@ -1,7 +1,7 @@
 /** The local files and modules that documents name. */
 import { resolve } from 'node:path'
 import { mapValues } from '../base/map-values.ts'
-import { localModuleOf } from './module.ts'
+import { isIncludedPath, localModuleOf } from './module.ts'
 import type { JobDocument, ServiceDocument, WorkloadDocuments } from './spec.ts'
 import { isLocal, mapFiles } from './task-files.ts'
 
@@ -26,8 +26,17 @@ export function withSourcesFrom<Documents extends Partial<WorkloadDocuments>>(
 ): Documents {
   return mapDocuments(documents, (document) => {
     const module = localModuleOf(document)
+    const module_include = document.module_include?.map((each) =>
+      isIncludedPath(each) ? resolve(directory, each) : each,
+    )
     const own =
-      module === undefined ? document : { ...document, module: resolve(directory, module) }
+      module === undefined
+        ? document
+        : {
+            ...document,
+            module: resolve(directory, module),
+            ...(module_include && { module_include }),
+          }
     return mapFiles(own, ({ source, ...rest }) => ({
       ...rest,
       source: source !== undefined && isLocal(source) ? resolve(directory, source) : source,

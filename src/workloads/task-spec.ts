@@ -26,7 +26,7 @@ import {
 import { inputs } from './inputs.ts'
 import { linuxFields, networkSysctlOf, validateLinux } from './linux-spec.ts'
 import { login } from './login.ts'
-import { hangTimeout, module } from './module.ts'
+import { hangTimeout, localModuleOf, module, moduleInclude } from './module.ts'
 import { networkFields, networkOf, tcpPortNames, validateNetwork } from './network.ts'
 import { place } from './place.ts'
 import { args, stopSignal, workdir } from './process-spec.ts'
@@ -239,6 +239,8 @@ export const template = {
   ...program,
   /** Runs an actor node with this module, in place of a command. `args` are its options. */
   module: optional(module),
+  /** Packages, files and folders that are sent whole with the module. */
+  module_include: optional(moduleInclude),
   /** A node that hangs for this long is killed. Default: 30 s in a service, never in a job. */
   hang_timeout: optional(hangTimeout),
   gpus: optional(integer(0, 1000)),
@@ -260,6 +262,8 @@ export const template = {
 
 /** An error in the combination of a template's fields: the end of a sentence. */
 export function validateTemplate(given: Values<typeof template>): string | undefined {
+  if (given.module_include !== undefined && localModuleOf(given) === undefined)
+    return 'has module_include, but no module to send: put those files into files'
   return (
     validateTask(given) ??
     validateNetwork(given) ??

@@ -142,6 +142,7 @@ const instance = {
   dns: free,
   dns_search: free,
   module: free,
+  module_include: free,
   hang_timeout: free,
   // The login of a task reaches only its role.
   login: free,

@@ -150,6 +150,42 @@ test('TypeScript imports names from CommonJS, and computed paths share their mod
   }
 })
 
+test('a default import of CommonJS means what it means for tsc, but code for Node keeps working', () => {
+  const greet = {
+    'node_modules/greet/package.json': '{}',
+    'node_modules/greet/index.js': `exports.__esModule = true\nexports.default = () => 'greeted'`,
+  }
+  for (const node of nodes)
+    for (const [call, type] of [
+      ['greet()', 'commonjs'],
+      ['greet.default()', 'commonjs'],
+      ['greet.default()', 'module'],
+    ]) {
+      const module = moduleWith(`import greet from 'greet'`, call!)
+      const files = { 'module.ts': module, 'package.json': JSON.stringify({ type }), ...greet }
+      assert.match(load(files, node).text, /^greeted$/m, `${call} in ${type}`)
+    }
+})
+
+test('a worker is loaded like its module, also one that starts its own file', () => {
+  const files = {
+    'module.ts': moduleWith(
+      `import { once } from 'node:events'
+      import { Worker } from 'node:worker_threads'
+      const worker = new Worker(new URL('work.ts', import.meta.url), { argv: ['given'] })`,
+      `(await once(worker, 'message'))[0]`,
+    ),
+    'work.ts': `import { parentPort, Worker, workerData } from 'node:worker_threads'
+      import { Type } from 'meseta/runtime'
+      import { cents } from '@/price'
+      if (workerData) parentPort!.postMessage([cents, workerData, Type.Null().type].join(' '))
+      else new Worker(__filename, { workerData: process.argv[2] }).on('message', (text) => parentPort!.postMessage(text))`,
+    'lib/price.ts': 'export const cents: number = 900',
+    'tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./lib/*"] } } }',
+  }
+  for (const node of nodes) assert.match(load(files, node).text, /^900 given null$/m)
+})
+
 test('what tsc writes loads, for each kind of module', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   for (const [module, type] of [

@@ -59,3 +59,62 @@ export const ordinaryProject: Files = {
     new Till().open()`,
 }
 export const ordinaryReport = '__EUR 250 500 cheap open parts/more.ts:3'
+
+/** Packages that read or load more than they import, each like a well-known one. */
+const needyPackages: Record<string, Files> = {
+  // sql.js
+  engine: {
+    'package.json': '{}',
+    'index.js': `const folder = __dirname, locate = (name) => folder + '/' + name
+      exports.engine = require('fs').readFileSync(locate('engine.wasm'), 'utf8')`,
+    'engine.wasm': 'wasm',
+    'debug.wasm': 'unused',
+  },
+  // pdfkit
+  pages: {
+    'package.json': '{ "type": "module", "imports": { "#fonts/*": "./fonts/*.cjs" } }',
+    'index.js': `import { createRequire } from 'node:module'
+      const load = createRequire(import.meta.url)
+      export const font = () => load('#fonts/serif')`,
+    'fonts/serif.cjs': `module.exports = 'serif'`,
+  },
+  // Sequelize
+  models: {
+    'package.json': '{ "peerDependenciesMeta": { "driver": {}, "absent": {} } }',
+    'index.js': `const load = (name) => require(name)\nexports.driverOf = () => load('driver')`,
+  },
+  driver: {
+    'package.json': '{ "dependencies": { "wire": "1" } }',
+    'index.js': `exports.wire = require('wire')\nexports.settings = {}`,
+  },
+  wire: { 'package.json': '{}', 'index.js': `module.exports = 'wire'`, 'unused.js': '' },
+}
+
+/** Those packages in a project's `node_modules`. */
+export function needyPackagesFrom(installer: 'npm' | 'pnpm'): Files {
+  const folderOf = (name: string) =>
+    installer === 'npm'
+      ? `node_modules/${name}`
+      : `node_modules/.pnpm/${name}@1/node_modules/${name}`
+  const files = Object.entries(needyPackages).flatMap(([name, own]) =>
+    Object.entries(own).map(([path, text]) => [`${folderOf(name)}/${path}`, text]),
+  )
+  const links = [
+    ...['engine', 'pages', 'models', 'driver'].map((name) => [
+      `node_modules/${name}`,
+      `-> .pnpm/${name}@1/node_modules/${name}`,
+    ]),
+    ['node_modules/.pnpm/models@1/node_modules/driver', '-> ../../driver@1/node_modules/driver'],
+    ['node_modules/.pnpm/driver@1/node_modules/wire', '-> ../../wire@1/node_modules/wire'],
+  ]
+  return Object.fromEntries(installer === 'npm' ? files : [...files, ...links])
+}
+
+/** Code that sets `needs` to a text that shows whether each of them has worked. */
+export const usesNeedyPackages = `
+  import { settings } from 'driver'
+  import { engine } from 'engine'
+  import { driverOf } from 'models'
+  import { font } from 'pages'
+  const needs = [engine, font(), driverOf().wire, driverOf().settings === settings].join(' ')`
+export const needyReport = 'wasm serif wire true'

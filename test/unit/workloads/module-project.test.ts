@@ -1,40 +1,9 @@
-import { execFileSync } from 'node:child_process'
-import { join } from 'node:path'
-import { unpackEntries } from '../../../protocol/work/task-files.ts'
 import { withFileChanges } from '../../../src/submit/file-changes.ts'
-import { packFiles } from '../../../src/submit/local-files.ts'
-import { readWork } from '../../../src/submit/reading.ts'
-import {
-  type Files,
-  ordinaryProject,
-  ordinaryReport,
-  padFromPnpm,
-  project,
-} from '../../support/project.ts'
+import { packModule as pack } from '../../support/packed-module.ts'
+import { type Files, ordinaryProject, ordinaryReport, padFromPnpm } from '../../support/project.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('a project as the module of a document')
-
-async function pack(module: string, files: Files) {
-  const root = project({ 'shop.toml': `[service.shop]\nmodule = "${module}"`, ...files })
-  const { documents, files: sent } = await packFiles(readWork([join(root, 'shop.toml')]))
-  const { data, sha256 } = sent[0]![1]
-  const entries = unpackEntries(data).value.filter(({ data }) => data)
-  /** Runs it apart from its project, as an agent does. */
-  const run = () => {
-    const texts = entries.map(({ path, data }) => [`module/${path}`, `${Buffer.from(data)}`])
-    const options = { cwd: project(Object.fromEntries(texts)), env: {}, encoding: 'utf8' } as const
-    const args = ['--enable-source-maps', documents.service.shop!.module!]
-    return execFileSync(process.execPath, args, options).trim()
-  }
-  return {
-    document: documents.service.shop!,
-    sent,
-    sha256,
-    paths: entries.map(({ path }) => path),
-    run,
-  }
-}
 
 const refusal = (module: string, files: Files) => pack(module, files).then(() => '', String)
 

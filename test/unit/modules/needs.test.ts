@@ -1,0 +1,221 @@
+import { execFileSync } from 'node:child_process'
+import { packModule as pack } from '../../support/packed-module.ts'
+import {
+  type Files,
+  needyPackagesFrom,
+  needyReport,
+  ordinaryProject,
+  padFromPnpm,
+  project,
+  usesNeedyPackages,
+} from '../../support/project.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('what a module needs besides its code')
+
+const refusal = (...args: Parameters<typeof pack>) => pack(...args).then(() => '', String)
+const reads = (path: string) => `
+  import { readFileSync } from 'node:fs'
+  import { dirname, join } from 'node:path'
+  import { fileURLToPath } from 'node:url'
+  const here = dirname(fileURLToPath(import.meta.url))
+  console.log(readFileSync(join(here, ${path}), 'utf8'))`
+
+test('packages get the files and modules that they use, from npm and pnpm, and no others', async () => {
+  for (const installer of ['npm', 'pnpm'] as const)
+    for (const main of ['main.ts', 'src/main.ts']) {
+      const code = `${usesNeedyPackages}\nconsole.log(needs)`
+      const files = { ...needyPackagesFrom(installer), [main]: code }
+      const { run, paths, said, document, sha256 } = await pack(main, files)
+      assert.is(run(), needyReport)
+      assert.is(document.module, 'module/main.ts.mjs')
+      assert.not.match(paths.join(), /debug|unused/)
+      assert.match(said, 'for the package engine: engine.wasm')
+      assert.not.match(said, 'warning')
+      if (main !== 'main.ts') assert.is((await pack(main, files)).sha256, sha256)
+    }
+})
+
+test('a bundle that lacks nothing keeps the version that release 0.6.0 gave it', async () => {
+  const main = `import { report } from 'DOT/report'\nexport default report`
+  const { sha256 } = await pack('src/main.ts', { ...ordinaryProject, 'src/main.ts': main })
+  assert.is(sha256, '98fb5baade0b5521f18f313229d22453ff1ba8d4eef7cb32d25017515b88c5af')
+})
+
+test('a package that cannot be traced is named, and can be sent whole', async () => {
+  const files = {
+    ...padFromPnpm,
+    'node_modules/plugins/package.json': '{ "dependencies": { "pad": "1" } }',
+    'node_modules/plugins/index.js': `Object.assign(exports, { load: (path) => require(path) })`,
+    'node_modules/plugins/first.js': `module.exports = require('pad').pad('first')`,
+    'main.ts': `import { load } from 'plugins'\nconsole.log(load(['.', 'first'].join('/')))`,
+  }
+  assert.match((await pack('main.ts', files)).said, /warning.*plugins loads.*module_include/)
+  const { run, said, document } = await pack('main.ts', files, 'module_include = ["plugins"]')
+  assert.is(run(), '__first')
+  assert.not.match(said, 'warning')
+  assert.not.ok('module_include' in document)
+})
+
+test('a dependency that is only named in a text gets a warning', async () => {
+  const { said } = await pack('main.ts', {
+    ...needyPackagesFrom('npm'),
+    'package.json': '{ "dependencies": { "models": "1", "engine": "1", "pages": "1" } }',
+    'main.ts': `import 'models'\nexport const options = { load: 'engine', label: 'models' }`,
+  })
+  assert.equal(said.match(/(?<=names the package )\w+/g), ['engine'])
+})
+
+test('files that do not fit are left out with a warning, and the others are sent', async () => {
+  const { said, paths } = await pack('main.ts', {
+    ...needyPackagesFrom('npm'),
+    'node_modules/engine/engine.wasm': ' '.repeat(2 ** 23),
+    'main.ts': usesNeedyPackages.replace('const', 'export const'),
+  })
+  assert.match(said, /warning.*package engine needs.*8 MiB/)
+  assert.match(paths.join(), /main.ts.mjs.map.*serif/)
+})
+
+test('a file with a constant path is sent and listed, unless the document has it', async () => {
+  const files = {
+    'src/main.mjs': reads(`'..', 'motto.txt'`),
+    'motto.txt': 'cheap',
+    'package.json': '{}',
+  }
+  const { run, said } = await pack('src/main.mjs', files)
+  assert.is(run(), 'cheap')
+  assert.match(said, /sends these files besides its code:\n {2}motto.txt\n$/)
+  const provided = await pack('src/main.mjs', files, 'files = { "motto.txt" = "./motto.txt" }')
+  assert.equal([provided.paths, provided.said], [['main.mjs'], ''])
+})
+
+test('a path that means the storage on an agent sends nothing', async () => {
+  const files = { 'src/main.mjs': reads(`'../data/rows'`), 'data/rows': '', 'package.json': '{}' }
+  const { paths, said } = await pack('src/main.mjs', files, 'storage = "1GB"')
+  assert.equal([paths, said], [['main.mjs'], ''])
+})
+
+test('a project behind a link keeps its paths', async () => {
+  const files = {
+    current: '-> release',
+    'release/main.mjs': reads(`'a.txt'`),
+    'release/a.txt': '',
+    'release/views/b.txt': '',
+  }
+  const { paths } = await pack('current/main.mjs', files, 'module_include = ["./current/views"]')
+  assert.equal(paths, ['a.txt', 'main.mjs', 'views/b.txt'])
+})
+
+test('a worker in CommonJS gets its packages', async () => {
+  const { run } = await pack('main.mjs', {
+    ...padFromPnpm,
+    'main.mjs': `import { Worker } from 'node:worker_threads'
+      const path = new URL('work.cjs', import.meta.url)
+      new Worker(path)`,
+    'work.cjs': `console.log(require('pad').pad('worker'))`,
+  })
+  assert.is(run(), '__worker')
+})
+
+test('a folder is sent only if the document names it, with what its code imports', async () => {
+  const files = {
+    ...padFromPnpm,
+    'main.mjs': `${reads(`'views', decodeURI('a.txt')`)}
+      await import(decodeURI('DOT/views/b.mjs'))`,
+    'views/a.txt': 'view',
+    'views/b.mjs': `import pad from 'pad'\nconsole.log(pad.pad('b'))`,
+  }
+  const { said, paths } = await pack('main.mjs', files)
+  assert.equal(paths, ['main.mjs'])
+  assert.match(
+    said,
+    /warning.*does not get the folder .*views, which main.mjs uses.*module_include/,
+  )
+  const included = await pack('main.mjs', files, 'module_include = ["./views"]')
+  assert.is(included.run(), 'view\n__b')
+  assert.not.match(included.said, 'warning')
+})
+
+test('a wrong module_include is refused with what to do', async () => {
+  const files = { 'main.mjs': '', 'app/index.mjs': '', 'views/a.txt': '' }
+  for (const [module, entry, expected] of [
+    ['main.mjs', 'views', /not an installed package.*write .\/views/],
+    ['main.mjs', './pages', /pages, which does not exist/],
+    ['app', './views', /a folder is sent whole/],
+  ] as const)
+    assert.match(await refusal(module, files, `module_include = ["${entry}"]`), expected)
+})
+
+test('a secret, or a file that git ignores, is never sent in silence', async () => {
+  const root = project({ '.gitignore': 'local.json\nnotes.txt' })
+  execFileSync('git', ['init', '--quiet', root])
+  const files = {
+    'main.ts': `import local from 'DOT/local.json'
+      export default [local, __dirname + '/.env', __dirname + '/server.pem', __dirname + '/.env.example']
+      ${reads(`'notes.txt'`)}`,
+    '.env': 'A=1',
+    '.env.example': 'A=',
+    'server.pem': ['-----BEGIN', 'PRIVATE KEY-----'].join(' '),
+    'local.json': '{}',
+    'notes.txt': '',
+  }
+  const { said, paths } = await pack('main.ts', files, '', root)
+  assert.match(
+    said,
+    /sends \S+\.env, \S+server.pem, each of which looks like a secret. Everyone who may see the service.*secrets/,
+  )
+  assert.match(said, /sends \S+local.json, which is ignored by git/)
+  assert.match(said, /does not get \S+notes.txt, which main.ts uses: it is ignored by git/)
+  assert.not.ok(paths.includes('notes.txt'))
+  assert.match(
+    (await pack('app', { 'app/index.mjs': '', 'app/.env': '' })).said,
+    /\.env, which looks/,
+  )
+})
+
+test('a folder from pnpm keeps the dependencies of its packages', async () => {
+  const inApp = (files: Files) =>
+    Object.fromEntries(Object.entries(files).map(([path, text]) => [`app/${path}`, text]))
+  const files = inApp({ ...padFromPnpm, 'index.js': `console.log(require('pad').pad('folder'))` })
+  assert.is((await pack('app', files)).run(), '__folder')
+})
+
+test('agents get the settings of tsconfig.json only if those change the code', async () => {
+  const settings = {
+    'base.json': '\uFEFF{ "compilerOptions": { "target": "ES2020", } } // for all',
+    'tsconfig.json': '{ "extends": "./base.json" }',
+  }
+  const plain = await pack('src/main.ts', { ...settings, 'src/main.ts': 'export class A {}' })
+  assert.equal(plain.paths, ['main.ts'])
+  const { textOf, said } = await pack('src/main.ts', {
+    ...settings,
+    'src/main.ts': 'export class A { cents!: number }',
+  })
+  assert.equal(JSON.parse(textOf('tsconfig.json')), {
+    compilerOptions: { useDefineForClassFields: false },
+  })
+  assert.match(said, /tsconfig.json: the settings of \S+ that change/)
+})
+
+test('a setting that has no effect is named, and the module is still sent', async () => {
+  for (const [tsconfig, code, expected] of [
+    [
+      { compilerOptions: { experimentalDecorators: true, emitDecoratorMetadata: true } },
+      'export class A { @Object a = 1 }',
+      'emitDecoratorMetadata',
+    ],
+    [{ compilerOptions: { rootDirs: ['a', 'b'] } }, `import 'node:fs'`, 'rootDirs'],
+    [{ files: [], references: [{ path: 'app' }] }, '', 'references'],
+    [{ extends: 'absent' }, '', 'absent'],
+    [
+      { compilerOptions: { verbatimModuleSyntax: true } },
+      `import { Size } from 'DOT/types'\nexport let size: Size`,
+      'verbatimModuleSyntax',
+    ],
+  ] as const) {
+    const files = { 'tsconfig.json': JSON.stringify(tsconfig), 'main.ts': code, 'types.d.ts': '' }
+    assert.match((await pack('main.ts', files)).said, new RegExp(`^warning: .*${expected}`))
+  }
+})
+
+test.run()
