@@ -5,7 +5,7 @@
  */
 import Type, { type Static } from 'typebox'
 import { type AnyOf, member, validator } from './family.ts'
-import { Bytes, Empty, mapOf, Uint64 } from './schema.ts'
+import { Bytes, mapOf, Uint64 } from './schema.ts'
 
 const id = Type.String({ pattern: '^[\\w-]{1,64}$' })
 /** Ids of volumes, by the directory that the service's document names. */
@@ -27,8 +27,11 @@ export const OpenVolumes = member(
     users: Type.Array(Type.Object({ name: Type.String(), has_image: Type.Boolean() })),
     /** Otherwise the copy is limited to what those users could read and create. */
     trusted: Type.Boolean(),
+    /** The new contents may be larger than their volumes, as the saved ones were. */
+    unlimited: Type.Optional(Type.Boolean()),
   },
-  Empty,
+  /** `lacks_user`: this host does not know `user`, so files cannot follow it. */
+  Type.Object({ lacks_user: Type.Optional(Type.Boolean()) }),
 )
 
 const copiedPiece = Type.Object({
@@ -66,6 +69,46 @@ export const SwitchVolumes = member(
   Type.Object({ busy: Type.Optional(Type.Boolean()) }),
 )
 
+const snapshot = Type.String({ pattern: '^[\\w-]{1,100}$' })
+const busy = Type.Optional(Type.Boolean())
+
+export const MakeSnapshots = member(
+  'MAKE_SNAPSHOTS',
+  'Puts other contents beside each volume. They stay until they are removed, or their volume is.',
+  {
+    id,
+    volumes,
+    name: snapshot,
+    /** `written`: what this copy has got. `present`: a copy of the volumes, once they are unused. */
+    of: Type.Enum(['written', 'present', 'nothing']),
+    /** Only looks for an obstacle. */
+    check: Type.Optional(Type.Boolean()),
+  },
+  /** `obstacle`: why there is none, such as a lack of room. */
+  Type.Object({ busy, obstacle: Type.Optional(Type.String()) }),
+)
+
+export const SwapSnapshots = member(
+  'SWAP_SNAPSHOTS',
+  'Gives unused volumes the contents of the snapshot `take`. Their present ones become the snapshot `keep`.',
+  {
+    id,
+    volumes,
+    take: snapshot,
+    keep: snapshot,
+    /** Leaves alone the volumes that lack `take`. */
+    if_exists: Type.Optional(Type.Boolean()),
+  },
+  Type.Object({ busy }),
+)
+
+export const RemoveSnapshots = member(
+  'REMOVE_SNAPSHOTS',
+  'Deletes a snapshot of each volume.',
+  { id, volumes, name: snapshot },
+  Type.Object({ busy }),
+)
+
 export const CloseVolumes = member(
   'CLOSE_VOLUMES',
   'Ends a copy, and deletes the contents that are in no volume.',
@@ -74,6 +117,14 @@ export const CloseVolumes = member(
   Type.Object({ homes: Type.Array(Type.String()), volumes: Type.Array(Type.String()) }),
 )
 
-export const volumeCopyCalls = [OpenVolumes, CopyVolumes, SwitchVolumes, CloseVolumes] as const
+export const volumeCopyCalls = [
+  OpenVolumes,
+  CopyVolumes,
+  SwitchVolumes,
+  MakeSnapshots,
+  SwapSnapshots,
+  RemoveSnapshots,
+  CloseVolumes,
+] as const
 export type VolumeCopyCall = AnyOf<typeof volumeCopyCalls>
 export const validateVolumeCopyCall = validator(volumeCopyCalls, { noun: 'call' })

@@ -29,6 +29,7 @@ import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { heldBy } from '../usage/held.ts'
 import { whenWritten } from './operations.ts'
+import { makeSnapshots, removeSnapshots, rename, swapSnapshots } from './snapshots.ts'
 import { changeVolumes, requireVolumes, volumeLocation } from './volumes.ts'
 
 /** Each has a process. */
@@ -60,14 +61,15 @@ export function callCopy(
   // New volumes have their directories then, and destroyed ones cannot return.
   whenWritten(state, () => {
     const copy = copies.get(call.id) ?? { volumes: [] }
-    const key = call.type === 'COPY_VOLUMES' ? String(call.piece) : call.type
+    const key = keyOf(call)
     if (copy.last?.key !== key) {
       const early = earlyOutcome(state, copies, copy, call)
       if (early !== undefined) return respond(early)
       // Closing ends a request to the helper, but must wait for a rename.
       const before = call.type === 'CLOSE_VOLUMES' ? copy.helper?.stop() : undefined
+      const { volumes } = copy
       const outcome = Promise.all([before, copy.last?.outcome])
-        .then(() => carryOut(state, copy, call, cx))
+        .then(() => carryOut(state, copy, volumes, call, cx))
         .then(ok, (error: Error) =>
           error instanceof HalfSwitched
             ? fail('INTERNAL', { reason: error.message })
@@ -88,13 +90,24 @@ export function callCopy(
       (done) => {
         cx.cancel(timer)
         if (isAnswered || !done.ok) return
-        if (call.type === 'SWITCH_VOLUMES' && !done.value.ok) delete copy.last
+        const mayRetry = call.type === 'SWITCH_VOLUMES' || isAboutSnapshots(call)
+        if (mayRetry && !done.value.ok && copy.last?.outcome === outcome) delete copy.last
         if (call.type !== 'CLOSE_VOLUMES') return respond(done.value)
         copies.delete(call.id)
         whenWritten(state, () => respond(done.value.ok ? ok(holdingsOf(state)) : done.value))
       },
     )
   })
+}
+
+function isAboutSnapshots({ type }: VolumeCopyCall): boolean {
+  return type.endsWith('_SNAPSHOTS')
+}
+
+/** Calls with the same key are repetitions. */
+function keyOf(call: VolumeCopyCall): string {
+  if (call.type === 'COPY_VOLUMES') return String(call.piece)
+  return isAboutSnapshots(call) ? JSON.stringify(call) : call.type
 }
 
 /** The answer to a call that cannot be carried out now. */
@@ -115,12 +128,16 @@ function earlyOutcome(
   for (const id of Object.values(call.volumes)) {
     const volume = state.ledger.total.find(({ disk }) => disk?.persistence?.id === id)
     if (volume === undefined) return fail('NOT_FOUND', { kind: 'volume', id })
-    if (volume.disk?.source !== undefined) return refused(`${id} is not in the work directory`)
+    const obstacle = `${id} is not in the work directory`
+    if (volume.disk?.source !== undefined)
+      return call.type === 'MAKE_SNAPSHOTS' ? ok({ obstacle }) : refused(obstacle)
     volumes.push(volume)
   }
   copy.volumes = volumes
-  if (call.type === 'SWITCH_VOLUMES')
-    return isInUse(state, volumes) ? ok({ busy: true }) : undefined
+  const isClone = call.type === 'MAKE_SNAPSHOTS' && call.of === 'present' && !call.check
+  const needsUnused = isClone || call.type === 'SWITCH_VOLUMES' || call.type === 'SWAP_SNAPSHOTS'
+  if (needsUnused && isInUse(state, volumes)) return ok({ busy: true })
+  if (call.type !== 'OPEN_VOLUMES') return undefined
   const running = [...copies.values()].filter(({ helper }) => helper?.hasEnded === false)
   return running.length < COPIES_MAX
     ? undefined
@@ -145,12 +162,14 @@ function holdingsOf({ ledger: { total } }: AgentState) {
 async function carryOut(
   state: AgentState,
   copy: Copy,
+  resources: readonly Resource[],
   call: VolumeCopyCall,
   { ports: { disk, host, startHelper } }: Context,
 ): Promise<object> {
   const { work_dir } = state.options
   const staging = `${work_dir}/volumes/transfers/${call.id}`
-  const paths = copy.volumes.map((volume) => volumeLocation(work_dir, volume).path)
+  const paths = resources.map((volume) => volumeLocation(work_dir, volume).path)
+  const onDisk = { disk, workDir: work_dir, paths }
   const ask = async (request: VolumesRequest) => {
     const answer = (await copy.helper?.ask(request)) as VolumesAnswer
     if ('problem' in answer) throw new Error(answer.problem)
@@ -163,17 +182,20 @@ async function carryOut(
       const folders = Object.keys(call.volumes)
       if (call.mode !== 'write') {
         if (call.mode === 'chown') requireUsers(call, owners)
-        await requireVolumes(disk, work_dir, copy.volumes)
+        await requireVolumes(disk, work_dir, resources)
         const volumes = Object.fromEntries(folders.map((folder, at) => [folder, paths[at] ?? '']))
         copy.helper = startHelper(volumesProgram)
         return ask({ type: call.mode, volumes, owners })
       }
       await disk.makeDirectory(`${work_dir}/volumes`)
       await disk.makeDirectory(posix.dirname(staging), closedMode)
-      const bytesOf = (at: number) => (copy.volumes[at]?.scalar?.value ?? 0) * 2 ** 20
+      const bytesOf = (at: number) =>
+        call.unlimited ? Number.POSITIVE_INFINITY : (resources[at]?.scalar?.value ?? 0) * 2 ** 20
       const volumes = folders.map((folder, at) => ({ folder, bytes: bytesOf(at) }))
       copy.helper = startHelper(volumesProgram)
-      return ask({ type: 'write', staging, volumes, owners })
+      await ask({ type: 'write', staging, volumes, owners })
+      const isRoot = (await host.user())?.uid === 0
+      return isRoot && call.user !== undefined && !owners.user ? { lacks_user: true } : {}
     }
     case 'COPY_VOLUMES': {
       const piece = await ask({ type: 'step', pass: call.pass, data: call.data })
@@ -183,6 +205,29 @@ async function carryOut(
     }
     case 'SWITCH_VOLUMES':
       await exchange(disk, staging, paths)
+      return {}
+    case 'MAKE_SNAPSHOTS': {
+      const { name, of, check = false } = call
+      if (of !== 'written') await requireVolumes(disk, work_dir, resources)
+      if (of === 'present') {
+        if (startHelper === undefined) return { obstacle: 'the agent cannot copy volumes' }
+        await disk.makeDirectory(posix.dirname(staging), closedMode)
+        const helper = startHelper(volumesProgram)
+        copy.helper = helper
+        const job = { type: 'clone', staging, paths, check } as const
+        const { obstacle } = await ask(job).finally(() => helper.stop())
+        if (obstacle !== undefined) return { obstacle }
+      }
+      if (check) return {}
+      await makeSnapshots(onDisk, name, of === 'nothing' ? undefined : staging)
+      if (of === 'present') await disk.removeTree(staging)
+      return {}
+    }
+    case 'SWAP_SNAPSHOTS':
+      await swapSnapshots(onDisk, call)
+      return {}
+    case 'REMOVE_SNAPSHOTS':
+      await removeSnapshots(onDisk, call.name)
       return {}
     case 'CLOSE_VOLUMES':
       await copy.helper?.stop()
@@ -220,22 +265,18 @@ async function exchange(disk: Disk, staging: string, paths: readonly string[]): 
     const tree = treePath(staging, at)
     return { path, tree, former: `${tree}.former` }
   })
-  const rename = async (from: string, to: string) => {
-    await disk.rename(from, to)
-    for (const each of [to, from]) await disk.syncDirectory(posix.dirname(each))
-  }
   try {
     for (const { path, tree, former } of all) {
       if (!(await exists(tree))) continue
-      if (await exists(path)) await rename(path, former)
+      if (await exists(path)) await rename(disk, path, former)
       else await disk.makeDirectory(posix.dirname(path), closedMode)
-      await rename(tree, path)
+      await rename(disk, tree, path)
     }
   } catch (error) {
     try {
       for (const { path, tree, former } of all) {
-        if (!(await exists(tree))) await rename(path, tree)
-        if (await exists(former)) await rename(former, path)
+        if (!(await exists(tree))) await rename(disk, path, tree)
+        if (await exists(former)) await rename(disk, former, path)
       }
     } catch (second) {
       throw new HalfSwitched((second as Error).message)

@@ -76,8 +76,10 @@ export async function destroyVolume(
   { disk, workDir, cx }: VolumeHost,
   volume: VolumeLocation,
 ): Promise<void> {
+  const isInWorkDir = volume.path.startsWith(`${posix.resolve(workDir)}/volumes/roles/`)
+  const snapshots = isInWorkDir ? [{ path: snapshotsOf(workDir, volume.path), mounted: false }] : []
   try {
-    await changeVolumes(disk, { remove: [volume], make: [] })
+    await changeVolumes(disk, { remove: [...snapshots, volume], make: [] })
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     const cause = (error.cause as NodeJS.ErrnoException | undefined)?.code
@@ -92,6 +94,11 @@ export async function destroyVolume(
       reason: error.message,
     })
   }
+}
+
+/** The directory with the snapshots of a volume in the work directory (snapshots.ts). */
+export function snapshotsOf(workDir: string, path: string): string {
+  return `${workDir}/volumes/snapshots/${posix.relative(`${workDir}/volumes/roles`, path)}`
 }
 
 function undeletedMark(workDir: string, path: string): string {

@@ -20,6 +20,13 @@ export interface WriteJob {
   readonly owners: Owners
 }
 
+export interface CloneJob extends Pick<WriteJob, 'staging'> {
+  readonly type: 'clone'
+  readonly paths: readonly string[]
+  /** Only looks for an obstacle. */
+  readonly check: boolean
+}
+
 /** Without a pass or data, it only keeps the program from ending. */
 export interface Step {
   readonly type: 'step'
@@ -27,8 +34,10 @@ export interface Step {
   readonly data?: Uint8Array | undefined
 }
 
-export type VolumesRequest = ReadJob | WriteJob | Step
-export type VolumesAnswer = CopiedPiece | { readonly problem: string }
+export type VolumesRequest = ReadJob | WriteJob | CloneJob | Step
+export type VolumesAnswer =
+  | (CopiedPiece & { readonly obstacle?: string })
+  | { readonly problem: string }
 
 export function treePath(staging: string, position: number): string {
   return `${staging}/${position}`

@@ -4,6 +4,7 @@
  */
 import { removeTreeSync } from '../../adapters/storage/remove-tree.ts'
 import { chownVolumes } from './chown.ts'
+import { cloneVolumes } from './clone.ts'
 import { type Item, itemsOf, nextPiece, type Owner } from './items.ts'
 import type { Step, VolumesAnswer, VolumesRequest } from './job.ts'
 import { VolumeReader } from './reader.ts'
@@ -33,6 +34,10 @@ function step({ pass: kind, data }: Step): VolumesAnswer {
 function answer(request: VolumesRequest): VolumesAnswer {
   try {
     if (request.type === 'step') return step(request)
+    if (request.type === 'clone') {
+      const obstacle = cloneVolumes(request)
+      return obstacle === undefined ? {} : { obstacle }
+    }
     if (request.type === 'write') {
       writer = new VolumeWriter(request)
       staging = request.staging

@@ -20,6 +20,19 @@ export function syncFileSystem(path: string): void {
   run('sync', ['-f', path])
 }
 
+/** The room that a tree takes on its disk. Files may vanish meanwhile, so errors do not count. */
+export function usedBytes(path: string): number {
+  const { stdout } = spawnSync('du', ['-sxk', '--', path], { env, encoding: 'utf8' })
+  return (Number.parseInt(stdout, 10) || 0) * 1024
+}
+
+/** The file system shares the blocks if it can. `setpriv` ends the copy if this process is killed. */
+export function copyTree(from: string, to: string): void {
+  const args = ['-a', '--reflink=auto', '--one-file-system', '--', from, to]
+  if (existsSync('/usr/bin/setpriv')) run('setpriv', ['--pdeathsig', 'KILL', 'cp', ...args])
+  else run('cp', args)
+}
+
 /** A pipe or a device. */
 export function makeNode(path: string, type: 'p' | 'c' | 'b', numbers: readonly number[]): void {
   run('mknod', [path, type, ...numbers.map(String)])

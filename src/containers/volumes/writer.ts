@@ -19,7 +19,7 @@ import { ownership, usersProblem } from './owners.ts'
 import { makeNode, syncFileSystem } from './programs.ts'
 
 /** Left on the disk for the agent and the other tasks. */
-const SPARE_BYTES = 16 * 2 ** 20
+export const SPARE_BYTES = 16 * 2 ** 20
 const nodeTypes = { fifo: 'p', character: 'c', block: 'b' } as const
 
 export class VolumeWriter {
