@@ -56,6 +56,7 @@ import { beginUpdates } from './services/updates/secrets.ts'
 import { ServiceWorkload } from './services/workload.ts'
 import { createParts, type SchedulerState } from './state.ts'
 import { resumeTransfers } from './transfers/lifecycle.ts'
+import { resumeRestores } from './transfers/snapshots.ts'
 
 export interface LeaderArgs {
   /** The state with the records. */
@@ -334,5 +335,6 @@ function start(state: SchedulerState, { loaded, services, jobs, members }: Work)
   })
   const restore = restoreIn(loaded)
   if (restore !== undefined) state.adoption = new Adoption(data, logins, restore)
+  resumeRestores(data, loaded)
   resumeTransfers(data, loaded)
 }

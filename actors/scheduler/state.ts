@@ -2,6 +2,7 @@
 import type { Exclusive } from './core/exclusive.ts'
 import { type Core, scheduleEvaluation } from './core/state.ts'
 import type { StoredRecord } from './core/store.ts'
+import { restoreHook } from './data/restores.ts'
 import { createData, type DataState, type StoredData } from './data/state.ts'
 import { type FilesState, serveFiles } from './files/sent-files.ts'
 import type { JobsState } from './jobs/workload.ts'
@@ -51,6 +52,7 @@ export function createParts(
   const hooks = [
     secretsHook(secrets),
     imagesHook,
+    restoreHook(data),
     registryLoginHook(secrets),
     loginsHook({ ...core, logins }),
   ]

@@ -12,6 +12,7 @@ import { ApplyWork } from './apply.ts'
 import { workJobCalls } from './jobs.ts'
 import { LeaseLogin } from './logins.ts'
 import { GetQueue } from './queue.ts'
+import { workRestoreCalls } from './restores.ts'
 import { workSecretCalls } from './secrets.ts'
 import { workServiceCalls } from './services.ts'
 import { workStorageCalls } from './storage.ts'
@@ -23,6 +24,7 @@ export * from './jobs.ts'
 export * from './queue.ts'
 export type { FailureCause, ReasonCode, RefusalDetails } from './reasons.ts'
 export { Finding, Reason } from './reasons.ts'
+export * from './restores.ts'
 export * from './services.ts'
 export * from './storage.ts'
 export * from './transfers.ts'
@@ -32,6 +34,7 @@ export const workCalls = [
   ...workServiceCalls,
   ...workStorageCalls,
   ...workTransferCalls,
+  ...workRestoreCalls,
   ...workJobCalls,
   ...workSecretCalls,
   LeaseLogin,

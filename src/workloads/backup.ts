@@ -13,11 +13,14 @@ const fields = table({
   dump: optional(command),
   /** Runs in an instance, and reads that data from standard input. */
   restore: optional(command),
+  /** `restore` runs in an instance that has started on empty storage, and not on a copy of the present. */
+  empty: optional(flag()),
 })
 export type BackupDocument = Read<typeof fields>
 
 export const backup = withRule(withShortForm(fields, longFormOf), (given) => {
   if (given.stop && given.data !== 'storage') return 'has stop, which is only for data = "storage"'
+  if (given.empty && given.data !== 'dump') return 'has empty, which is only for a dump'
   const commands = [given.dump, given.restore].filter((each) => each !== undefined)
   if (given.data === 'dump' && commands.length < 2)
     return 'needs two commands: dump prints the data, and restore reads it from standard input'
@@ -41,6 +44,8 @@ export function validateBackup(given: WithBackup): string | undefined {
   const hasState = given.state_replicas !== undefined
   if (given.backup?.data === 'state' && !hasState)
     return 'asks for a backup of its state, but has no state_replicas'
+  if (given.backup?.empty && !usesStorage(given))
+    return 'asks for a restore into empty storage, but has no storage'
   if (given.backup?.data !== 'storage') return undefined
   if (!usesStorage(given)) return 'asks for a backup of its storage, but has none'
   return hasState

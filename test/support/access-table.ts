@@ -175,6 +175,13 @@ export const volumeCopyCallRows: Calls = {
   ],
   COPY_VOLUMES: ['changes', 'admin', ofCopy({ piece: 0 })],
   SWITCH_VOLUMES: ['changes', 'admin', ofCopy({ volumes: {} })],
+  MAKE_SNAPSHOTS: [
+    'changes',
+    'admin',
+    ofCopy({ volumes: {}, name: 'a', of: 'nothing', check: true }),
+  ],
+  SWAP_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, take: 'a', keep: 'b' })],
+  REMOVE_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, name: 'a' })],
   CLOSE_VOLUMES: ['changes', 'admin', ofCopy()],
   INSPECT_IMAGE: [
     'changes',
@@ -254,6 +261,9 @@ export const workCallRows: Calls = {
   SHARE_TRAFFIC: ['changes', 'deny', named({ shares: {} })],
   START_TRANSFER: ['changes', 'user', named({ kind: 'save', index: 0 })],
   CONTINUE_TRANSFER: ['changes', 'user', named({ id: 'absent' })],
+  START_RESTORE: ['changes', 'user', named({ source: 'replaced' })],
+  CONTINUE_RESTORE: ['changes', 'user', named({ id: 'absent' })],
+  DISCARD_REPLACED_DATA: ['changes', 'user', named()],
   FORGET_STORAGE: ['changes', 'deny', named()],
   CREATE_STORAGE: ['changes', 'deny', named({ size: 1 })],
   FORGET_NAMED_STORAGE: ['changes', 'deny', named()],

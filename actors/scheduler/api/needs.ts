@@ -134,6 +134,9 @@ export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): S
       // The handler refuses a member's chown, without a word about the names in it.
       if (call.start_transfer.kind === 'chown' && isInTeam(caller)) return []
       return needs.toTransfer(call.start_transfer)
+    case 'START_RESTORE':
+    case 'DISCARD_REPLACED_DATA':
+      return needs.toTransfer({ name, kind: 'restore', index: 0 })
     case 'CREATE_STORAGE':
       return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
     case 'FORGET_NAMED_STORAGE': {

@@ -29,6 +29,7 @@ import { jobCalls } from './calls/jobs.ts'
 import { leaseCalls } from './calls/logins.ts'
 import { queueCalls } from './calls/queue.ts'
 import { removalCalls } from './calls/removal.ts'
+import { restoreCalls } from './calls/restores.ts'
 import { secretCalls } from './calls/secrets.ts'
 import { serviceCalls } from './calls/services.ts'
 import { storageCalls } from './calls/storage.ts'
@@ -66,7 +67,7 @@ function handlersOf(state: SchedulerState): Record<WorkCall['type'], Handler> {
     ...bound(state.jobs, jobCalls),
     ...bound(state, leaseCalls),
     ...bound(state.placement, queueCalls),
-    ...bound(state.data, { ...storageCalls, ...transferCalls }),
+    ...bound(state.data, { ...storageCalls, ...transferCalls, ...restoreCalls }),
   }
 }
 
@@ -132,8 +133,9 @@ function answerOperator(state: ApiState, request: Incoming): void {
     principal === undefined &&
     // The tasks of a team's framework get the team's user.
     call.type !== 'LEASE_LOGIN' &&
-    // A backup must know who has left a team.
+    // A backup or a restore must know who has left a team.
     !(call.type === 'START_TRANSFER' && call.start_transfer.unattended) &&
+    call.type !== 'START_RESTORE' &&
     !hasTeamDocuments(state, call) &&
     !mayMeetTeams(state.services, call)
   )
@@ -205,6 +207,7 @@ function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): R
     // A file is sent in many calls, and changes nothing until a run uses it.
     call.type === 'SEND_FILE' ||
     (call.type === 'LEASE_LOGIN' && call.lease_login.renew) ||
+    (call.type === 'CONTINUE_RESTORE' && call.continue_restore.step === undefined) ||
     (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel)
   )
     return send

@@ -44,6 +44,8 @@ export interface TaskRecord {
   was_available?: boolean
   /** An instance that is to move to a less crowded host, if that succeeds before this time. */
   moves_until_ms?: number
+  /** It is loading restored data into such storage, so it gets no traffic yet. */
+  restoring?: 'copy' | 'empty'
   /** Its agent drains. */
   leaving?: boolean
   /** The role for which the master last wanted it back. */

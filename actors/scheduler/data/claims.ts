@@ -6,6 +6,7 @@ import type { Workload } from '../core/workload.ts'
 import type { Claim, TaskClaim, TransferClaim, WriterClaim } from './admit.ts'
 import { doubtAbout } from './explain.ts'
 import { holdersOfTask, removedTasksOn } from './mounts.ts'
+import { heldByRestores } from './restores.ts'
 import type { DataState } from './state.ts'
 import { type Holder, isSameHolder } from './subjects.ts'
 import { partsOf } from './transfer.ts'
@@ -37,12 +38,16 @@ export function claimsOnPaths({ taskClaims }: DataState, template: Template): Cl
   return taskClaims.filter(({ data }) => paths.includes(data))
 }
 
-export function transferClaims({ transfers }: DataState): TransferClaim[] {
-  return [...transfers.values()].flatMap(({ heldMs, record }) =>
-    heldMs === undefined
-      ? []
-      : partsOf(record).map((holder) => ({ by: 'transfer' as const, holder, kind: record.kind })),
-  )
+export function transferClaims(state: DataState): TransferClaim[] {
+  const by = 'transfer' as const
+  return [
+    ...[...state.transfers.values()].flatMap(({ heldMs, record }) =>
+      heldMs === undefined
+        ? []
+        : partsOf(record).map((holder) => ({ by, holder, kind: record.kind })),
+    ),
+    ...heldByRestores(state).map((holder) => ({ by, holder, kind: 'restore' as const })),
+  ]
 }
 
 /** The claims of removed workloads, and of instances whose workload has left their data. */

@@ -92,9 +92,10 @@ export function splitText(data: readonly Data[]): string {
 
 /** @param unrecorded other volumes that it has had */
 export function lossAdvice(holder: Holder, unrecorded: readonly VolumeBinding[] = []): string {
+  const service = 'service' in holder ? ` ${holder.service}` : ''
   const adoptions = unrecorded.slice(0, LISTED_MAX).map((each) => {
     const [volume] = Object.values(volumeIds(each))
     return `take the data that it has left on ${each.host} with "${commandFor('adopt', holder)} --volume ${volume}", `
   })
-  return `${adoptions.join('')}restore it with "${commandFor('restore', holder)} --file FILE", or start empty with "${commandFor('wipe', holder)} --yes"`
+  return `${adoptions.join('')}restore it from a backup of the cluster with "meseta backup restore-data FILE${service}", or from a saved file with "${commandFor('restore', holder)} --file FILE", or start empty with "${commandFor('wipe', holder)} --yes"`
 }

@@ -32,7 +32,7 @@ export function regroup(state: DataState, leaving: ReadonlySet<string>): void {
  * run again. One that only waits for the end of another task keeps its place in the queue (ties.ts).
  */
 export function withAdmitted(state: DataState, workload: Workload, plan: Plan): Plan {
-  if (state.transfers.size === 0 && state.doubts === undefined) return plan
+  if (state.transfers.size + state.restores.size === 0 && state.doubts === undefined) return plan
   const start = { to: 'start', record: workload.record } as const
   const groups = plan.groups.map((group) => {
     const pending = group.pending.filter(({ version, index }) => {

@@ -7,12 +7,15 @@ import type { TaskRecord } from '../core/task-records.ts'
 import type { RestoreClaim, TaskClaim } from './admit.ts'
 import { Colocations } from './colocation.ts'
 import { type NamedStorage, namedPrefix, removedTasksOn } from './mounts.ts'
+import type { Restore } from './restore.ts'
 import type { Holder } from './subjects.ts'
 import { type Transfer, type TransferRecord, transferPrefix } from './transfer.ts'
 
 export interface DataState extends Core, StoredData {
   /** By id. */
   readonly transfers: Map<string, Transfer>
+  /** By service. */
+  readonly restores: Map<string, Restore>
   /** This and the next are as of the last evaluation. */
   colocations: Colocations
   taskClaims: readonly TaskClaim[]
@@ -77,7 +80,7 @@ export function loadData(
 export function createData(core: Core, stored: StoredData): DataState {
   const colocations = new Colocations({ ...core, ...stored }, [])
   const nothing = { transfers: new Map(), taskClaims: [], obstacles: new Map(), isWatching: false }
-  return { ...core, ...stored, ...nothing, colocations }
+  return { ...core, ...stored, ...nothing, restores: new Map(), colocations }
 }
 
 export function addTransfer(state: DataState, record: TransferRecord, heardMs: number): Transfer {

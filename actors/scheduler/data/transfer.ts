@@ -24,6 +24,8 @@ export interface TransferRecord extends Sides {
   readonly kind: 'save' | 'restore' | 'move' | 'adopt' | 'chown'
   readonly service: string
   readonly index: number
+  /** The id of the restore that it brings files for (restore.ts). */
+  readonly restore?: string
   /** The login that started it. */
   readonly by?: string | undefined
   readonly started_ms: number

@@ -6,17 +6,22 @@ import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import {
   type CopiedPiece,
   CopyVolumes,
+  MakeSnapshots,
   OpenVolumes,
+  RemoveSnapshots,
+  SwapSnapshots,
   SwitchVolumes,
 } from '../../../protocol/volume-copies.ts'
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { counted } from '../../../src/base/counted.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import type { Workload } from '../core/workload.ts'
 import type { TransferClaim } from '../data/admit.ts'
 import { transferClaims } from '../data/claims.ts'
 import { bindingOf, setBinding, tasksOfHolders, usersOf } from '../data/holders.ts'
+import type { Snapshot, Swap } from '../data/restore.ts'
 import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, holderText, isSameHolder } from '../data/subjects.ts'
 import {
@@ -30,6 +35,8 @@ import { volumeIds } from '../data/volumes/on-agents.ts'
 import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
 import { folderIn, holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
+import { saveRestore, swapOf } from './restore.ts'
+import { CannotKeep } from './restore-scope.ts'
 import { agentsNow, findSource, findUnrecorded } from './sources.ts'
 import {
   enter,
@@ -112,6 +119,7 @@ export class Copy {
       yield* this.#pass(reader, writer, 'final')
     } else if (writer !== undefined) {
       yield* this.#receive(writer)
+      if (yield* this.#setAside(writer)) return
       yield* this.#stop()
     }
     if (writer !== undefined) yield* this.#switch(writer)
@@ -196,7 +204,7 @@ export class Copy {
       }
       const { code, message: problem } = outcome.error
       if (isUnknownCall(outcome.error))
-        throw new TransferFailure(`${host} runs an older release: upgrade it first`)
+        throw new CannotKeep(`${host} runs an older release: upgrade it first`)
       // A new volume is known to the master before it is to its agent.
       if (!['TIMEOUT', 'NO_RESPONDERS', 'NOT_FOUND'].includes(code))
         throw new TransferFailure(`${host}: ${problem}`)
@@ -216,14 +224,21 @@ export class Copy {
       )
     // The data of a move passes through nobody's hands.
     const trusted = this.#order.isTrusted || record.kind === 'move'
-    return yield* this.#openSide(found, { mode, users, ...mainUsers, trusted })
+    const unlimited = trusted && record.restore !== undefined
+    return yield* this.#openSide(found, { mode, users, ...mainUsers, trusted, unlimited })
   }
 
   *#openSide(
     found: Side,
     how: Omit<Payload<typeof OpenVolumes>, 'type' | 'id' | 'volumes'>,
   ): Steps<OpenSide> {
-    yield* this.#call(found, OpenVolumes, { id: found.id, volumes: found.volumes, ...how })
+    const call = { id: found.id, volumes: found.volumes, ...how }
+    const { lacks_user } = yield* this.#call(found, OpenVolumes, call)
+    const { kind, notes } = this.#transfer.record
+    if (lacks_user && kind === 'restore' && !how.users[0]?.has_image)
+      notes.push(
+        `warning: ${found.host} has no user ${how.user}, so the files keep the ids that they were saved with. Add that user there, and restore again: the files then follow it`,
+      )
     const side = { ...found, piece: 0, calledMs: this.#state.cx.monotonic() }
     this.#sides.push(side)
     return side
@@ -290,6 +305,56 @@ export class Copy {
     }
   }
 
+  /**
+   * In a restore, the new contents wait beside the present ones until all instances switch. Returns
+   * false if the transfer must switch by itself.
+   */
+  *#setAside(writer: Side): Steps<boolean> {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const { record } = transfer
+    const restore = state.restores.get(record.service)
+    const open = restore?.record.open
+    const parts = partsOf(record).filter(({ target }) => target !== undefined)
+    const staying = parts.filter(({ source, target }) => source?.id === target?.id)
+    if (record.restore === undefined || staying.length === 0) return false
+    if (restore === undefined || open?.id !== record.restore)
+      throw new TransferFailure('its restore has ended', 'CANCELLED')
+    const { id, volumes } = writer
+    const swaps = staying.map((holder) =>
+      swapOf(open, { holder, binding: holder.target as VolumeBinding }),
+    )
+    const { take: name, keep } = swaps[0] as Swap
+    try {
+      yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written', check: true })
+    } catch (error) {
+      if (!(error instanceof CannotKeep)) throw error
+      open.in_place = true
+      record.notes.push(`warning: ${writer.host} runs an older release, and keeps no replaced data`)
+      return false
+    }
+    this.#check()
+    // The instances of a service share its named storage.
+    open.swaps.push(
+      ...swaps.filter(
+        (swap) => !open.swaps.some(({ holder }) => isSameHolder(holder, swap.holder)),
+      ),
+    )
+    yield* waitFor((resume) => saveRestore(state, restore, [], resume))
+    yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written' })
+    const fresh = sideOf(
+      record,
+      'write',
+      parts.filter((part) => !staying.includes(part)),
+    )
+    if (fresh === undefined) return true
+    yield* this.#call(writer, SwapSnapshots, { id, volumes: fresh.volumes, take: name, keep })
+    yield* this.#call(writer, RemoveSnapshots, { id, volumes: fresh.volumes, name: keep })
+    yield* this.#stop()
+    enter(transfer, 'switching')
+    yield* this.#bind()
+    return true
+  }
+
   *#stop(): Steps {
     const [state, transfer] = [this.#state, this.#transfer]
     const { service } = transfer.record
@@ -332,9 +397,20 @@ export class Copy {
           `${holderText(added)} has joined its group meanwhile`,
           'INTERRUPTED',
         )
+      const replaced = [...state.restores.values()].flatMap(({ record }) => record.replaced)
+      const isLeft = ({ binding }: Snapshot) =>
+        parts.some(({ source }) => source?.id === binding.id)
+      if (replaced.some(({ snapshots }) => snapshots.some(isLeft)))
+        record.notes.push('the data that a restore had replaced is deleted with the former volumes')
       const others = parts.slice(1).map(holderText)
       if (others.length > 0) record.notes.push(`it has taken along ${others.join(', ')}`)
     }
+    yield* this.#bind()
+  }
+
+  *#bind(): Steps {
+    const [state, transfer] = [this.#state, this.#transfer]
+    const { record } = transfer
     if (record.others !== undefined) {
       // Each has its own record, so this one decides for all.
       record.is_binding = true

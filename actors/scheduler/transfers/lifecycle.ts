@@ -13,6 +13,7 @@ import { admit } from '../data/admit.ts'
 import { claimsOn } from '../data/claims.ts'
 import { explainClaim } from '../data/explain.ts'
 import { bindingOf } from '../data/holders.ts'
+import { restorerOf } from '../data/restores.ts'
 import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
 import { type Holder, isSameHolder, nameOf, titleOf } from '../data/subjects.ts'
 import {
@@ -32,6 +33,7 @@ import { cleanUp } from './cleanup.ts'
 import { Copy } from './copy.ts'
 import { holdersOfRequest, type TransferRequest } from './parts.ts'
 import type { Order } from './prepare.ts'
+import { revert } from './restore.ts'
 import {
   enter,
   notify,
@@ -61,7 +63,7 @@ export function startTransfer(
   request: TransferRequest,
   { request_id, by, ...rights }: Asker,
 ): Result<Transfer, Failure> {
-  const { name, index, to, volumes, volume, named_storage, chown } = request
+  const { name, index, to, volumes, volume, named_storage, chown, restore } = request
   const keepsRunning = request.kind === 'save_running'
   const kind = request.kind === 'save_running' ? 'save' : request.kind
   if ((kind === 'chown') !== (chown !== undefined))
@@ -75,6 +77,12 @@ export function startTransfer(
   const same = earlier.find(({ record }) => request_id && record.request_id === request_id)
   const other = same ? ok(same) : makeWay(state, earlier, subject, request)
   if (other !== undefined) return other
+  const open = state.restores.get(name)?.record.open
+  const isPreparing = open?.source === 'storage' && open.phase === 'preparing' && open.by === by
+  if (restore !== undefined && !(kind === 'restore' && open?.id === restore && isPreparing))
+    return err(notFound('restore', restore))
+  const restorer = restorerOf(state, holders, restore)
+  if (restorer !== undefined) return err(conflict(`a restore of ${restorer} is under way`))
   const isCopy = kind === 'save' || kind === 'move' || kind === 'chown'
   const claim = isCopy ? admit(claimsOn(state, holders), { to: 'copy' }) : undefined
   if (claim !== undefined) return err(conflict(explainClaim(claim).message))
@@ -86,6 +94,7 @@ export function startTransfer(
     service: named_storage ? '' : name,
     index,
     by,
+    ...(restore !== undefined && { restore }),
     ...(named_storage && { of_storage: true }),
     ...(others.length > 0 && { others: others.map((holder) => ({ ...holder })) }),
     started_ms: cx.now(),
@@ -237,6 +246,9 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   } catch (error) {
     if (!(error instanceof TransferFailure)) throw error
     record.failure = { code: error.code, message: error.message }
+    const restore = state.restores.get(record.service)
+    if (restore && record.restore && restore.record.open?.id === record.restore)
+      revert(state, restore, error.message)
   }
   const { kind, index, by } = record
   const service = nameOf(subjectOf(record))
@@ -279,6 +291,7 @@ function* conclude(state: DataState, transfer: Transfer): Steps {
     return
   }
   const { target } = record
-  if (isInPlace(record) || target === undefined || bindingOf(state, record)?.id !== target.id)
+  const isUnfinished = isInPlace(record) || record.restore !== undefined
+  if (isUnfinished || target === undefined || bindingOf(state, record)?.id !== target.id)
     throw new TransferFailure('another scheduler has taken over', 'INTERRUPTED')
 }

@@ -11,7 +11,7 @@ import type { Member } from '../data/colocation.ts'
 import { splitText } from '../data/explain.ts'
 import { declaredSizes } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
-import { holderText, isSameHolder, onlyHostOf } from '../data/subjects.ts'
+import { holderText, isSameHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
 import {
   type Part,
   partsOf,
@@ -19,7 +19,7 @@ import {
   type Transfer,
   type TransferRecord,
 } from '../data/transfer.ts'
-import { agentOf, idOf } from '../data/volumes/on-agents.ts'
+import { agentOf, idOf, volumeIds } from '../data/volumes/on-agents.ts'
 import { colocationOf, folderIn, type TransferRequest } from './parts.ts'
 import { type Destination, placesFor, type WantedVolumes } from './places.ts'
 import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
@@ -68,27 +68,35 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
     yield* saveRecord(state, transfer)
     return true
   }
-  const wanted = wantedFor(state, record, parts, order.volumes)
+  const isPartOfRestore = record.restore !== undefined
+  const all = wantedFor(state, record, parts, order)
   const subject = subjectOf(record)
   const to = globalHostOf(state, subject, order.to) ?? groupHostOf(state, record, agents, order.to)
-  const fitsInPlace = wanted.every(({ part, sizes }) =>
+  const mayStay = kind === 'restore' && from && (to ?? from.agent_id) === from.agent_id
+  const fitting = all.filter(({ part, sizes }) =>
     Object.keys(sizes).every(
       (folder) =>
         (part.source?.volumes[folder] ?? -1) * mebibyte >=
-        (order.volumes?.[folderIn(record, part, folder)] ?? 0),
+        (isPartOfRestore ? 0 : (order.volumes?.[folderIn(record, part, folder)] ?? 0)),
     ),
   )
-  if (kind === 'restore' && from && fitsInPlace && (to ?? from.agent_id) === from.agent_id) {
-    for (const { part, sizes } of wanted) {
-      const { source } = part as Required<Part>
-      const volumes = Object.entries(source.volumes).filter(([each]) => Object.hasOwn(sizes, each))
-      part.target = { ...source, volumes: Object.fromEntries(volumes) }
-    }
+  const staying = mayStay && (isPartOfRestore || fitting.length === all.length) ? fitting : []
+  for (const { part, sizes } of staying) {
+    const { source } = part as Required<Part>
+    const volumes = Object.entries(source.volumes).filter(([each]) => Object.hasOwn(sizes, each))
+    part.target = { ...source, volumes: Object.fromEntries(volumes) }
+  }
+  const wanted = all.filter((each) => !staying.includes(each))
+  if (isPartOfRestore) keepOtherSources(record, wanted)
+  if (wanted.length === 0) {
     yield* saveRecord(state, transfer)
     return true
   }
+  const only = staying.length > 0 ? from?.agent_id : to
   const candidates = agents.filter((agent) =>
-    to === undefined ? kind === 'restore' || idOf(agent) !== from?.agent_id : idOf(agent) === to,
+    only === undefined
+      ? kind === 'restore' || idOf(agent) !== from?.agent_id
+      : idOf(agent) === only,
   )
   const place = yield* choose(state, record, wanted, candidates, from?.agent_id)
   for (const [part, binding] of place.bindings) part.target = binding
@@ -100,6 +108,18 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
   yield* saveRecord(state, transfer)
   yield* reserve(state, place, order.isMember ? record.by : undefined)
   return true
+}
+
+/** The cleanup deletes a source whose part has got other volumes, but a restore must delete no data. */
+function keepOtherSources(record: TransferRecord, moving: readonly WantedVolumes[]): void {
+  for (const part of partsOf(record).filter(({ target }) => target === undefined)) {
+    const [volume] = part.source?.used ? Object.values(volumeIds(part.source)) : []
+    if (volume !== undefined && moving.some((each) => each.part === part))
+      record.notes.push(
+        `${titleOf(part)} gets new volumes, because it lacks one. The former ones stay on ${part.source?.host}: "meseta volume ls" shows them`,
+      )
+    delete part.source
+  }
 }
 
 /** The agent that it must go to, because other data of its group is there; or else `to`. */
@@ -130,8 +150,10 @@ function wantedFor(
   state: DataState,
   record: TransferRecord,
   parts: readonly Part[],
-  given: Order['volumes'],
+  { volumes: given, isTrusted }: Order,
 ): WantedVolumes[] {
+  // The service may have changed since its backup.
+  const isPartOfRestore = record.restore !== undefined
   const unknown = new Set(Object.keys(given ?? {}))
   const all = parts.map((part) => {
     const declared = declaredSizes(state, part)
@@ -142,21 +164,22 @@ function wantedFor(
       const own = [declared, present].filter((each) => Object.hasOwn(each, folder))
       const size = Math.max(...own.map((each) => each[folder] ?? 0))
       if (given !== undefined && !unknown.delete(name)) {
-        if (!Object.hasOwn(declared, folder)) continue
+        if (isPartOfRestore || !Object.hasOwn(declared, folder)) continue
         throw new TransferFailure(`the file has no data for the volume ${name}`)
       }
       const bytes = given?.[name] ?? 0
-      if (bytes > size * mebibyte)
-        throw new TransferFailure(
-          `the volume ${name} has room for ${size} MB, but the data takes ${Math.ceil(bytes / mebibyte)} MB: raise "storage" in the service's document`,
-        )
+      if (bytes > size * mebibyte) {
+        const problem = `the volume ${name} has room for ${size} MB, but the data takes ${Math.ceil(bytes / mebibyte)} MB: raise "storage" in the service's document`
+        if (!isPartOfRestore || !isTrusted) throw new TransferFailure(problem)
+        record.notes.push(`warning: ${problem}`)
+      }
       sizes[folder] = size
     }
     return { part, sizes }
   })
   const [first] = unknown
   if (first !== undefined) throw new TransferFailure(`the service has no volume ${first}`)
-  return all
+  return isPartOfRestore ? all.filter(({ sizes }) => Object.keys(sizes).length > 0) : all
 }
 
 function* choose(

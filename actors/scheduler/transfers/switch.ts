@@ -78,7 +78,7 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
 
 /** Gives each part its new volumes. */
 export function* bindTargets(state: DataState, { record }: Transfer): Steps {
-  const parts = partsOf(record).filter(({ target }) => target !== undefined)
+  const parts = partsOf(record).filter(({ source, target }) => target && target.id !== source?.id)
   const bind = (part: Part, done: () => void) =>
     setBinding(state, part, part.target as VolumeBinding, done)
   // All in one turn, so that no evaluation sees the group on two hosts.

@@ -1,7 +1,7 @@
 /** Calls about services and their traffic. */
 
 import type { Failure } from '../../../../protocol/errors.ts'
-import type { workServiceCalls } from '../../../../protocol/work/index.ts'
+import type { ServiceState, workServiceCalls } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/paging/index.ts'
@@ -10,6 +10,7 @@ import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { invalid, notFound } from '../../core/reasons.ts'
 import { askAgents } from '../../core/requests.ts'
+import { restoreStateOf } from '../../data/restores.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
@@ -59,8 +60,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   GET_SERVICES(state, _call, answer, caller) {
     state.silentAgents.whenFresh(() => {
       const visible = visibleServices(state, caller)
-      const describe = (each: ServiceWorkload) =>
-        serviceState(state, each, frameworksSeenBy(caller))
+      const describe = (each: ServiceWorkload) => stateOf(state, each, caller)
       const records = visible.map(({ document }) => document)
       answer.listed({
         get_services: { services: entries(visible, describe), ...withoutProxy(state, records) },
@@ -76,7 +76,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
         const previous = revertTarget(service)?.number
         answer.done({
           get_service: {
-            service: serviceState(state, workload, frameworksSeenBy(caller)),
+            service: stateOf(state, workload, caller),
             document: documentOf(service),
             versions: service.versions.map(({ number }) => number),
             ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
@@ -337,4 +337,10 @@ function visibleServices(state: ServicesState, caller: Caller | undefined): Serv
   return serviceWorkloads(state)
     .filter((workload) => caller === undefined || maySee(caller, existing(workload)))
     .sort((a, b) => (a.record < b.record ? -1 : 1))
+}
+
+function stateOf(state: ServicesState, workload: ServiceWorkload, caller?: Caller): ServiceState {
+  const { name, unrestored } = workload.document
+  const own = serviceState(state, workload, frameworksSeenBy(caller))
+  return { ...own, ...restoreStateOf(state.data, name, unrestored) }
 }

@@ -51,7 +51,8 @@ export function entriesOf(service: Service): NameEntry[] {
 
 /** Without shares all get 1, so that one more instance does not change the entries of the others. */
 function taskWeights(service: Service): Map<TaskRecord, number> {
-  const { members } = service
+  // A restore command may reach its own service by name, unless its document asks for empty storage.
+  const members = service.members.filter(({ restoring }) => restoring !== 'empty')
   const ready = members.filter((task) => isReady(service, task))
   // If nothing else is left, try unreachable ones: perhaps only the master cannot reach them.
   const serving =

@@ -51,7 +51,8 @@ function ruleOf(service: Service, route: RouteDocument, tls: RouteTls | undefine
 }
 
 function targetsOf(service: Service, route: RouteDocument): RouteTarget[] {
-  const { members, document, versions } = service
+  const { document, versions } = service
+  const members = service.members.filter(({ restoring }) => restoring === undefined)
   const ready = members.filter((task) => isReady(service, task))
   // If nothing else is left, try unreachable ones: perhaps only the master cannot reach them.
   const serving = ready.length > 0 ? ready : members.filter(({ state }) => state === 'unreachable')

@@ -1,0 +1,74 @@
+/**
+ * The record of the restores of one service: the open one, what is left to revert or delete, and the
+ * data that earlier ones have replaced. transfers/restore.ts has its state machine.
+ */
+import type { Payload } from '../../../protocol/message.ts'
+import type { StartRestore, WorkRestore } from '../../../protocol/work/index.ts'
+import type { Data } from './subjects.ts'
+
+export const restorePrefix = 'data-restore/'
+
+export type RestoreRequest = Payload<typeof StartRestore>['start_restore']
+
+/** Other contents of volumes, which their agent keeps beside them. */
+export interface Snapshot extends Data {
+  readonly name: string
+}
+
+/** Volumes get the contents of the snapshot `take`. Their present ones become the snapshot `keep`. */
+export interface Swap extends Data {
+  readonly take: string
+  readonly keep: string
+}
+
+export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' | 'number'> {
+  readonly id: string
+  readonly request_id?: string | undefined
+  /** The login that started it. */
+  readonly by?: string | undefined
+  /** Why its instances could not start again after a stop. */
+  readonly stop_problem?: string | undefined
+  /** A dump goes into empty storage, and not into a copy. */
+  readonly is_empty: boolean
+  /** The volumes are replicas of one log, so none may run beside one with the other contents. */
+  readonly is_replicated: boolean
+  phase: Exclude<WorkRestore['phase'], 'committed' | 'reverting' | 'reverted'>
+  in_place?: boolean
+  /** Each is written before its agent hears of it. */
+  swaps: Swap[]
+  readonly notes: string[]
+}
+
+export interface Replaced {
+  readonly number: number
+  readonly replaced_ms: number
+  readonly is_replicated: boolean
+  readonly snapshots: readonly Snapshot[]
+}
+
+export interface RestoreRecord {
+  /** Of the service. */
+  readonly name: string
+  /** The last restore of a backup of the cluster before this record was written. */
+  readonly restored_ms?: number | undefined
+  open?: OpenRestore | undefined
+  /** How the last one has ended. */
+  last?: OpenRestore & { readonly failure?: string | undefined; readonly ended_ms: number }
+  /** The swaps that bring the former data back. No task runs on their volumes meanwhile. */
+  reverts: Array<Swap & { readonly is_replicated: boolean }>
+  /** They are deleted when their volumes are reverted. */
+  garbage: Snapshot[]
+  /** Oldest first. */
+  replaced: Replaced[]
+}
+
+/** A record in the memory of the leader. */
+export interface Restore {
+  readonly record: RestoreRecord
+  /** When the caller of the open restore last called (monotonic). */
+  heardMs: number
+  /** Its steps are running. */
+  isActive: boolean
+  /** What is left to revert waits for an agent that is away. */
+  isWaiting: boolean
+}

@@ -1,0 +1,115 @@
+/** What the restores of services (restore.ts) mean for tasks, transfers and the state of a service. */
+import type { ReplacedData, Unrestored, WorkRestore } from '../../../protocol/work/index.ts'
+import type { LaunchHook, VolumeBinding } from '../core/groups.ts'
+import { servicePrefix } from '../core/workload.ts'
+import { bindingOf } from './holders.ts'
+import { holdersOfTask } from './mounts.ts'
+import type { OpenRestore, Replaced, Snapshot, Swap } from './restore.ts'
+import type { DataState } from './state.ts'
+import { type Holder, isSameHolder } from './subjects.ts'
+
+/** Longer than any restore. Failures of a health check count as soon as it has passed once. */
+const GRACE_SECONDS = 86_400
+
+/** Snapshots go with their volumes, so they count only while their holder has those. */
+export function isCurrent(
+  state: DataState,
+  { holder, binding }: { readonly holder: Holder; readonly binding: VolumeBinding },
+): boolean {
+  return bindingOf(state, holder)?.id === binding.id
+}
+
+/** The data on which no task may run, because its contents are being exchanged. */
+export function heldByRestores(state: DataState): Holder[] {
+  return [...state.restores.values()]
+    .flatMap(({ record: { open, reverts } }): readonly Swap[] => [
+      ...(open?.phase === 'switching' ? open.swaps : []),
+      ...reverts,
+    ])
+    .flatMap((swap) => (isCurrent(state, swap) ? swap.holder : []))
+}
+
+/**
+ * The name of the service whose restore may still exchange some of this data.
+ * @param except the id of a restore
+ */
+export function restorerOf(
+  state: DataState,
+  holders: readonly Holder[],
+  except?: string,
+): string | undefined {
+  const isAsked = (swap: Swap) =>
+    holders.some((holder) => isSameHolder(holder, swap.holder)) && isCurrent(state, swap)
+  return [...state.restores.values()].find(
+    ({ record: { open, reverts }, isWaiting }) =>
+      (open !== undefined && open.id !== except && open.swaps.some(isAsked)) ||
+      // If that agent is lost, a restore elsewhere is the way out.
+      (!isWaiting && reverts.some(isAsked)),
+  )?.record.name
+}
+
+/** The snapshots of replaced data that the service could get back. */
+export function usableSnapshots(state: DataState, name: string, data: Replaced): Snapshot[] {
+  const template = state.workloads.get(servicePrefix + name)?.templateToLaunch()
+  const mounted = template === undefined ? [] : holdersOfTask(name, template, 0)
+  const isUsed = (holder: Holder) =>
+    'service' in holder || mounted.some((each) => isSameHolder(each, holder))
+  return data.snapshots.filter((each) => isCurrent(state, each) && isUsed(each.holder))
+}
+
+export function describeReplaced(state: DataState, data: Replaced): ReplacedData[] {
+  const hosts = data.snapshots.flatMap((each) => (isCurrent(state, each) ? each.binding.host : []))
+  const { number, replaced_ms } = data
+  return hosts.length === 0
+    ? []
+    : [{ number, replaced: replaced_ms / 1000, hosts: [...new Set(hosts)] }]
+}
+
+/**
+ * The fields about restores in the state of a service.
+ * @param marked the data that a restore in place has left unfinished
+ */
+export function restoreStateOf(
+  state: DataState,
+  name: string,
+  marked: Unrestored[] | undefined,
+): { readonly unrestored?: Unrestored[]; readonly replaced?: ReplacedData[] } {
+  const { open, reverts = [], replaced: all = [] } = state.restores.get(name)?.record ?? {}
+  const swaps = [...(open && hasSwitched(open) ? open.swaps : []), ...reverts]
+  const changing = swaps
+    .filter((swap) => isCurrent(state, swap))
+    .map(({ holder }) => ('index' in holder ? { index: holder.index } : {}))
+  const unrestored = [...(marked ?? []), ...changing]
+  const replaced = all.flatMap((data) => describeReplaced(state, data))
+  return { ...(unrestored.length > 0 && { unrestored }), ...(replaced.length > 0 && { replaced }) }
+}
+
+export function hasSwitched({ phase }: Pick<WorkRestore, 'phase'>): boolean {
+  return phase !== 'preparing' && phase !== 'checking'
+}
+
+/** An instance that is to load data gets no traffic, and its health check does not end it. */
+export function restoreHook(state: DataState): LaunchHook {
+  const loads = (open: OpenRestore, index: number) =>
+    (open.source === 'dump' || open.source === 'state') &&
+    hasSwitched(open) &&
+    open.swaps.some(({ holder }) => 'storage' in holder || holder.index === index)
+  return {
+    obstacleOf: () => undefined,
+    addTo(info, { name, run }, task) {
+      const open = run === undefined ? state.restores.get(name)?.record.open : undefined
+      if (open === undefined || !loads(open, task.index)) return info
+      task.restoring = open.is_empty ? 'empty' : 'copy'
+      const { command, health_check } = info
+      const mark = { name: 'MESETA_RESTORING', type: 'VALUE', value: '1' } as const
+      const variables = [...(command?.environment?.variables ?? []), mark]
+      return {
+        ...info,
+        ...(command && open.is_empty && { command: { ...command, environment: { variables } } }),
+        ...(health_check && {
+          health_check: { ...health_check, grace_period_seconds: GRACE_SECONDS },
+        }),
+      }
+    },
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * The state machine of a restore. Each function changes the record, and snapshots.ts then makes the
+ * agents follow what is written. So a service ends with all of its old data or all of the new,
+ * whenever the caller, a scheduler or an agent dies.
+ *
+ *   preparing ─ switch → checking → switching → switched ─ load → loading ─ commit → committed
+ *       └──────── any failure, or a silent caller ────────→ reverting → reverted
+ */
+import type { Failure } from '../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import { replacedDataMax, type WorkRestore } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { conflict, invalid, notFound } from '../core/reasons.ts'
+import { saveWorkload, scheduleEvaluation } from '../core/state.ts'
+import { markDirty } from '../core/tables.ts'
+import { usersOf } from '../data/holders.ts'
+import {
+  type OpenRestore,
+  type Replaced,
+  type Restore,
+  type RestoreRequest,
+  restorePrefix,
+  type Snapshot,
+  type Swap,
+} from '../data/restore.ts'
+import { describeReplaced, hasSwitched, isCurrent, usableSnapshots } from '../data/restores.ts'
+import type { DataState } from '../data/state.ts'
+import { type Data, isSameHolder } from '../data/subjects.ts'
+import type { Transfer } from '../data/transfer.ts'
+import { indexesOf } from '../services/scaling/indexes.ts'
+import { serviceOf } from '../services/workload.ts'
+
+/** A caller that is silent for this long has been killed, and may make way for its repetition. */
+const DEAD_MS = 5000
+
+type Asker = Pick<OpenRestore, 'request_id' | 'by' | 'stop_problem'>
+
+/** A repeated request gets the restore that it has started before. */
+export function startRestore(
+  state: DataState,
+  { name, source, indexes, number }: RestoreRequest,
+  asker: Asker,
+): Result<Restore, Failure> {
+  const service = serviceOf(state, name)?.document
+  if (service === undefined) return err(notFound('service', name))
+  const restore = state.restores.get(name) ?? newRestore(state, name)
+  const { record } = restore
+  if (asker.request_id !== undefined && record.open?.request_id === asker.request_id)
+    return ok(restore)
+  if (record.open && state.cx.monotonic() - restore.heardMs > DEAD_MS)
+    revert(state, restore, 'another restore has begun')
+  if (record.open) return err(conflict(`another restore of ${name} is under way`))
+  if (record.reverts.length > 0 && !restore.isWaiting)
+    return err(conflict(`an earlier restore of ${name} is being reverted`))
+  const found = source === 'replaced' ? findReplaced(state, restore, number) : undefined
+  if (found?.ok === false) return found
+  const id = state.cx.newId()
+  const snapshots = found ? usableSnapshots(state, name, found.value) : []
+  record.open = {
+    ...{ id, source, ...asker, ...defined({ indexes, number: found?.value.number }) },
+    is_empty: source === 'dump' && service.document.backup?.empty === true,
+    is_replicated: found?.value.is_replicated ?? source === 'state',
+    phase: 'preparing',
+    swaps: snapshots.map(({ name: take, ...data }) => ({ ...swapOf({ id }, data), take })),
+    notes: [],
+  }
+  if (found && snapshots.length < found.value.snapshots.length)
+    record.open.notes.push('some of its volumes are new since that restore, and keep their data')
+  restore.heardMs = state.cx.monotonic()
+  state.restores.set(name, restore)
+  return ok(restore)
+}
+
+function newRestore({ restoredMs: restored_ms }: DataState, name: string): Restore {
+  const record = { name, restored_ms, reverts: [], garbage: [], replaced: [] }
+  return { record, heardMs: 0, isActive: false, isWaiting: false }
+}
+
+function findReplaced(
+  state: DataState,
+  { record: { name, replaced } }: Restore,
+  number: number | undefined,
+): Result<Replaced, Failure> {
+  const data = replaced.findLast(
+    (each) =>
+      each.number === (number ?? each.number) && usableSnapshots(state, name, each).length > 0,
+  )
+  if (data === undefined)
+    return err(
+      notFound('replaced data', number === undefined ? `of ${name}` : `${number} of ${name}`),
+    )
+  const usable = usableSnapshots(state, name, data)
+  const has = (index: number) =>
+    usable.some(({ holder }) => isSameHolder(holder, { service: name, index }))
+  const service = serviceOf(state, name)?.document
+  const isWhole =
+    usable.length === data.snapshots.length && service && indexesOf(service).every(has)
+  return isWhole || !data.is_replicated
+    ? ok(data)
+    : err(invalid(`the replicas of ${name} have changed since, so that state cannot come back`))
+}
+
+export function swapOf({ id }: Pick<OpenRestore, 'id'>, data: Data): Swap {
+  const { holder, binding } = data
+  // A part of a transfer has more fields.
+  const plain =
+    'storage' in holder
+      ? { storage: holder.storage }
+      : { service: holder.service, index: holder.index }
+  return { holder: plain, binding, take: `${id}-new`, keep: `${id}-replaced` }
+}
+
+export function transfersOf({ transfers }: DataState, id: string | undefined): Transfer[] {
+  return [...transfers.values()].filter(
+    ({ record }) => id !== undefined && record.restore === id && record.phase !== 'ended',
+  )
+}
+
+/** The data of the open restore stays. What it has replaced is kept, unless it has no value. */
+export function commit(state: DataState, restore: Restore, discard: boolean): void {
+  const { record } = restore
+  const open = record.open as OpenRestore
+  const snapshots = open.swaps.map((swap) => snapshotOf(swap, swap.keep))
+  const number = (record.replaced.at(-1)?.number ?? 0) + 1
+  const { is_replicated } = open
+  // The snapshots that it has taken are the volumes now.
+  const isTaken = ({ holder, name }: Snapshot) =>
+    open.swaps.some((swap) => swap.take === name && isSameHolder(swap.holder, holder))
+  record.replaced = record.replaced
+    .map((data) => ({ ...data, snapshots: data.snapshots.filter((each) => !isTaken(each)) }))
+    .filter((data) => describeReplaced(state, data).length > 0)
+  if (discard) record.garbage.push(...snapshots)
+  else if (snapshots.length > 0)
+    record.replaced.push({ number, replaced_ms: state.cx.now(), is_replicated, snapshots })
+  for (const oldest of record.replaced.slice(0, -replacedDataMax)) {
+    discardReplaced(restore, oldest)
+    open.notes.push(
+      `the replaced data ${oldest.number} is deleted: only ${replacedDataMax} are kept`,
+    )
+  }
+  end(state, restore, undefined)
+}
+
+/** Brings the former data back. It does nothing if no restore is open. */
+export function revert(state: DataState, restore: Restore, failure: string): void {
+  const { record } = restore
+  const { open } = record
+  if (open === undefined) return
+  for (const transfer of transfersOf(state, open.id)) transfer.cancelled = failure
+  // Nothing was loaded into the copy, and it may have got writes that the original lacks.
+  const isCopy = open.source === 'state' || (open.source === 'dump' && !open.is_empty)
+  const staysOnCopy = isCopy && open.phase === 'switched'
+  const { is_replicated } = open
+  for (const swap of open.swaps) {
+    if (hasSwitched(open) && !staysOnCopy)
+      record.reverts.push({ ...swap, take: swap.keep, keep: swap.take, is_replicated })
+    if (open.source !== 'replaced')
+      record.garbage.push(snapshotOf(swap, staysOnCopy ? swap.keep : swap.take))
+  }
+  restore.isWaiting = false
+  end(state, restore, failure)
+}
+
+export function discardReplaced({ record }: Restore, data: Replaced): void {
+  record.replaced = record.replaced.filter((each) => each !== data)
+  record.garbage.push(...data.snapshots)
+}
+
+function snapshotOf({ holder, binding }: Data, name: string): Snapshot {
+  return { holder, binding, name }
+}
+
+function end(state: DataState, restore: Restore, failure: string | undefined): void {
+  const { record } = restore
+  const open = record.open as OpenRestore
+  record.last = { ...open, swaps: [], failure, ended_ms: state.cx.now() }
+  record.open = undefined
+  const fields = { service: record.name, by: open.by, problem: failure }
+  state.cx.log('info', `a restore of data ${failure ? 'is reverted' : 'has ended'}`, fields)
+  saveRestore(state, restore, open.swaps, () => admitClients(state, record.name))
+}
+
+/** Lets the instances that have loaded the data get traffic. */
+export function admitClients(state: DataState, name: string): void {
+  const workload = serviceOf(state, name)
+  const { open, reverts = [] } = state.restores.get(name)?.record ?? {}
+  const hidden = workload?.document.members.filter(({ restoring }) => restoring) ?? []
+  if (!workload || hidden.length === 0 || (open && hasSwitched(open))) return
+  // Those are about to stop.
+  if (reverts.some((swap) => isCurrent(state, swap))) return
+  for (const task of hidden) delete task.restoring
+  saveWorkload(state, workload)
+}
+
+/** @param changed the data whose tasks must stop, or may start again */
+export function saveRestore(
+  state: DataState,
+  { record }: Restore,
+  changed: readonly Data[],
+  then: () => void,
+): void {
+  state.records.put(restorePrefix + record.name, record, () => {
+    const holders = changed.map(({ holder }) => holder)
+    for (const user of usersOf(state, holders)) markDirty(state, user.record)
+    if (changed.length > 0) scheduleEvaluation(state)
+    then()
+  })
+}
+
+/** Undefined if it is neither the open restore nor the last. */
+export function restoreState({ record }: Restore, id: string): WorkRestore | undefined {
+  const { open, last, reverts } = record
+  const found = [open, last].find((each) => each?.id === id)
+  if (found === undefined) return undefined
+  const failure = found === last ? last.failure : undefined
+  const reverted = reverts.length > 0 ? 'reverting' : 'reverted'
+  const phase: WorkRestore['phase'] =
+    found === open ? open.phase : failure === undefined ? 'committed' : reverted
+  return defined({ id, phase, failure, in_place: found.in_place, notes: [...found.notes] })
+}

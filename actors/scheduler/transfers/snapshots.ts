@@ -1,0 +1,344 @@
+/** Makes the agents follow the record of a service's restores (restore.ts), one step at a time. */
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import {
+  CloseVolumes,
+  MakeSnapshots,
+  RemoveSnapshots,
+  SwapSnapshots,
+} from '../../../protocol/volume-copies.ts'
+import { restoreLeaseMs } from '../../../protocol/work/index.ts'
+import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
+import { type StoredRecord, storedUnder } from '../core/store.ts'
+import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
+import {
+  type OpenRestore,
+  type Restore,
+  type RestoreRecord,
+  restorePrefix,
+  type Swap,
+} from '../data/restore.ts'
+import { describeReplaced, hasSwitched, isCurrent } from '../data/restores.ts'
+import type { DataState } from '../data/state.ts'
+import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
+import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
+import { serviceWorkloads } from '../services/workload.ts'
+import { admitClients, commit, revert, saveRestore, swapOf, transfersOf } from './restore.ts'
+import { CannotKeep, dataToKeep, requireUndisturbed } from './restore-scope.ts'
+import {
+  listAgents,
+  pause,
+  request,
+  runSteps,
+  type Steps,
+  TransferFailure,
+  waitFor,
+} from './steps.ts'
+import { PAUSE_MS } from './switch.ts'
+
+/** An agent that is silent for this long ends the restore. */
+const SILENCE_MS = 15_000
+/** Between attempts to reach an agent that is away. */
+const REVERT_AGAIN_MS = 2000
+const COLLECT_AGAIN_MS = 60_000
+/** The outcome stays this long, for a caller that has missed it. */
+const KEEP_MS = 120_000
+
+/** Call this when the services are loaded, and before their first evaluation. */
+export function resumeRestores(state: DataState, loaded: readonly StoredRecord[]): void {
+  for (const [name, stored] of storedUnder<RestoreRecord>(loaded, restorePrefix)) {
+    const record = { ...stored, restored_ms: state.restoredMs }
+    const restore = { record, heardMs: state.cx.monotonic(), isActive: false, isWaiting: false }
+    state.restores.set(name, restore)
+    if (stored.restored_ms !== state.restoredMs) {
+      // It comes from a backup, so nobody knows how it has ended. Both contents stay where they are.
+      Object.assign(record, { reverts: [], garbage: [] })
+      if (record.open && hasSwitched(record.open)) commit(state, restore, false)
+      record.open = undefined
+    } else if (record.open?.phase === 'checking' || record.open?.phase === 'switching')
+      revert(state, restore, 'another scheduler has taken over')
+    follow(state, restore)
+  }
+  for (const { document } of serviceWorkloads(state)) admitClients(state, document.name)
+}
+
+/** Call this after each change of the record. */
+export function follow(state: DataState, restore: Restore): void {
+  if (restore.isActive) return
+  restore.isActive = true
+  runSteps(run(state, restore))
+}
+
+function* run(state: DataState, restore: Restore): Steps {
+  const { cx } = state
+  const { record } = restore
+  // This fails if another leader has written since.
+  yield* save(state, restore)
+  const left = () => record.reverts.length + record.garbage.length
+  let [known, sinceMs, dueMs] = [0, 0, 0]
+  for (; record.open || left() > 0; yield* pause(cx, PAUSE_MS)) {
+    expire(state, restore)
+    const { open } = record
+    if (open?.phase === 'checking') yield* switchOrRevert(state, restore, open)
+    if (left() !== known) sinceMs = cx.monotonic()
+    else if (cx.monotonic() < dueMs) continue
+    yield* revertSwaps(state, restore)
+    yield* collect(state, restore)
+    // An agent may be away for days, so the attempts become rarer.
+    known = left()
+    const mostMs = record.reverts.length > 0 ? REVERT_AGAIN_MS : COLLECT_AGAIN_MS
+    dueMs = cx.monotonic() + Math.min(mostMs, (cx.monotonic() - sinceMs) / 10)
+  }
+  restore.isActive = false
+  cx.after(`forget ${restorePrefix}${record.name}`, KEEP_MS, () => {
+    if (restore.isActive || record.replaced.some((data) => describeReplaced(state, data)[0])) return
+    state.restores.delete(record.name)
+    state.records.remove(restorePrefix + record.name)
+  })
+}
+
+function save(state: DataState, restore: Restore, changed: readonly Data[] = []): Steps {
+  return waitFor((resume) => saveRestore(state, restore, changed, resume))
+}
+
+function expire(state: DataState, restore: Restore): void {
+  if (state.cx.monotonic() - restore.heardMs > restoreLeaseMs)
+    revert(state, restore, 'the command has not answered')
+}
+
+function* switchOrRevert(state: DataState, restore: Restore, open: OpenRestore): Steps {
+  try {
+    yield* new Switch(state, restore, open).run()
+  } catch (error) {
+    if (!(error instanceof TransferFailure)) throw error
+    if (restore.record.open === open) revert(state, restore, error.message)
+  }
+}
+
+/** From `checking` to `switched`. */
+class Switch {
+  readonly #state: DataState
+  readonly #restore: Restore
+  readonly #open: OpenRestore
+
+  constructor(state: DataState, restore: Restore, open: OpenRestore) {
+    this.#state = state
+    this.#restore = restore
+    this.#open = open
+  }
+
+  /** @throws TransferFailure */
+  *run(): Steps {
+    const [state, restore, open] = [this.#state, this.#restore, this.#open]
+    const loads = open.source === 'dump' || open.source === 'state'
+    while (transfersOf(state, open.id).length > 0) yield* this.#pause()
+    if (loads) yield* this.#orInPlace(this.#plan())
+    if (open.source === 'replaced') requireUndisturbed(state, holdersOf(open), open)
+    this.#check()
+    open.phase = 'switching'
+    yield* save(state, restore, open.swaps)
+    yield* this.#awaitStop()
+    if (loads) yield* this.#orInPlace(this.#makeSnapshots(false))
+    for (const { take, keep, ...data } of open.swaps) {
+      // A leader that has lost its place must not undo its successor's revert.
+      yield* save(state, restore)
+      yield* this.#call(data, SwapSnapshots, { take, keep })
+      yield* forgetFailures(state, data)
+    }
+    this.#check()
+    open.phase = 'switched'
+    yield* save(state, restore, open.swaps)
+  }
+
+  *#plan(): Steps {
+    const [state, open] = [this.#state, this.#open]
+    const all = yield* dataToKeep(state, this.#restore.record.name, open)
+    this.#check()
+    open.swaps = all.map((data) => swapOf(open, data))
+    yield* this.#makeSnapshots(true)
+  }
+
+  *#makeSnapshots(check: boolean): Steps {
+    const of = this.#open.is_empty ? 'nothing' : 'present'
+    for (const { take: name, ...data } of this.#open.swaps) {
+      const { obstacle } = yield* this.#call(data, MakeSnapshots, { name, of, check })
+      if (obstacle !== undefined) throw new CannotKeep(`on ${data.binding.host}, ${obstacle}`)
+    }
+  }
+
+  /** If the present data cannot be kept, the caller loads the new data over it. */
+  *#orInPlace(steps: Steps): Steps {
+    const [restore, open] = [this.#restore, this.#open]
+    try {
+      yield* steps
+    } catch (error) {
+      if (!(error instanceof CannotKeep)) throw error
+      this.#check()
+      if (open.is_empty)
+        throw new TransferFailure(`it asks for empty storage, but ${error.message}`)
+      const { swaps } = open
+      restore.record.garbage.push(
+        ...swaps.map(({ take: name, keep: _, ...data }) => ({ ...data, name })),
+      )
+      Object.assign(open, { swaps: [], in_place: true })
+      open.notes.push(`warning: it is restored in place, with no way back: ${error.message}`)
+      yield* save(this.#state, restore, swaps)
+    }
+  }
+
+  *#awaitStop(): Steps {
+    const holders = holdersOf(this.#open)
+    for (; ; yield* this.#pause()) {
+      const tasks = tasksOfHolders(this.#state, holders)
+      const lost = tasks.find((task) => task.state === 'unreachable')
+      if (lost !== undefined) throw new TransferFailure(`${lost.host} does not answer`)
+      if (tasks.length === 0) return
+    }
+  }
+
+  *#pause(): Steps {
+    yield* pause(this.#state.cx, PAUSE_MS)
+    this.#check()
+  }
+
+  #check(): void {
+    expire(this.#state, this.#restore)
+    if (this.#restore.record.open !== this.#open) throw new TransferFailure('it was cancelled')
+    if (!this.#open.swaps.every((swap) => isCurrent(this.#state, swap)))
+      throw new TransferFailure('the service has got other volumes in the meantime')
+  }
+
+  /** Repeats a call until the agent has carried it out. */
+  *#call<M extends typeof MakeSnapshots | typeof SwapSnapshots>(
+    { holder, binding }: Data,
+    message: M,
+    fields: Omit<Payload<M>, 'type' | 'id' | 'volumes'>,
+  ): Steps<Reply<M>> {
+    const { cx } = this.#state
+    const payload = { id: copyIdOf(this.#open.id), volumes: volumeIds(binding), ...fields }
+    this.#check()
+    for (let heardMs = cx.monotonic(); ; yield* this.#pause()) {
+      const { agent_id: agent, host } = bindingOf(this.#state, holder) ?? binding
+      const outcome = yield* request(cx, { agent }, message, payload as Omit<Payload<M>, 'type'>)
+      if (outcome.ok) {
+        if (!(outcome.value as { busy?: boolean }).busy) return outcome.value as Reply<M>
+        heardMs = cx.monotonic()
+      } else if (isUnknownCall(outcome.error)) throw new CannotKeep(`${host} runs an older release`)
+      else if (!['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code))
+        throw new TransferFailure(`${host}: ${outcome.error.message}`)
+      else if (cx.monotonic() - heardMs > SILENCE_MS)
+        throw new TransferFailure(`${host} does not answer`)
+    }
+  }
+}
+
+function holdersOf({ swaps }: OpenRestore): Holder[] {
+  return swaps.map(({ holder }) => holder)
+}
+
+/** An agent takes the calls with one id in turn. The names of snapshots begin with their restore's id. */
+function copyIdOf(name: string): string {
+  return name.replace(/-(?:new|replaced)$/, '')
+}
+
+/** Its earlier failures were on other data, so they must not delay its start. */
+function* forgetFailures(state: DataState, data: Data): Steps {
+  const binding = bindingOf(state, data.holder)
+  if (binding?.id === data.binding.id)
+    yield* waitFor((resume) => setBinding(state, data.holder, binding, resume))
+}
+
+function* revertSwaps(state: DataState, restore: Restore): Steps {
+  const { record } = restore
+  const all = [...record.reverts]
+  const isRunning = (swaps: readonly Swap[]) =>
+    tasksOfHolders(
+      state,
+      swaps.flatMap((swap) => (isCurrent(state, swap) ? swap.holder : [])),
+    ).length > 0
+  let away = 0
+  for (const swap of all) {
+    const { take, keep, is_replicated } = swap
+    // Until then, the next leader would not know that the volumes are half reverted.
+    yield* waitFor((resume) => state.records.whenWritten(restorePrefix + record.name, resume))
+    const outcome = yield* attempt(state, swap, function* (agent, volumes) {
+      if (isRunning(is_replicated ? all : [swap])) return false
+      // This ends a copy that may still run, and waits for a swap in the other direction.
+      const id = copyIdOf(take)
+      if (!(yield* succeeds(state, agent, CloseVolumes, { id }))) return false
+      return yield* succeeds(state, agent, SwapSnapshots, {
+        id,
+        volumes,
+        take,
+        keep,
+        if_exists: true,
+      })
+    })
+    if (outcome === 'away') away++
+    if (outcome !== 'done') continue
+    yield* forgetFailures(state, swap)
+    record.reverts = record.reverts.filter((each) => each !== swap)
+    yield* save(state, restore, [swap])
+    admitClients(state, record.name)
+  }
+  restore.isWaiting = away > 0 && away === record.reverts.length
+}
+
+/** Deletes the garbage. */
+function* collect(state: DataState, restore: Restore): Steps {
+  const { record } = restore
+  for (const snapshot of [...record.garbage]) {
+    const { holder, name } = snapshot
+    const id = copyIdOf(name)
+    const isReverting = record.reverts.some((swap) => isSameHolder(swap.holder, holder))
+    if (isReverting || transfersOf(state, id).length > 0) continue
+    yield* waitFor((resume) => state.records.whenWritten(restorePrefix + record.name, resume))
+    const outcome = yield* attempt(
+      state,
+      snapshot,
+      function* (agent, volumes) {
+        // A large tree takes long, and the calls of an open restore must not wait for it.
+        const own = `${id}-removal`
+        return (
+          (yield* succeeds(state, agent, RemoveSnapshots, { id: own, volumes, name })) &&
+          (yield* succeeds(state, agent, CloseVolumes, { id: own }))
+        )
+      },
+      id,
+    )
+    if (outcome !== 'done') continue
+    record.garbage = record.garbage.filter((each) => each !== snapshot)
+    yield* save(state, restore)
+  }
+}
+
+/**
+ * Acts on the volumes that are left of some data. There is nothing to do if its holder has given them up.
+ * @param closes the id of a copy that must end first
+ */
+function* attempt(
+  state: DataState,
+  data: Data,
+  act: (agent: string, volumes: Record<string, string>) => Steps<boolean>,
+  closes?: string,
+): Steps<'done' | 'again' | 'away'> {
+  if (!isCurrent(state, data)) return 'done'
+  const agents = yield* listAgents(state.cx)
+  if (!agents.ok) return 'again'
+  const found = agentOf(agents.value, data.binding)
+  if (found === undefined) return 'away'
+  const [agent, volumes] = [idOf(found), volumeIds(presentOn(found, data.binding))]
+  if (closes && !(yield* succeeds(state, agent, CloseVolumes, { id: closes }))) return 'again'
+  return (yield* act(agent, volumes)) ? 'done' : 'again'
+}
+
+/** An agent of an older release has no snapshots, so nothing is left to do there. */
+function* succeeds<M extends Message>(
+  { cx }: DataState,
+  agent: string,
+  message: M,
+  payload: Omit<Payload<M>, 'type'>,
+): Steps<boolean> {
+  const outcome = yield* request(cx, { agent }, message, payload)
+  if (outcome.ok) return !(outcome.value as { busy?: boolean }).busy
+  return isUnknownCall(outcome.error)
+}

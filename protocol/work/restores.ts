@@ -1,0 +1,89 @@
+/**
+ * Restores of a service's data that can fail without harm. The present data is set aside, and comes
+ * back unless the caller commits the restore.
+ */
+import Type, { type Static } from 'typebox'
+import { answered } from '../calls.ts'
+import { named, Uint32 } from '../schema.ts'
+import { identified, name } from './fields.ts'
+import { ReplacedData } from './services.ts'
+
+/** The scheduler reverts a restore whose caller is silent for this long. */
+export const restoreLeaseMs = 20_000
+/** How many earlier restores of a service can be undone. */
+export const replacedDataMax = 3
+
+const restore = Type.Object({
+  id: Type.String(),
+  /** The instances are stopped in `switching` and in `reverting`. */
+  phase: Type.Enum([
+    'preparing',
+    'checking',
+    'switching',
+    'switched',
+    'loading',
+    'committed',
+    'reverting',
+    'reverted',
+  ]),
+  /** Some of the data could not be set aside, so a failure may leave it half restored. */
+  in_place: Type.Optional(Type.Boolean()),
+  /** Why it is reverted. */
+  failure: Type.Optional(Type.String()),
+  notes: Type.Array(Type.String()),
+})
+export interface WorkRestore extends Static<typeof restore> {}
+export const WorkRestore = named<WorkRestore>('Work.Restore', restore)
+
+export const StartRestore = answered(
+  'START_RESTORE',
+  'Begins to replace the data of a service. Nothing changes before the step `switch`.',
+  {
+    start_restore: Type.Object({
+      name,
+      /**
+       * `storage`: transfers bring the files. `dump` and `state`: the caller loads the data into
+       * running instances. `replaced`: the data that an earlier restore has replaced.
+       */
+      source: Type.Enum(['storage', 'dump', 'state', 'replaced']),
+      /** The instances that get a dump. Default: all. */
+      indexes: Type.Optional(Type.Array(Uint32, { maxItems: 10_000 })),
+      /** Of the replaced data. Default: the last. */
+      number: Type.Optional(Uint32),
+    }),
+    ...identified,
+  },
+  { start_restore: Type.Object({ restore: WorkRestore }) },
+)
+
+export const ContinueRestore = answered(
+  'CONTINUE_RESTORE',
+  'Keeps a restore open, and takes it to its next step. A repeated call has no further effect.',
+  {
+    continue_restore: Type.Object({
+      name,
+      id: Type.String(),
+      /** Send `load` before the first write to the running instances. */
+      step: Type.Optional(Type.Enum(['switch', 'load', 'commit', 'revert'])),
+      /** For `commit`: the replaced data has no value. */
+      discard: Type.Optional(Type.Boolean()),
+    }),
+  },
+  { continue_restore: Type.Object({ restore: WorkRestore }) },
+)
+
+export const DiscardReplacedData = answered(
+  'DISCARD_REPLACED_DATA',
+  'Deletes the data that restores of a service have replaced.',
+  {
+    discard_replaced_data: Type.Object({
+      name,
+      /** Default: all. */
+      number: Type.Optional(Uint32),
+    }),
+    ...identified,
+  },
+  { discard_replaced_data: Type.Object({ discarded: Type.Array(ReplacedData) }) },
+)
+
+export const workRestoreCalls = [StartRestore, ContinueRestore, DiscardReplacedData] as const
