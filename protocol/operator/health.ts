@@ -174,8 +174,12 @@ export const GetAgentHealth = list(
       /** Time since the election. */
       leading_ms: Type.Number(),
       agents: Type.Array(AgentHealth),
+      /** Those of `gone_among` that are marked as gone. */
+      gone: Type.Optional(Type.Array(Type.String())),
     }),
   },
+  /** Ids of agents. */
+  { gone_among: Type.Optional(Type.Array(Type.String(), { maxItems: 10_000 })) },
 )
 
 export const healthCalls = [ReportHealth, GetHealthReports, GetAgentHealth] as const

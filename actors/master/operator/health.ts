@@ -97,7 +97,11 @@ export function reportsDocument(
   return { reports: [], verdict: verdictOf({ ...facts, agents: agentHealthDocument(state, cx) }) }
 }
 
-export function agentHealthDocument(state: MasterState, cx: Context) {
+export function agentHealthDocument(
+  state: MasterState,
+  cx: Context,
+  goneAmong?: readonly string[],
+) {
   const agents: AgentHealth[] = []
   let active = 0
   for (const agent of state.agents.values()) {
@@ -123,5 +127,6 @@ export function agentHealthDocument(state: MasterState, cx: Context) {
     const since = nanoseconds / 1e9
     agents.push(defined({ id, hostname, state: 'unreachable' as const, since, full_disk }))
   }
-  return { active, leading_ms: Math.abs(cx.now() - state.electedMs), agents }
+  const gone = goneAmong?.filter((id) => state.registry.gone.has(id))
+  return defined({ active, leading_ms: Math.abs(cx.now() - state.electedMs), agents, gone })
 }
