@@ -75,7 +75,7 @@ function* ofEachKind(picture: Picture, agents: readonly AgentHealth[]): Generato
     [silent('is unreachable'), 'are unreachable'],
     // By id, because a host that has joined again has two agents of its name.
     (agent) =>
-      `${bringBack(agent)} If it is lost for good, run "meseta agent gone ${agent.id || 'ID'} --yes", and then "meseta service restore NAME --file FILE" for storage that you have saved. "meseta agent ls" lists all.`,
+      `${bringBack(agent)} If it is lost for good, run "meseta agent gone ${agent.id || 'ID'} --yes", and then "meseta backup restore-data FILE" with your newest backup, or "meseta service restore NAME --file FILE" for storage that you have saved. "meseta agent ls" lists all.`,
   )
   yield* about(
     'agent-deactivated',

@@ -80,7 +80,7 @@ export async function lostStorageWarnings(
   const known = new Set([...agents.map(idOf), ...recovered_agents.map(({ id }) => id?.value)])
   return all.flatMap(({ name, location }) =>
     location && !known.has(location.agent_id)
-      ? `warning: the agent on ${location.hostname} that has the data of ${name} is unreachable or gone. If the data is lost, use "meseta storage restore" or "meseta storage wipe".`
+      ? `warning: the agent on ${location.hostname} that has the data of ${name} is unreachable or gone. If the data is lost, use "meseta backup restore-data", "meseta storage restore" or "meseta storage wipe".`
       : [],
   )
 }

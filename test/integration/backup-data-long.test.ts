@@ -1,8 +1,11 @@
 /** Dumps, storage and a state in a backup, with real processes. One cluster serves all tests. */
+
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
+import { exampleOf } from '../support/hosts/up.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -96,7 +99,40 @@ test('data that exists is replaced only with --force', slow, async () => {
   await run(`backup restore-data ${file} db files paused shop --force`)
   for (const path of paths) assert.ok(readFileSync(path).equals(rows), path)
   assert.is(await run('store get greeting --service shop'), 'saved')
-  for (const name of ['shop', 'files', 'paused']) await run(`service rm ${name}`)
+})
+
+test('replaced data is named, and can be brought back or deleted', slow, async () => {
+  assert.match(await run('status'), 'files keeps the data that a restore has replaced')
+  for (const name of ['files', 'shop']) await run(`backup undo ${name}`)
+  assert.is(readFileSync(await pathIn('files', 'rows'), 'utf8'), 'later')
+  await allRun()
+  assert.is(await run('store get greeting --service shop'), 'later')
+  await run('backup discard files')
+  assert.match((await attempt('backup undo files')).stderr, 'replaced data')
+  for (const name of ['shop', 'paused']) await run(`service rm ${name}`)
+  assert.match(
+    await run(`backup restore-data ${file}`),
+    /^left out data:shop: the service was removed/m,
+  )
+})
+
+test('a service gets its files beside the live one, or with other volumes', slow, async () => {
+  await run(`backup restore-data ${file} files --as old-files`)
+  assert.ok(readFileSync(await pathIn('old-files', 'rows')).equals(rows))
+  assert.is(readFileSync(await pathIn('files', 'rows'), 'utf8'), 'later')
+  await apply({ 'old-files': { command: 'exec sleep 900', ...common, storage: { small: '1MB' } } })
+  const said = await run(`backup restore-data ${file} files --as old-files --force`)
+  assert.match(said, /its volume data goes to small.*has room for 1 MB/s)
+  await run('service rm old-files')
+})
+
+test('files on which a service cannot start do not stay', slow, async () => {
+  const command = 'test "$(wc -c <data/rows)" -lt 100 && exec sleep 900'
+  await apply({ files: { ...common, command, update: { healthy_after: 1 } } })
+  const { code, stderr } = await attempt(`backup restore-data ${file} files --force`)
+  assert.match(stderr, /does not start on the restored files.*keeps the data that it had/s)
+  assert.equal([code, readFileSync(await pathIn('files', 'rows'), 'utf8')], [1, 'later'])
+  await run('service rm files')
 })
 
 test('a dump that fails is no backup, and replaces none', slow, async () => {
@@ -138,15 +174,31 @@ test('a restore of lost data that has failed is shown, and can be repeated', slo
   assert.match(await run(`backup restore-data ${file} db`), 'left out')
 })
 
-test('data that is half restored is in no backup until it is accepted', slow, async () => {
-  await apply({ db: db('cat data/rows', 'echo half >data/rows; exit 4') })
-  assert.is((await attempt(`backup restore-data ${file} db --force`)).code, 1)
+test(
+  'after a restore that has failed, the service has its data and its backups',
+  slow,
+  async () => {
+    await apply({ db: db('cat data/rows', 'echo half >data/rows; exit 4') })
+    assert.is((await attempt(`backup restore-data ${file} db --force`)).code, 1)
+    assert.ok(readFileSync(await pathIn('db', 'rows')).equals(rows))
+    await allRun()
+    assert.match(await run(`backup save ${file}.4`), /data:db:0 +its dump/)
+  },
+)
+
+test('data that is half restored in place is in no backup until it is accepted', slow, async () => {
+  await apply({
+    db: { ...db('echo rows', 'exit 4'), storage: undefined, command: 'exec sleep 900' },
+  })
+  const failed = await attempt(`backup restore-data ${file} db --force`)
+  assert.match(failed.stderr, /warning: it is restored in place.*may have partial data/s)
+  assert.is(failed.code, 1)
   assert.match((await attempt(`backup restore-data ${file} db`)).stderr, /not finished.*--force/)
   const { code, stderr } = await attempt(`backup save ${file}.3`)
-  assert.match(stderr, 'lacks data:db:0: its restore has not finished')
+  assert.match(stderr, 'lacks data:db: its restore has not finished')
   assert.is(code, 1)
   await run('backup accept db')
-  assert.match(await run(`backup save ${file}.3`), /data:db:0 +its dump/)
+  assert.match(await run(`backup save ${file}.3`), /data:db +its dump/)
 })
 
 const asRoot = process.getuid?.() === 0 ? test : test.skip
@@ -166,6 +218,81 @@ asRoot('a service goes to another user with the files of all its instances', slo
   }
   assert.match(await run('service export wiki'), 'user = "nobody"')
   assert.match(await run('service info wiki'), /^user +nobody$/m)
+})
+
+const withPostgres = existsSync('/usr/lib/postgresql') ? asRoot : test.skip
+
+withPostgres(
+  "the manual's PostgreSQL has all of its old data, or all of the backup's",
+  slow,
+  async () => {
+    for (const name of ['db', 'wiki']) await run(`service rm ${name}`)
+    const recipe = exampleOf('run/databases.md', 'postgresql')
+      .replace(/^storage = .*/m, 'storage = "300MB"')
+      .replace('[service.postgresql]', '$&\nuser = "postgres"\nupdate = { healthy_after = 0 }')
+    const start = async (document: string, password: string) => {
+      writeFileSync(join(directory, 'postgresql.toml'), document)
+      const env = { MESETA_NATS_URL: cluster().natsUrl }
+      const setting = new Running(
+        ['secret', 'set', 'postgres-password'],
+        env,
+        Buffer.from(password),
+      )
+      assert.is((await setting.ended).code, 0)
+      await run(`apply -f ${directory}/postgresql.toml`)
+      await allRun()
+    }
+    const sql = (password: string, database: string, ...statements: string[]) => {
+      const ask = async () => {
+        const [{ ports }] = JSON.parse(await run('service info postgresql -o json')).instances
+        const url = `postgresql://postgres:${password}@127.0.0.1:${ports.sql}/${database}`
+        const args = [
+          url,
+          '-qAt',
+          '-v',
+          'ON_ERROR_STOP=1',
+          ...statements.flatMap((each) => ['-c', each]),
+        ]
+        return `${execFileSync('psql', args, { stdio: 'pipe' })}`.trim() || 'done'
+      }
+      return until(ask, { what: statements.join('; '), timeoutMs: 60_000, intervalMs: 500 })
+    }
+    // The recipe of earlier releases has made such dumps.
+    await start(recipe.replace("-U postgres'", "-U postgres --clean --if-exists'"), 'first')
+    await sql('first', 'postgres', 'create role app login', 'create database shop owner app')
+    await sql('first', 'shop', 'create table orders as select generate_series(1, 100) as n')
+    await run(`backup save ${file}.5 --unencrypted`)
+    await sql('first', 'shop', 'delete from orders where n > 90', 'create database later owner app')
+    await sql('first', 'shop', "alter role postgres password 'second'")
+    const counts =
+      "select count(*), (select count(*) from pg_database where datname = 'later') from orders"
+
+    await start(recipe.replace('| psql -q', '| sed "/^COPY public/i select 1/0;" $&'), 'second')
+    const { code, stderr } = await attempt(`backup restore-data ${file}.5 postgresql --force`)
+    assert.match(stderr, 'division by zero')
+    assert.equal([code, await sql('second', 'shop', counts)], [1, '90|1'])
+
+    await start(recipe, 'second')
+    await run(`backup restore-data ${file}.5 postgresql --force`)
+    assert.is(await sql('second', 'shop', counts), '100|0')
+    await run('backup undo postgresql')
+    assert.is(await sql('second', 'shop', counts), '90|1')
+  },
+)
+
+test('data on a host in maintenance is not lost', slow, async () => {
+  await apply({ notes: { ...idle, backup: 'storage' } })
+  await run(`backup save ${file}.6 --only data:notes --unencrypted`)
+  const [{ hostname }] = JSON.parse(await run('service storage notes -o json'))
+  await run(`maintenance schedule ${hostname} --in 2h --for 30m`)
+  await run(`maintenance start ${hostname} --yes`)
+  const refusal = async () => (await attempt(`backup restore-data ${file}.6`)).stderr
+  await until(async () => /is in maintenance and may return/.test(await refusal()), {
+    what: 'the refusal',
+    timeoutMs: 60_000,
+    intervalMs: 500,
+  })
+  assert.is(JSON.parse(await run('service storage notes -o json'))[0].hostname, hostname)
 })
 
 test.run()

@@ -1,28 +1,28 @@
 /**
  * Gives services their data from a backup. Data that still exists is newer, and stays unless it is forced.
  *
- * A state or a dump needs a running service, which therefore starts on empty volumes. Those look like
- * data that exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
+ * A service that has lost its state or its database starts on empty volumes. Those look like data that
+ * exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { CommandError, codeOf } from '../../base/command-error.ts'
-import { describeService, listInstances } from '../../submit/client.ts'
+import { groupBy } from '../../base/group-by.ts'
+import { describeService, listInstances, unlessMissing } from '../../submit/client.ts'
+import type { ServiceDocument } from '../../workloads/spec.ts'
+import { ownStorage } from '../../workloads/storage.ts'
 import type { Part } from '../file.ts'
 import type { Cluster } from '../parts.ts'
 import { checkSection, readSection } from '../sections.ts'
-import { restoreDump } from './dump.ts'
-import { survey } from './losses.ts'
+import { startMs } from './instances.ts'
+import { type Survey, survey } from './losses.ts'
 import { type SavedData, type Subject, serviceData } from './part.ts'
-import { restoreServiceState } from './state.ts'
-import { restoreStorage } from './storage.ts'
+import { type Loss, replaceData, type Step } from './replace.ts'
+import type { Rename } from './storage.ts'
 import { markRestore, unfinishedRestore } from './unrestored.ts'
 
-/** An instance may have to pull its image first. */
-const startMs = 600_000
 const lookMs = 1000
 /** A day later, a service may have new data of value, which only --force replaces. */
 const resumeMs = 24 * 3_600_000
-const restorers = { storage: restoreStorage, state: restoreServiceState, dump: restoreDump }
 
 export interface DataRestore
   extends Pick<Cluster, 'client' | 'terminal'>,
@@ -30,109 +30,159 @@ export interface DataRestore
   /** Of the backup file. */
   readonly descriptor: number
   readonly force: boolean
+  /** The user has named the services, so it is an error if one does not exist. */
+  readonly areNamed: boolean
+  /** Another service gets the data. */
+  readonly into?: { readonly service: string; readonly rename: Rename; readonly isNew: boolean }
 }
 
-interface Step extends Subject {
-  readonly name: string
-  readonly saved: SavedData
+interface DueStep extends Step {
+  readonly loss: Loss
 }
 
-/** A part that fails does not hold up the others. Resolves with the names of those that failed. */
-export async function restoreData(parts: readonly Part[], restore: DataRestore): Promise<string[]> {
-  const { options, client, signal, terminal, descriptor } = restore
-  const failed: string[] = []
-  const forEach = async (steps: readonly Step[], act: (step: Step) => Promise<void>) => {
-    for (const step of steps.filter(({ name }) => !failed.includes(name))) {
+/** A service that fails does not hold up the others. Resolves with the parts that are not restored. */
+export async function restoreData(parts: readonly Part[], restore: DataRestore): Promise<Part[]> {
+  const { options, client, signal, terminal, descriptor, into } = restore
+  const failed = new Set<string>()
+  const attempt = async (steps: readonly Step[], act: () => Promise<void>) => {
+    signal.throwIfAborted()
+    await act().catch(({ message, advice = '' }: CommandError) => {
+      const names = steps.map(({ name }) => name)
+      for (const name of names) failed.add(name)
+      terminal.note(`could not restore ${names.join(', ')}: ${message}\n${advice}`.trim())
       signal.throwIfAborted()
-      await act(step).catch(({ message, advice = '' }: CommandError) => {
-        signal.throwIfAborted()
-        failed.push(step.name)
-        terminal.note(`could not restore ${step.name}: ${message}\n${advice}`.trim())
-      })
-    }
+    })
   }
+
   const all = parts.map(({ name, content }): Step => {
     const saved = content as SavedData
-    return { options, client, signal, name, saved, service: saved.service, index: saved.index }
-  })
-
-  const due: Step[] = []
-  await forEach(all, async (step) => {
-    const obstacle = await reasonToKeep(step)
-    const unfinished = await unfinishedRestore(step)
-    const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
-    if (obstacle !== undefined && !restore.force && !resumes) {
-      if (unfinished === undefined) return terminal.out(`left out ${step.name}: ${obstacle}\n`)
-      throw new CommandError('CONFLICT', `an earlier restore has not finished, but ${obstacle}`)
+    const frames = () => readSection(descriptor, saved.section)
+    const subject = { options, client, signal, service: into?.service ?? saved.service }
+    return {
+      ...subject,
+      name,
+      saved,
+      frames,
+      index: saved.index,
+      rename: into?.rename,
+      note: terminal.note,
     }
-    terminal.note(`checking ${step.name}`)
-    await checkSection(descriptor, step.saved.section)
-    due.push(step)
-    if (obstacle === undefined) await markRestore(step, 'lost')
   })
+  const due: DueStep[] = []
+  for (const step of all)
+    await attempt([step], async () => void due.push(...(await check(step, restore))))
 
-  const load = async (step: Step): Promise<void> => {
-    const { name, saved } = step
-    if (saved.source !== 'storage') await awaitInstances(step, terminal.note)
-    terminal.note(`restoring ${name}`)
-    if ((await unfinishedRestore(step)) === undefined) await markRestore(step, 'replacing')
-    await restorers[saved.source](step, () => readSection(descriptor, saved.section))
-    await markRestore(step, 'done')
-    terminal.out(`restored ${name}: ${serviceData.describe(saved)}\n`)
+  // Data that exists is replaced for all instances of a service, or for none. Lost data has nothing to lose.
+  const groups = [
+    ...groupBy(due, (step) => (step.loss === 'all' ? step.name : step.service)).values(),
+  ]
+  const replace = async (steps: DueStep[]) => {
+    const { service, loss } = steps[0] as DueStep
+    const isLost = loss === 'all'
+    const broken = all.find((step) => step.service === service && failed.has(step.name))
+    if (broken !== undefined && !isLost)
+      throw new CommandError('INCOMPLETE', `its data is replaced together with ${broken.name}`)
+    await replaceData(steps, steps.some((step) => step.loss === 'some') ? 'some' : loss)
+    for (const { name, saved } of steps)
+      terminal.out(
+        `restored ${name}${into ? ` as ${service}` : ''}: ${serviceData.describe(saved)}\n`,
+      )
+    if (!isLost) await nameReplaced(steps[0] as DueStep)
   }
   // Storage comes first, because the other services may mount it. Those then start all at once,
   // because they may wait for each other.
-  const ofStorage = due.filter(({ saved }) => saved.source === 'storage')
-  const others = due.filter((step) => !ofStorage.includes(step))
-  await forEach(ofStorage, load)
-  await forEach(others, forgetLostVolumes)
-  await forEach(others, load)
-  return failed
+  const ofStorage = groups.filter(([step]) => step?.saved.source === 'storage')
+  const others = groups.filter((steps) => !ofStorage.includes(steps))
+  for (const steps of ofStorage) await attempt(steps, () => replace(steps))
+  for (const steps of others)
+    await attempt(steps, async () => {
+      for (const step of steps) await forgetLostVolumes(step, restore.force)
+    })
+  for (const steps of others.filter(([step]) => !failed.has(step?.name ?? '')))
+    await attempt(steps, () => replace(steps))
+  return parts.filter(({ name }) => failed.has(name))
 }
 
-async function reasonToKeep(subject: Subject): Promise<string | undefined> {
-  const { hasStorage, lost, present } = await survey(subject)
-  const force = `To replace it, add: ${subject.service} --force`
+/** Resolves with the step if it is due, and its part is whole. */
+async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
+  const { terminal, descriptor, force, areNamed, into } = restore
+  const { client, service, name, saved } = given
+  const leaveOut = (reason: string) => {
+    terminal.out(`left out ${name}: ${reason}\n`)
+    return []
+  }
+  const found = await unlessMissing(describeService(client, service))
+  if (found === undefined) {
+    const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document" first.`
+    if (areNamed) throw new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
+    return leaveOut(`the service was removed. ${advice}`)
+  }
+  const document = found.document as ServiceDocument
+  // Its instances may have got storage of their own since the backup.
+  const isOwn = saved.source !== 'state' && ownStorage(document) !== undefined
+  const step = { ...given, index: saved.index ?? (isOwn ? 0 : undefined) }
+  const places = await survey(step, force)
+  if (!(await hasInstance(step, found.service.count, document, places)))
+    return leaveOut(`it has no instance ${step.index} now. Scale it up to restore that part`)
+  const obstacle = into?.isNew ? undefined : reasonToKeep(step, places)
+  const unfinished = await unfinishedRestore(step)
+  const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
+  if (obstacle !== undefined && !force && !resumes) {
+    if (unfinished === undefined) return leaveOut(obstacle)
+    throw new CommandError('CONFLICT', `an earlier restore has not finished, but ${obstacle}`)
+  }
+  terminal.note(`checking ${name}`)
+  await checkSection(descriptor, saved.section)
+  if (obstacle === undefined) await markRestore(step, 'lost')
+  const loss = obstacle === undefined ? 'all' : places.lost.length > 0 ? 'some' : 'none'
+  return [{ ...step, loss }]
+}
+
+/** The volumes of an instance that was scaled away can get files, but nothing can load a dump there. */
+async function hasInstance(
+  { client, service, index, saved }: Step,
+  count: number,
+  { mode }: ServiceDocument,
+  { present, lost }: Survey,
+): Promise<boolean> {
+  if (index === undefined || count === 0 || index < count || mode === 'global') return true
+  if (saved.source === 'storage' && [...present, ...lost].some((each) => each.index === index))
+    return true
+  return (await listInstances(client, service)).some((each) => each.index === index)
+}
+
+function reasonToKeep({ saved }: Step, { hasStorage, lost, present }: Survey): string | undefined {
+  const force = `To replace it, add: ${saved.service} --force`
   if (!hasStorage) return `it keeps its data outside the cluster's storage. ${force}`
   if (present.length === 0) return undefined
   const hosts = [...new Set(present.map(({ hostname }) => hostname))].join(', ')
   return `it has ${lost.length > 0 ? 'a part of its data' : 'data'} on ${hosts}. ${force}`
 }
 
-async function forgetLostVolumes(subject: Subject): Promise<void> {
-  // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
-  for (const { forget } of (await survey(subject)).lost)
-    await retry(subject, ['INVALID_MESSAGE', 'CONFLICT'], forget)
+async function nameReplaced({ client, service, note }: Step): Promise<void> {
+  const last = (await describeService(client, service)).service.replaced?.at(-1)
+  if (last === undefined) return
+  note(
+    `${service} keeps replaced data on ${last.hosts.join(', ')}. "meseta backup undo ${service}" brings it back, and "meseta backup discard ${service}" deletes it`,
+  )
 }
 
-async function awaitInstances(subject: Subject, note: (line: string) => void): Promise<void> {
-  const { client, service: name, index } = subject
-  let lastReason: string | undefined
-  await retry(subject, ['NOT_RUNNING'], async () => {
-    const isUp = (await listInstances(client, name)).some(
-      (each) => each.index === (index ?? each.index) && each.state === 'available',
-    )
-    if (isUp) return
-    const { count, reasons = [] } = (await describeService(client, name)).service
-    const causes = reasons.filter(({ code }) => code !== 'DATA_UNRESTORED')
-    const reason = causes.map(({ message }) => message).join('; ') || 'it is starting'
-    if (count === 0) throw new CommandError('CONFLICT', 'its count is 0', 'Scale it up first.')
-    if (reason !== lastReason) note(`waiting for ${name}: ${reason}`)
-    lastReason = reason
-    throw new CommandError('NOT_RUNNING', `it is not available: ${reason}`)
-  })
-}
-
-async function retry(
-  { signal }: Subject,
-  codes: readonly string[],
-  attempt: () => Promise<unknown>,
-): Promise<unknown> {
-  for (const untilMs = performance.now() + startMs; ; await pause(lookMs, undefined, { signal })) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!codes.includes(codeOf(error)) || performance.now() > untilMs) throw error
+async function forgetLostVolumes(subject: Subject, force: boolean): Promise<void> {
+  const { signal } = subject
+  for (const { forget } of (await survey(subject, force)).lost) {
+    for (
+      const untilMs = performance.now() + startMs;
+      ;
+      await pause(lookMs, undefined, { signal })
+    ) {
+      try {
+        await forget()
+        break
+      } catch (error) {
+        // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
+        const isPassing = ['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))
+        if (!isPassing || performance.now() > untilMs) throw error
+      }
     }
   }
 }

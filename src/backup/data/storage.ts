@@ -2,9 +2,14 @@
  * The storage of an instance in a section. Each frame is a piece of the stream that its agent sends
  * (containers/volumes/items.ts), so no file is ever on the backup's disk without encryption.
  */
+import { encode } from '../../../protocol/codec.ts'
+import { shortName } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { itemsOf } from '../../containers/volumes/items.ts'
+import { type Item, itemsOf } from '../../containers/volumes/items.ts'
+import type { ServiceDocument } from '../../workloads/spec.ts'
+import { ownStorage } from '../../workloads/storage.ts'
 import { type Instance, receivePieces, sendPieces } from '../storage/index.ts'
+import { namedStorageOf } from './coverage.ts'
 import type { Frames, Sink, Subject } from './part.ts'
 
 /** Another server may be saving the same storage. */
@@ -18,8 +23,83 @@ export async function saveStorage(subject: Subject, sink: Sink, stops: boolean):
   )
 }
 
-export async function restoreStorage(subject: Subject, frames: Frames): Promise<void> {
-  await sendPieces(instanceOf(subject), sizesIn(frames), frames())
+/** The name that a saved volume has in the service that gets it. */
+export type Rename = (folder: string) => string
+
+interface Target {
+  readonly document: ServiceDocument
+  /** The id of the open restore. */
+  readonly restore: string | undefined
+  readonly rename: Rename | undefined
+}
+
+/** Resolves with notes for the user. */
+export async function restoreStorage(
+  subject: Subject,
+  frames: Frames,
+  { document, restore, rename }: Target,
+): Promise<string[]> {
+  const sizes = sizesIn(frames)
+  const named = namedStorageOf(subject.service, document).map((name) => `@${shortName(name)}`)
+  const own = [...Object.keys(ownStorage(document) ?? {}), ...named]
+  const { folders, notes } = matchVolumes(Object.keys(sizes), own, rename)
+  const isSame = Object.keys(sizes).every((folder) => folders.get(folder) === folder)
+  function* pieces(): Generator<Uint8Array> {
+    for (const frame of frames())
+      yield isSame ? frame : encode(itemsOf(frame).flatMap((item) => renamed(item, folders)))
+  }
+  const instance = { ...instanceOf(subject), restore }
+  const transfer = await sendPieces(instance, renameKeys(sizes, folders), pieces())
+  return [...notes, ...transfer.notes]
+}
+
+/** The service may have got other volumes since the backup. A single one fits any single one. */
+export function matchVolumes(
+  saved: readonly string[],
+  own: readonly string[],
+  rename: Rename = (folder) => folder,
+): { readonly folders: ReadonlyMap<string, string>; readonly notes: string[] } {
+  const folders = new Map(
+    saved.flatMap((folder) => {
+      const match = [rename(folder), folder].find((each) => own.includes(each))
+      return match === undefined ? [] : [[folder, match] as const]
+    }),
+  )
+  if (folders.size === 0) {
+    const [from = '', to = ''] = [saved[0], own[0]]
+    if (saved.length === 1 && own.length === 1)
+      return { folders: new Map([[from, to]]), notes: [`its volume ${from} goes to ${to}`] }
+    throw new CommandError(
+      'CONFLICT',
+      `the backup has the volumes ${saved.join(', ')}, and the service has none of them`,
+    )
+  }
+  const filled = [...folders.values()]
+  const notes = [
+    ...saved.flatMap((folder) =>
+      folders.has(folder)
+        ? []
+        : `warning: the service has no volume ${folder} now, so that one is left out. "meseta backup extract" gets its files`,
+    ),
+    ...own.flatMap((folder) =>
+      filled.includes(folder)
+        ? []
+        : `the backup has no volume ${folder}, so that one stays as it is`,
+    ),
+  ]
+  return { folders, notes }
+}
+
+/** Blocks whose file gets no entry are deleted with the rest of the copy. */
+function renamed(item: Item, folders: ReadonlyMap<string, string>): Item | [] {
+  if (item.type === 'begin') return { ...item, volumes: renameKeys(item.volumes, folders) }
+  if (item.type !== 'entry') return item
+  const volume = folders.get(item.volume)
+  return volume === undefined ? [] : { ...item, volume }
+}
+
+function renameKeys(sizes: Record<string, number>, folders: ReadonlyMap<string, string>) {
+  return Object.fromEntries(Array.from(folders, ([from, to]) => [to, sizes[from] ?? 0]))
 }
 
 function sizesIn(frames: Frames): Record<string, number> {

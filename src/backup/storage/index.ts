@@ -41,6 +41,8 @@ export interface Instance {
   readonly conflictMs?: number
   /** Nobody would notice a service that stays down after a save, so such a save is refused. */
   readonly unattended?: boolean
+  /** The id of the restore that a stream belongs to. */
+  readonly restore?: string | undefined
 }
 
 export function titleOf(instance: Pick<Instance, 'name' | 'index' | 'isNamed'>): string {
@@ -208,11 +210,24 @@ async function withTransfer(
 }
 
 async function begin(
-  { client, name, index, isNamed, to, progress, unattended, conflictMs = CONFLICT_MS }: Instance,
+  {
+    client,
+    name,
+    index,
+    isNamed,
+    to,
+    progress,
+    unattended,
+    restore,
+    conflictMs = CONFLICT_MS,
+  }: Instance,
   start: Start,
 ): Promise<WorkTransfer> {
   const named_storage = isNamed || undefined
-  const start_transfer = { ...start, ...defined({ name, index, named_storage, to, unattended }) }
+  const start_transfer = {
+    ...start,
+    ...defined({ name, index, named_storage, to, unattended, restore }),
+  }
   for (const endMs = performance.now() + conflictMs; ; await pause(500)) {
     try {
       return (await callScheduler(client, StartTransfer, { start_transfer })).start_transfer

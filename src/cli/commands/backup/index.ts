@@ -30,7 +30,7 @@ import { type CliCommand, command, noun } from '../../options/command.ts'
 import { outputFile } from '../../options/output-file.ts'
 import { extract } from './extract.ts'
 import { passphraseSetting } from './passphrase.ts'
-import { accept, restoreDataCommand } from './restore-data.ts'
+import { restoreDataCommands } from './restore-data.ts'
 
 const selectionSettings = {
   only: Type.String({
@@ -219,8 +219,7 @@ const verbs = noun('backup', 'Back up and restore the whole cluster.', [
   show,
   extract,
   restore,
-  restoreDataCommand,
-  accept,
+  ...restoreDataCommands,
   status,
 ])
 

@@ -1,5 +1,9 @@
+/** `meseta backup restore-data`, and the commands that settle what it leaves. */
 import Type from 'typebox'
-import { partName } from '../../../backup/data/part.ts'
+import { DiscardReplacedData } from '../../../../protocol/work/index.ts'
+import { restoreAs } from '../../../backup/data/copy-service.ts'
+import { OpenRestore } from '../../../backup/data/open-restore.ts'
+import { partName, type SavedData } from '../../../backup/data/part.ts'
 import { restoreData } from '../../../backup/data/restore.ts'
 import { markRestore, unfinishedRestore } from '../../../backup/data/unrestored.ts'
 import { checkNames, isData, selector, withBackup } from '../../../backup/index.ts'
@@ -8,32 +12,38 @@ import { CommandError, usage } from '../../../base/command-error.ts'
 import { untilStopped } from '../../../base/signals.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { namesIn } from '../../../cluster/ids.ts'
+import * as option from '../../../settings/option.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { callScheduler } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { command } from '../../options/command.ts'
 
 import { passphraseSetting } from './passphrase.ts'
 
-export const restoreDataCommand = command({
+const restoreDataCommand = command({
   name: 'restore-data',
   operands: '<file> [services...]',
-  summary: 'Give services the data that they have lost, from a backup.',
+  summary: 'Give services the data that they have lost, or take them back to a backup.',
   about:
     'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
-    'A service with a state or a dump first starts empty, so keep its clients away until the command has ended. If it is interrupted, repeat it.',
+    'Its instances then stop briefly, and their data is set aside. If the restore fails or is interrupted, the service gets that data back. After a success, "backup undo" does that. ' +
+    'A service that has lost its state or its database first starts empty, so keep its clients away until the command has ended.',
   examples: [
     ['meseta backup restore-data cluster.backup --passphrase-file passphrase', 'all lost data'],
     ['meseta backup restore-data cluster.backup shop/db --force', 'take one service back'],
+    ['meseta backup restore-data cluster.backup shop/db --as db-copy', 'beside the live one'],
   ],
   shared: connectionSettings,
   own: {
     ...passphraseSetting,
     force: Type.Boolean({ description: 'replace the data of the named services', default: false }),
+    as: option.text('restore one service under this name, and leave the live one alone', 'NAME'),
   },
   run({ options, operands: [file = '', ...services], terminal }) {
-    const { force, passphrase_file } = options
+    const { force, passphrase_file, as } = options
     const only = namesIn(services).map((name) => partName(name.replace(/^data:(?!\d+$)/, '')))
     if (force && only.length === 0) throw usage('--force: name the services whose data it replaces')
+    if (as !== '' && only.length !== 1) throw usage('--as: name one service of the backup')
     return withBackup(file, passphrase_file, async (backup, descriptor) => {
       for (const line of gapsOf(backup)) terminal.note(line)
       const all = backup.parts.filter(isData)
@@ -44,18 +54,94 @@ export const restoreDataCommand = command({
       if (all.length === 0) return terminal.out('The backup has no data of services.\n')
       const parts = all.filter(({ name }) => selector({ only })(name))
       const failed = await withCluster(options, (client) =>
-        untilStopped((signal) =>
-          restoreData(parts, { client, terminal, options, signal, descriptor, force }),
-        ),
+        untilStopped(async (signal) => {
+          const areNamed = only.length > 0
+          const restore = { client, terminal, options, signal, descriptor, force, areNamed }
+          if (as === '') return restoreData(parts, restore)
+          const { service, failed } = await restoreAs(as, backup, parts, restore)
+          terminal.note(
+            `When you no longer need ${service}: meseta service rm ${service} && meseta service wipe ${service} --yes`,
+          )
+          return failed
+        }),
       )
       if (failed.length === 0) return
-      const next = 'Remove the cause, and repeat the command.'
-      throw new CommandError('INCOMPLETE', `not restored: ${failed.join(', ')}`, next)
+      const names = new Set(failed.map(({ content }) => (content as SavedData).service))
+      const which = failed.length < parts.length ? ` for ${[...names].join(' ')}` : ''
+      const problem = `not restored: ${failed.map(({ name }) => name).join(', ')}`
+      throw new CommandError(
+        'INCOMPLETE',
+        problem,
+        `Remove the cause, and repeat the command${which}.`,
+      )
     })
   },
 })
 
-export const accept = command({
+const undo = command({
+  name: 'undo',
+  operands: '<service> [number]',
+  summary: 'Bring back the data that a restore of a service has replaced.',
+  about:
+    'Its instances stop briefly. Their present data is kept in turn, so a second undo brings that back. "meseta status" lists the numbers; the default is the last.',
+  examples: [['meseta backup undo shop/db', 'after a restore from the wrong backup']],
+  shared: connectionSettings,
+  run: ({ options, operands: [given = '', text], terminal }) =>
+    withCluster(options, async (client) => {
+      const number = numberIn(text)
+      const service = await exactWorkload(client, 'service', given)
+      await untilStopped(async (signal) => {
+        const restorer = { client, service, signal, note: terminal.note }
+        const restore = await OpenRestore.start(restorer, { source: 'replaced', ...number })
+        if (restore === undefined)
+          throw new CommandError(
+            'UNSUPPORTED_CALL',
+            'the scheduler runs an older release',
+            'Upgrade it.',
+          )
+        await restore.run(async () => void (await restore.switch()))
+      })
+      terminal.out(`${service} has its replaced data again\n`)
+      terminal.note(
+        `The data that it had until now is kept. "meseta backup discard ${service}" deletes it.`,
+      )
+    }),
+})
+
+const discard = command({
+  name: 'discard',
+  operands: '<service> [number]',
+  summary: 'Delete the data that restores of a service have replaced.',
+  about: 'Without a number, it deletes all of it. The present data stays.',
+  examples: [['meseta backup discard shop/db', 'when the restored data has proved right']],
+  shared: connectionSettings,
+  run: ({ options, operands: [given = '', text], terminal }) =>
+    withCluster(options, async (client) => {
+      const number = numberIn(text)
+      const name = await exactWorkload(client, 'service', given)
+      const call = { discard_replaced_data: { name, ...number } }
+      const { discarded } = (await callScheduler(client, DiscardReplacedData, call))
+        .discard_replaced_data
+      if (discarded.length === 0 && text !== undefined)
+        throw new CommandError(
+          'NOT_FOUND',
+          `${name} has no replaced data ${text}`,
+          '"meseta status" lists all.',
+        )
+      if (discarded.length === 0) terminal.out(`${name} has no replaced data\n`)
+      for (const { number, hosts } of discarded)
+        terminal.out(`deleting the replaced data ${number} of ${name} on ${hosts.join(', ')}\n`)
+    }),
+})
+
+function numberIn(text: string | undefined): { readonly number?: number } {
+  if (text === undefined) return {}
+  if (!/^\d{1,9}$/.test(text))
+    throw usage(`${text} is not the number of replaced data`, '"meseta status" lists them.')
+  return { number: Number(text) }
+}
+
+const accept = command({
   name: 'accept',
   operands: '<service>',
   summary: 'Keep the data of a service as it is, although its restore has not finished.',
@@ -73,3 +159,5 @@ export const accept = command({
       terminal.out(`accepted the data of ${service}\n`)
     }),
 })
+
+export const restoreDataCommands = [restoreDataCommand, undo, discard, accept] as const
