@@ -15,25 +15,18 @@ import {
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { counted } from '../../../src/base/counted.ts'
-import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import type { Workload } from '../core/workload.ts'
 import type { TransferClaim } from '../data/admit.ts'
 import { transferClaims } from '../data/claims.ts'
-import { bindingOf, setBinding, tasksOfHolders, usersOf } from '../data/holders.ts'
+import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
 import type { Snapshot, Swap } from '../data/restore.ts'
 import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, holderText, isSameHolder } from '../data/subjects.ts'
-import {
-  isInPlace,
-  partsOf,
-  subjectOf,
-  type Transfer,
-  type TransferRecord,
-} from '../data/transfer.ts'
+import { isInPlace, partsOf, subjectOf, type Transfer } from '../data/transfer.ts'
 import { volumeIds } from '../data/volumes/on-agents.ts'
 import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
-import { folderIn, holdersFor } from './parts.ts'
+import { fileUsersOf } from './file-users.ts'
+import { holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
 import { saveRestore, swapOf } from './restore.ts'
 import { CannotKeep } from './restore-scope.ts'
@@ -417,38 +410,5 @@ export class Copy {
       yield* saveRecord(state, transfer)
     }
     yield* bindTargets(state, transfer)
-  }
-}
-
-type FileUsers = Pick<Payload<typeof OpenVolumes>, 'user' | 'volume_users' | 'users'>
-
-/** The users whose files a transfer copies. Their ids may differ between hosts. */
-function fileUsersOf(state: DataState, record: TransferRecord): FileUsers {
-  const { defaultUser } = state
-  const workloads = usersOf(state, partsOf(record))
-  const users = workloads
-    .map((each) => each.templateToLaunch())
-    .flatMap((template) =>
-      tasksOf(template).map(({ user, image, image_user }) => ({
-        name: image_user ? 'root' : user || defaultUser,
-        has_image: (image ?? template.image) !== undefined,
-      })),
-    )
-  const mainUserOf = (workload: Workload | undefined) => {
-    const main = workload?.templateToLaunch()
-    return main === undefined || main.image_user ? undefined : main.user || defaultUser
-  }
-  const ofVolumes = partsOf(record).flatMap((part) => {
-    // The subject comes first, so shared storage follows its user if it mounts that.
-    const sharers = usersOf(state, [part])
-    const name = mainUserOf(workloads.find((each) => sharers.includes(each)))
-    const folders = name === undefined ? [] : Object.keys(part.source?.volumes ?? {})
-    return folders.map((folder) => [folderIn(record, part, folder), name])
-  })
-  const user = mainUserOf(workloads[0])
-  return {
-    users,
-    ...(user !== undefined && { user }),
-    ...(record.kind === 'move' && { volume_users: Object.fromEntries(ofVolumes) }),
   }
 }
