@@ -102,7 +102,7 @@ test('data that exists is replaced only with --force', slow, async () => {
 })
 
 test('replaced data is named, and can be brought back or deleted', slow, async () => {
-  assert.match(await run('status'), 'files keeps the data that a restore has replaced')
+  assert.match(await run('service info files -o json'), '"replaced"')
   for (const name of ['files', 'shop']) await run(`backup undo ${name}`)
   assert.is(readFileSync(await pathIn('files', 'rows'), 'utf8'), 'later')
   await allRun()
