@@ -27,7 +27,7 @@ test('a copy of a service shares no storage, port, route or project with it', ()
   const shared = { name: 'media' }
   const live = documentOf({
     ports: { http: 8080, sql: { host: 5432, service: 5432 } },
-    storage: { data: 10, shared },
+    storage: { data: 10, media: shared },
     sidecar: { scan: { command: 'scan', storage: { input: shared } } },
     route: { listen: 80 },
     aliases: ['postgres'],
@@ -37,7 +37,7 @@ test('a copy of a service shares no storage, port, route or project with it', ()
   const own = { name: 'copy.media', size: 50 }
   const wanted = documentOf({
     ports: { http: 0, sql: { service: 5432 } },
-    storage: { data: 10, shared: own },
+    storage: { data: 10, media: own },
     sidecar: { scan: { command: 'scan', storage: { input: own } } },
     labels: { tier: 'db' },
   })

@@ -7,7 +7,7 @@ import type { TaskRecord } from '../core/task-records.ts'
 import type { RestoreClaim, TaskClaim } from './admit.ts'
 import { Colocations } from './colocation.ts'
 import { type NamedStorage, namedPrefix, removedTasksOn } from './mounts.ts'
-import type { Restore } from './restore.ts'
+import { type Restore, restorePrefix } from './restore.ts'
 import type { Holder } from './subjects.ts'
 import { type Transfer, type TransferRecord, transferPrefix } from './transfer.ts'
 
@@ -92,6 +92,15 @@ export function addTransfer(state: DataState, record: TransferRecord, heardMs: n
 export function removeTransfer({ transfers, records }: DataState, id: string): void {
   transfers.delete(id)
   records.remove(transferPrefix + id)
+}
+
+export function addRestore({ restores }: DataState, restore: Restore): void {
+  restores.set(restore.record.name, restore)
+}
+
+export function removeRestore({ restores, records }: DataState, service: string): void {
+  restores.delete(service)
+  records.remove(restorePrefix + service)
 }
 
 /** From now on, no task starts and no copy is made while these have a claim on its data. */

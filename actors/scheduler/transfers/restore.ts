@@ -24,7 +24,7 @@ import {
   type Swap,
 } from '../data/restore.ts'
 import { describeReplaced, hasSwitched, isCurrent, usableSnapshots } from '../data/restores.ts'
-import type { DataState } from '../data/state.ts'
+import { addRestore, type DataState } from '../data/state.ts'
 import { type Data, isSameHolder } from '../data/subjects.ts'
 import type { Transfer } from '../data/transfer.ts'
 import { indexesOf } from '../services/scaling/indexes.ts'
@@ -67,7 +67,7 @@ export function startRestore(
   if (found && snapshots.length < found.value.snapshots.length)
     record.open.notes.push('some of its volumes are new since that restore, and keep their data')
   restore.heardMs = state.cx.monotonic()
-  state.restores.set(name, restore)
+  addRestore(state, restore)
   return ok(restore)
 }
 

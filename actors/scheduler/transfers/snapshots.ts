@@ -18,7 +18,7 @@ import {
   type Swap,
 } from '../data/restore.ts'
 import { describeReplaced, hasSwitched, isCurrent } from '../data/restores.ts'
-import type { DataState } from '../data/state.ts'
+import { addRestore, type DataState, removeRestore } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
 import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { serviceWorkloads } from '../services/workload.ts'
@@ -45,10 +45,10 @@ const KEEP_MS = 120_000
 
 /** Call this when the services are loaded, and before their first evaluation. */
 export function resumeRestores(state: DataState, loaded: readonly StoredRecord[]): void {
-  for (const [name, stored] of storedUnder<RestoreRecord>(loaded, restorePrefix)) {
+  for (const [, stored] of storedUnder<RestoreRecord>(loaded, restorePrefix)) {
     const record = { ...stored, restored_ms: state.restoredMs }
     const restore = { record, heardMs: state.cx.monotonic(), isActive: false, isWaiting: false }
-    state.restores.set(name, restore)
+    addRestore(state, restore)
     if (stored.restored_ms !== state.restoredMs) {
       // It comes from a backup, so nobody knows how it has ended. Both contents stay where they are.
       Object.assign(record, { reverts: [], garbage: [] })
@@ -91,8 +91,7 @@ function* run(state: DataState, restore: Restore): Steps {
   restore.isActive = false
   cx.after(`forget ${restorePrefix}${record.name}`, KEEP_MS, () => {
     if (restore.isActive || record.replaced.some((data) => describeReplaced(state, data)[0])) return
-    state.restores.delete(record.name)
-    state.records.remove(restorePrefix + record.name)
+    removeRestore(state, record.name)
   })
 }
 
