@@ -234,7 +234,9 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     },
     DESCRIBE_ENTITY_HOST({ placement, types, activations }, _body, cx) {
       const versions = [...types.values()].map(({ label, version }) => ({ label, version }))
-      cx.reply({ service: placement.service ?? '', types: versions, active: activations.size })
+      const service = placement.service ?? ''
+      const is_by_hand = cx.host.env().MESETA_SERVICE === undefined
+      cx.reply({ service, types: versions, is_by_hand, active: activations.size })
     },
     LIST_STUCK_ENTITIES({ troubles, hasNewShare, records }, { offset }, cx) {
       const all = [...troubles.list()]
