@@ -367,6 +367,12 @@ channels:
         $ref: "#/components/messages/workCall.START_TRANSFER"
       CONTINUE_TRANSFER:
         $ref: "#/components/messages/workCall.CONTINUE_TRANSFER"
+      START_RESTORE:
+        $ref: "#/components/messages/workCall.START_RESTORE"
+      CONTINUE_RESTORE:
+        $ref: "#/components/messages/workCall.CONTINUE_RESTORE"
+      DISCARD_REPLACED_DATA:
+        $ref: "#/components/messages/workCall.DISCARD_REPLACED_DATA"
       GET_JOBS:
         $ref: "#/components/messages/workCall.GET_JOBS"
       GET_JOB:
@@ -775,6 +781,12 @@ channels:
         $ref: "#/components/messages/workCall.START_TRANSFER.reply"
       workCall.CONTINUE_TRANSFER.reply:
         $ref: "#/components/messages/workCall.CONTINUE_TRANSFER.reply"
+      workCall.START_RESTORE.reply:
+        $ref: "#/components/messages/workCall.START_RESTORE.reply"
+      workCall.CONTINUE_RESTORE.reply:
+        $ref: "#/components/messages/workCall.CONTINUE_RESTORE.reply"
+      workCall.DISCARD_REPLACED_DATA.reply:
+        $ref: "#/components/messages/workCall.DISCARD_REPLACED_DATA.reply"
       workCall.GET_JOBS.reply:
         $ref: "#/components/messages/workCall.GET_JOBS.reply"
       workCall.GET_JOB.reply:
@@ -2656,6 +2668,45 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.CONTINUE_TRANSFER.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.START_RESTORE:
+    action: "receive"
+    summary: "Begins to replace the data of a service. Nothing changes before the step `switch`."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/START_RESTORE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.START_RESTORE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.CONTINUE_RESTORE:
+    action: "receive"
+    summary: "Keeps a restore open, and takes it to its next step. A repeated call has no further effect."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/CONTINUE_RESTORE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.CONTINUE_RESTORE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.DISCARD_REPLACED_DATA:
+    action: "receive"
+    summary: "Deletes the data that restores of a service have replaced."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/DISCARD_REPLACED_DATA"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.DISCARD_REPLACED_DATA.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_JOBS:
     action: "receive"
@@ -6213,6 +6264,8 @@ components:
                             type: "boolean"
                           failure:
                             type: "string"
+                          code:
+                            type: "string"
                       without_unit:
                         type: "object"
                         required:
@@ -6463,6 +6516,8 @@ components:
                               type: "boolean"
                             failure:
                               type: "string"
+                            code:
+                              type: "string"
                         without_unit:
                           type: "object"
                           required:
@@ -6551,6 +6606,11 @@ components:
           type:
             type: "string"
             const: "GET_AGENT_HEALTH"
+          gone_among:
+            type: "array"
+            items:
+              type: "string"
+            maxItems: 10000
           page_size:
             type: "integer"
             minimum: 1
@@ -6616,6 +6676,10 @@ components:
                           type: "number"
                         free:
                           type: "number"
+              gone:
+                type: "array"
+                items:
+                  type: "string"
           next_page_token:
             type: "string"
     masterCall.GET_USAGE:
@@ -9054,6 +9118,8 @@ components:
                   type: "integer"
                   minimum: 0
                   maximum: 9007199254740991
+              restore:
+                type: "string"
               volume:
                 type: "string"
               chown:
@@ -9165,6 +9231,184 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+    workCall.START_RESTORE:
+      name: "START_RESTORE"
+      summary: "Begins to replace the data of a service. Nothing changes before the step `switch`."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "start_restore"
+        properties:
+          type:
+            type: "string"
+            const: "START_RESTORE"
+          start_restore:
+            type: "object"
+            required:
+              - "name"
+              - "source"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              source:
+                enum:
+                  - "storage"
+                  - "dump"
+                  - "state"
+                  - "replaced"
+              indexes:
+                type: "array"
+                items:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 4294967295
+                maxItems: 10000
+              number:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.START_RESTORE.reply:
+      name: "START_RESTORE reply"
+      summary: "Answers START_RESTORE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "start_restore"
+        properties:
+          type:
+            type: "string"
+            const: "START_RESTORE"
+          start_restore:
+            type: "object"
+            required:
+              - "restore"
+            properties:
+              restore:
+                $ref: "#/components/schemas/Work.Restore"
+    workCall.CONTINUE_RESTORE:
+      name: "CONTINUE_RESTORE"
+      summary: "Keeps a restore open, and takes it to its next step. A repeated call has no further effect."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "continue_restore"
+        properties:
+          type:
+            type: "string"
+            const: "CONTINUE_RESTORE"
+          continue_restore:
+            type: "object"
+            required:
+              - "name"
+              - "id"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              id:
+                type: "string"
+              step:
+                enum:
+                  - "switch"
+                  - "load"
+                  - "commit"
+                  - "revert"
+              discard:
+                type: "boolean"
+    workCall.CONTINUE_RESTORE.reply:
+      name: "CONTINUE_RESTORE reply"
+      summary: "Answers CONTINUE_RESTORE."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "continue_restore"
+        properties:
+          type:
+            type: "string"
+            const: "CONTINUE_RESTORE"
+          continue_restore:
+            type: "object"
+            required:
+              - "restore"
+            properties:
+              restore:
+                $ref: "#/components/schemas/Work.Restore"
+    workCall.DISCARD_REPLACED_DATA:
+      name: "DISCARD_REPLACED_DATA"
+      summary: "Deletes the data that restores of a service have replaced."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "discard_replaced_data"
+        properties:
+          type:
+            type: "string"
+            const: "DISCARD_REPLACED_DATA"
+          discard_replaced_data:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              number:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.DISCARD_REPLACED_DATA.reply:
+      name: "DISCARD_REPLACED_DATA reply"
+      summary: "Answers DISCARD_REPLACED_DATA."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "discard_replaced_data"
+        properties:
+          type:
+            type: "string"
+            const: "DISCARD_REPLACED_DATA"
+          discard_replaced_data:
+            type: "object"
+            required:
+              - "discarded"
+            properties:
+              discarded:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "number"
+                    - "replaced"
+                    - "hosts"
+                  properties:
+                    number:
+                      type: "integer"
+                      minimum: 0
+                      maximum: 4294967295
+                    replaced:
+                      type: "number"
+                    hosts:
+                      type: "array"
+                      items:
+                        type: "string"
     workCall.GET_JOBS:
       name: "GET_JOBS"
       summary: "The jobs and the results of their last runs."
@@ -11610,6 +11854,8 @@ components:
                     type: "array"
                     items:
                       $ref: "#/components/schemas/Attribute"
+                  lent:
+                    type: "boolean"
                   missing_features:
                     type: "array"
                     items:
@@ -12011,6 +12257,7 @@ components:
         refuse_seconds:
           type: "number"
           default: 5
+          x-saturates-at: 1.7976931348623157e+308
     Flag:
       type: "object"
       required:
@@ -12200,6 +12447,8 @@ components:
               type: "integer"
             seconds:
               type: "number"
+            blocking:
+              type: "integer"
         lending:
           type: "object"
           required:
@@ -12244,6 +12493,21 @@ components:
                         $ref: "#/components/schemas/FrameworkID"
                       name:
                         type: "string"
+        failed_operations:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "type"
+              - "message"
+              - "time"
+            properties:
+              type:
+                $ref: "#/components/schemas/OperationType"
+              message:
+                type: "string"
+              time:
+                $ref: "#/components/schemas/TimeInfo"
     HealthCheck:
       type: "object"
       properties:
@@ -12783,6 +13047,8 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Attribute"
+        lent:
+          type: "boolean"
         missing_features:
           type: "array"
           items:
@@ -13157,10 +13423,12 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 9007199254740991
+                x-saturates-at: 9007199254740991
               soft:
                 type: "integer"
                 minimum: 0
                 maximum: 9007199254740991
+                x-saturates-at: 9007199254740991
     Request:
       type: "object"
       properties:
@@ -14582,6 +14850,33 @@ components:
           type: "string"
         project:
           type: "string"
+    Work.Restore:
+      type: "object"
+      required:
+        - "id"
+        - "phase"
+        - "notes"
+      properties:
+        id:
+          type: "string"
+        phase:
+          enum:
+            - "preparing"
+            - "checking"
+            - "switching"
+            - "switched"
+            - "loading"
+            - "committed"
+            - "reverting"
+            - "reverted"
+        in_place:
+          type: "boolean"
+        failure:
+          type: "string"
+        notes:
+          type: "array"
+          items:
+            type: "string"
     Work.Route:
       type: "object"
       required:
@@ -15138,6 +15433,51 @@ components:
                 maximum: 4294967295
               lost:
                 type: "number"
+        replicas:
+          type: "object"
+          required:
+            - "count"
+            - "placed"
+          properties:
+            count:
+              type: "integer"
+              minimum: 0
+              maximum: 4294967295
+            placed:
+              type: "array"
+              items:
+                type: "object"
+                required:
+                  - "index"
+                  - "hostname"
+                properties:
+                  index:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4294967295
+                  hostname:
+                    type: "string"
+            tied:
+              type: "boolean"
+        replaced:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "number"
+              - "replaced"
+              - "hosts"
+            properties:
+              number:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              replaced:
+                type: "number"
+              hosts:
+                type: "array"
+                items:
+                  type: "string"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:
@@ -15371,6 +15711,12 @@ components:
           type: "string"
         secret:
           type: "string"
+        entity_versions:
+          type: "object"
+          additionalProperties:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
         outcome:
           type: "object"
           required:
