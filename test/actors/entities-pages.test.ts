@@ -5,6 +5,8 @@ import { OwnCluster } from '../../actors/gateway/cluster/client.ts'
 import { CallRefused } from '../../actors/gateway/http/responses.ts'
 import { entitiesView } from '../../actors/gateway/ui/entities/index.ts'
 import { message } from '../../protocol/message.ts'
+import { STATE_REPLICAS } from '../../protocol/state.ts'
+import { noAcls } from '../../src/security/acl/index.ts'
 import { parseLocation } from '../../src/ui/address.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -33,17 +35,20 @@ const Note = entity({
 async function viewer() {
   const hosted = await entityWorld([Note], { names: ['a', 'b', 'c'] })
   const { w, probe } = hosted
-  const scheduler = { isDenying: false }
+  const scheduler = { isDenying: false, hasService: true }
   const cluster = await probe.turn((cx) => new OwnCluster(cx, 5000, cx.self))
   cluster.call = async (_subject, { get_service }) => {
+    if (!scheduler.hasService) throw new CallRefused({ code: 'NOT_FOUND', message: 'no service' })
     if (get_service) return { get_service: { service: get_service } }
     if (scheduler.isDenying) throw new CallRefused({ code: 'DENIED', message: 'no' })
     return { lease_login: {} }
   }
   const context = { cluster, subjects: {}, fault: assert.unreachable }
-  const show = (address: string) =>
-    w.run(entitiesView({ ...parseLocation(`/entities/${address}`), context, mayLease: true }))
-  return { ...hosted, scheduler, show }
+  const show = (address: string, more = {}) =>
+    w.run(
+      entitiesView({ ...parseLocation(`/entities/${address}`), context, mayLease: true, ...more }),
+    )
+  return { ...hosted, scheduler, context, show }
 }
 
 test('a table has pages of ids, a state that is cut if it is long, reminders and given-up messages', async () => {
@@ -81,6 +86,29 @@ test('a page says what is missing, outlasts a node, and ends with the right to s
   scheduler.isDenying = true
   await w.advance(1000)
   assert.is((await show('a/note/n')).title, 'You may not see this page')
+  await w.stop()
+})
+
+test('nodes that were started by hand have pages too, for those who may run anything', async () => {
+  const { w, ask, show, start, scheduler, context } = await viewer()
+  scheduler.hasService = false
+  w.ports('task').host.env = () => ({ MESETA_SERVICE: 'hidden', [STATE_REPLICAS]: 'task' })
+  await ask('n', Write, 'x')
+  await start('task')
+  await w.advance(2_000)
+  assert.equal((await show('')).rows, [
+    { name: 'a', isByHand: true, nodes: 3, types: ['note'] },
+    { name: 'hidden', isByHand: false, nodes: 1, types: ['note'] },
+  ])
+  assert.equal((await show('a')).listing.entities, [{ id: 'n' }])
+  assert.equal((await show('a/note/n')).commands, ['meseta entity get note n'])
+  assert.is((await show('hidden')).title, 'Not found')
+
+  const acls = { ...noAcls, permissive: false }
+  const member = { context: { ...context, acls, principal: 'ann' } }
+  assert.is((await show('', member)).title, 'You may not see this page')
+  assert.is((await show('a', member)).title, 'Not found')
+  assert.is((await show('a', { mayLease: false })).title, 'You may not see this page')
   await w.stop()
 })
 
