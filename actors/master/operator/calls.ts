@@ -113,7 +113,7 @@ function carryOut(
         answer(ok({ type, get_health_reports: reportsDocument(state, reports, caller, may, cx) })),
       )
     case 'GET_AGENT_HEALTH':
-      return list({ get_agent_health: agentHealthDocument(state, cx) })
+      return list({ get_agent_health: agentHealthDocument(state, cx, call.gone_among) })
     case 'GET_VERSION':
       return answer(ok({ type, get_version: { version_info: versionInfo } }))
     case 'GET_FLAGS':
