@@ -1,6 +1,6 @@
 /** What packages need on an agent besides their code in a bundle: files that they read, and modules that they load by name. */
 import { readdirSync, readFileSync, realpathSync } from 'node:fs'
-import { dirname, extname, join } from 'node:path'
+import { dirname, extname, join, relative } from 'node:path'
 import { USES_LOCATION } from './bundle.ts'
 import { installedDependencies } from './layout.ts'
 import { findPackage, packageAt, packageFolders, packageName } from './packages.ts'
@@ -27,7 +27,12 @@ export interface PackageNeeds {
 const MAY_USE_DISK = new RegExp(
   `${USES_LOCATION.source}|\\brequire\\.resolve\\b|\\bcreateRequire\\b`,
 )
-const COMPUTED_LOAD = /(?<![.\w$])(?:require|import)\(\s*[^'"`\s)]/
+const COMPUTED_LOAD = /(?<![.\w$'"`])(?:require|import)\(\s*[^'"`\s)]/
+const RELATIVE_RESOLVE = /\brequire\.resolve\(\s*['"`]\./
+const IMPORT = /\b(?:from|import|require)\s*\(?\s*(['"`])[^'"`\n]*\1/g
+const FILE_NAME = /(?<=['"`])(?:\.?\/)?[\w-][\w./-]{0,100}\.\w{1,8}(?=['"`])/g
+/** Code mentions these names, but means the files of other packages. */
+const NEVER_READ = /\/(?:package|tsconfig)\.json$|\.(?:map|md|node)$/
 /** What a package has for people, compilers and browsers. */
 const NOT_DATA = /^$|^\.(?:[cm]?[jt]sx?|json|map|md|markdown|txt|ya?ml|flow|node|lock)$/i
 /** The tracer knows how their users tell them what to load. */
@@ -63,16 +68,24 @@ export async function needsOfPackage(
     : undefined)
   const shared = ofPeers?.links.filter(({ name }) => unbundled.includes(name)) ?? []
   const need = { name, home: folder, shared, ...merged([...traces, ...(ofPeers ? [ofPeers] : [])]) }
-  const isLost = loadsByName && peers.length === 0 && !FOLLOWED.test(name)
-  const usesFolder = [...texts.values()].some((text) => USES_LOCATION.test(text))
-  const left =
-    usesFolder && !FOLLOWED.test(name) && !need.files.some(isData)
-      ? filesIn(folder).find(isData)
-      : undefined
-  const doubt = isLost
-    ? 'loads modules by a computed name'
-    : left && `may read files such as ${left.slice(folder.length + 1)}`
+  const doubt = FOLLOWED.test(name)
+    ? undefined
+    : await doubtOf(need, texts, loadsByName && peers.length === 0)
   return { need, doubt, loadsByName }
+}
+
+async function doubtOf(
+  { home, files }: Need & { readonly home: string },
+  texts: ReadonlyMap<string, string>,
+  loadsUnknown: boolean,
+): Promise<string | undefined> {
+  if (loadsUnknown) return 'loads modules by a computed name'
+  // In a bundle, it would start from the bundle's folder.
+  for (const [file, text] of texts)
+    if (await hasCode(RELATIVE_RESOLVE, file, text)) return 'finds its files with require.resolve'
+  const usesFolder = [...texts.values()].some((text) => USES_LOCATION.test(text))
+  const left = usesFolder && !files.some(isData) ? filesIn(home).find(isData) : undefined
+  return left && `may read files such as ${relative(home, left)}`
 }
 
 /** The trace, with the files that the tracer cannot see. */
@@ -150,9 +163,9 @@ function merged(traces: readonly Trace[]): Trace {
 function dataNamedIn(file: string): string[] {
   const text = CODE.test(file) ? readFileSync(file, 'utf8') : ''
   if (!USES_LOCATION.test(text)) return []
-  const names = [...text.matchAll(/(?<=['"`])(?:\.?\/)?[\w-][\w./-]{0,100}\.\w{1,8}(?=['"`])/g)]
-  const paths = new Set(names.map(([name]) => join(dirname(file), name)))
-  return [...paths].filter((path) => isData(path) && isFile(path))
+  const names = text.replaceAll(IMPORT, '').match(FILE_NAME) ?? []
+  const paths = new Set(names.map((name) => join(dirname(file), name)))
+  return [...paths].filter((path) => !CODE.test(path) && !NEVER_READ.test(path) && isFile(path))
 }
 
 /** The drivers that the project has installed for a package such as Sequelize. */
@@ -165,9 +178,13 @@ function peersNamedIn(folder: string, texts: readonly string[]): string[] {
   )
 }
 
+export function hasComputedLoad(file: string, text: string): Promise<boolean> {
+  return hasCode(COMPUTED_LOAD, file, text)
+}
+
 /** Comments do not count, nor does a `require` that the code declares itself. */
-export async function hasComputedLoad(file: string, text: string): Promise<boolean> {
-  if (!COMPUTED_LOAD.test(text)) return false
+async function hasCode(pattern: RegExp, file: string, text: string): Promise<boolean> {
+  if (!pattern.test(text)) return false
   const { code } = await esbuild()
     .transform(text, {
       loader: loaderOf(file),
@@ -177,5 +194,5 @@ export async function hasComputedLoad(file: string, text: string): Promise<boole
       logLevel: 'silent',
     })
     .catch(() => ({ code: '' }))
-  return /(?<![.\w$'"`])(?:__ofNode|import)\([^'"`)]/.test(code)
+  return pattern.test(code.replaceAll(/\brequire\b/g, 'declared').replaceAll('__ofNode', 'require'))
 }

@@ -1,7 +1,9 @@
 /** Recognizes the files of a project that are not meant for others to read. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { groupBy } from '../base/group-by.ts'
 import { hasSecretForm, looksSecret } from '../input/looks-secret.ts'
 import { CODE } from './typescript.ts'
 
@@ -32,21 +34,34 @@ export function hasSecrets(path: string): boolean {
   return SETTINGS.test(name) ? looksSecret('', text) : hasSecretForm(text)
 }
 
-/** Empty without git, or outside a repository. */
+/** Empty if git is not installed. */
 export function ignoredByGit(paths: readonly string[]): Set<string> {
-  const repositories = new Set(paths.flatMap((path) => repositoryOf(path) ?? []))
+  // A copy of a project may have its .gitignore, but no repository.
+  const treeOf = (path: string) => folderWith('.git', path) ?? folderWith('.gitignore', path)
   return new Set(
-    [...repositories].flatMap((cwd) => {
-      const input = paths.filter((path) => repositoryOf(path) === cwd).join('\0')
-      const args = ['check-ignore', '--stdin', '-z']
-      const { stdout } = spawnSync('git', args, { cwd, input, encoding: 'utf8' })
-      return stdout?.split('\0') ?? []
-    }),
+    [...groupBy(paths, treeOf)].flatMap(([tree, own]) =>
+      tree === undefined ? [] : ignoredIn(tree, own),
+    ),
   )
 }
 
-function repositoryOf(path: string): string | undefined {
+function ignoredIn(tree: string, paths: readonly string[]): string[] {
+  const git = (args: readonly string[], input = '') =>
+    spawnSync('git', args, { cwd: tree, input, encoding: 'utf8' }).stdout ?? ''
+  const check = (...flags: string[]) =>
+    git([...flags, 'check-ignore', '--stdin', '-z'], paths.join('\0')).split('\0')
+  if (existsSync(join(tree, '.git'))) return check()
+  const empty = mkdtempSync(join(tmpdir(), 'meseta-git-'))
+  try {
+    git([`--git-dir=${empty}`, 'init', '--bare', '--template='])
+    return check(`--git-dir=${empty}`, `--work-tree=${tree}`)
+  } finally {
+    rmSync(empty, { recursive: true })
+  }
+}
+
+function folderWith(name: string, path: string): string | undefined {
   const folder = dirname(path)
   if (folder === path) return undefined
-  return existsSync(join(folder, '.git')) ? folder : repositoryOf(folder)
+  return existsSync(join(folder, name)) ? folder : folderWith(name, folder)
 }

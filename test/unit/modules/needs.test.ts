@@ -57,6 +57,31 @@ test('a package that cannot be traced is named, and can be sent whole', async ()
   assert.not.ok('module_include' in document)
 })
 
+test('a package gets a text that it names, and one that uses require.resolve is named', async () => {
+  const { paths, said } = await pack('main.ts', {
+    'node_modules/words/package.json': '{}',
+    'node_modules/words/index.js': `const here = String(__dirname), open = (name) => here + name
+      exports.all = [open('/words.txt'), require('./inlined.json'), require.resolve('./more.txt')]`,
+    'node_modules/words/words.txt': '',
+    'node_modules/words/more.txt': '',
+    'node_modules/words/inlined.json': '1',
+    'main.ts': `import 'words'`,
+  })
+  assert.match(paths.join(), 'words/words.txt')
+  assert.not.match(paths.join(), 'inlined.json')
+  assert.match(said, /warning.*words finds its files with require.resolve/)
+})
+
+test('.gitignore counts without a repository too', async () => {
+  const files = {
+    '.gitignore': 'mine.*',
+    'mine.txt': '',
+    'main.ts': `console.log(__dirname + '/mine.txt')`,
+  }
+  const { said } = await pack('main.ts', files)
+  assert.match(said, /mine.txt, which is ignored by git/)
+})
+
 test('a dependency that is only named in a text gets a warning', async () => {
   const { said } = await pack('main.ts', {
     ...needyPackagesFrom('npm'),
