@@ -131,7 +131,7 @@ export function updateWaiting({ waiting }: Cluster, client: Client): void {
 
 /**
  * A client that has revived and then only declined may need what none of its offers had, such as a
- * GPU. It counts as idle, but can still claim protected offers.
+ * GPU. It counts as idle, but can still claim protected offers of such a resource.
  */
 function mayLackResource(client: Client): boolean {
   const { askedMs, mayWantMore, requests } = client

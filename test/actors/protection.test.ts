@@ -105,6 +105,17 @@ test('a gang that gathers for longer than a term starts in a later, longer one',
   await m.stop()
 })
 
+test('a framework that revives and has no work does not break up a gang', slow, async () => {
+  const { m, join, pass } = await busy({}, { runMs: [10_000, 30_000] })
+  const idle = await join('idle', { everyMs: 1e9, gang: 0 })
+  await idle.framework.call('REVIVE')
+  await pass(60)
+  const gang = await join('mpi', oneGang(4))
+  await pass(20, hasLaunched(gang))
+  assert.is(gang.running.size, 4)
+  await m.stop()
+})
+
 test('a framework whose tasks need much memory gets offers that fit', async () => {
   const { m, join, pass } = await busy()
   await join('heavy', { thinkMs: 1000, mem: 3072 })

@@ -105,12 +105,23 @@ function claimsOf(
     const { holder, millis } = offers
     if (holder.framework === waiter.framework) continue
     if (!isBelowShare && !tree.precedes(waiter.leaf, holder.leaf)) continue
+    if (!cluster.waiting.has(waiter) && !isRare(cluster, offers)) continue
     if (!canUse(cluster, waiter, offers)) continue
     claims.push(offers)
     lacking -= millis[cpus] ?? 0
     if (lacking <= 0) break
   }
   return claims
+}
+
+/**
+ * Whether the offers have a resource that most offers lack, such as a GPU. Only these are claimed by
+ * a client that keeps declining, because it probably has no work at all.
+ */
+function isRare({ names }: Cluster, { holder, millis }: Claimable): boolean {
+  const common = ['cpus', 'mem', 'disk']
+  const hasOther = millis.some((amount, i) => amount > 0 && !common.includes(names.name(i) ?? ''))
+  return hasOther && holder.standing !== 'gang'
 }
 
 function requestedCpus({ requests }: Client): number {
