@@ -63,6 +63,28 @@ test('another disk gets the backups, and the alert stays until the record is del
     assert.is(alertOf(server), false)
   }))
 
+test('a mount that returns unreadable is no longer called missing', () =>
+  withSchedule(often, async (server) => {
+    const { backups, world } = server
+    backups.mounted = undefined
+    await world.pass(minuteMs)
+    backups.intended.files.keys = () => {
+      throw Object.assign(new Error('stale file handle'), { code: 'ESTALE' })
+    }
+    backups.mounted = backups.intended
+    await world.pass(30_000)
+    assert.is(alertOf(server), 'ESTALE')
+  }))
+
+test('a server that cannot write to its own disk goes on with its backups', () =>
+  withSchedule(often, async (server) => {
+    server.beforeWrite = (_, path) => {
+      if (path.startsWith(record)) throw Object.assign(new Error('read-only'), { code: 'EROFS' })
+    }
+    await server.world.pass(2 * minuteMs)
+    assert.equal([alertOf(server), server.backups.copiedMs.length > 3], [false, true])
+  }))
+
 test('a change of dir accepts another file system, and other settings do not', () =>
   withSchedule(often, async (server) => {
     server.backups.mounted = new Volume('UUID=other')

@@ -4,7 +4,6 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { backupCodes, destinationFile } from '../../../protocol/operator/backups.ts'
-import { unlessFull } from '../../../src/adapters/storage/full-disk.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import type { BackupFile } from '../../../src/host/daemon/backup-files.ts'
 import type { Host } from '../../../src/host/daemon/host.ts'
@@ -45,9 +44,13 @@ export function saveDestination(host: Host, destination: Destination): void {
   host.ports.files.rewrite(pathOf(host), `${JSON.stringify(destination, undefined, 2)}\n`, 0o600)
 }
 
-/** Notes the backups that the directory has. If the server's disk is full, the next look does that. */
+/** Notes the backups that the directory has. */
 export function updateDestination(host: Host, destination: Destination): void {
-  unlessFull(() => saveDestination(host, destination))
+  try {
+    saveDestination(host, destination)
+  } catch {
+    // A server whose own disk fails needs its backups most. The next look tries again.
+  }
 }
 
 /** The alert, if the directory shows what lies beneath the mount point of the earlier backups. */

@@ -1,7 +1,8 @@
 /** The steps that the states of regular backups wait for. */
 import { isDeepStrictEqual } from 'node:util'
+import { backupCodes } from '../../../protocol/operator/backups.ts'
 import type { SaveEvent } from '../../../src/backup/progress.ts'
-import { CommandError } from '../../../src/base/command-error.ts'
+import { CommandError, codeOf } from '../../../src/base/command-error.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { BackupFiles } from '../../../src/host/daemon/backup-files.ts'
@@ -72,9 +73,13 @@ async function requireMounted(
   const { plan } = workOf(state)
   const present = await state.daemon.ports.backups.disk.fileSystemOf(plan.schedule.settings.dir)
   const problem = known && unmounted(known, present)
-  if (problem === undefined) return present
-  plan.misplaced = problem
-  throw problem
+  if (problem !== undefined) {
+    plan.misplaced = problem
+    throw problem
+  }
+  // Otherwise the old alert would hide a failure of the next step.
+  if (codeOf(plan.misplaced) === backupCodes.unmounted) plan.misplaced = undefined
+  return present
 }
 
 function noteChange(state: BackupsState, change: Error | undefined): void {
@@ -143,8 +148,8 @@ export async function store(state: BackupsState, signal: AbortSignal): Promise<v
   const { host, log, ports } = daemon
   const { dir, keep } = plan.schedule.settings
   const known = readDestination(host, dir)
-  // The mount may have gone while the command started.
   const { disk } = ports.backups
+  // The mount may have gone while the command started.
   const [file_system] = await readMounted(state, known, () => disk.headerOf(files.draft)).catch(
     async (error) => {
       await disk.remove(files.draft)
