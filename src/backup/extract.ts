@@ -7,8 +7,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { unpack } from '../../protocol/codec.ts'
 import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { CommandError, usage } from '../base/command-error.ts'
-import { notFound } from '../cluster/ids.ts'
 import { itemsOf } from '../containers/volumes/items.ts'
+import { didYouMean } from '../input/suggestions.ts'
 import { partName, type SavedData, standsFor } from './data/part.ts'
 import { servicesIn } from './documents.ts'
 import type { Backup } from './file.ts'
@@ -58,10 +58,12 @@ export function findData(backup: Backup, service: string, index: number | undefi
 
 /** A backup needs no login, so a name without its role is not completed. */
 export function unknownService(service: string, known: readonly string[]): CommandError {
-  const error = notFound('service', service, known)
   const inRole = [...new Set(known.filter((name) => name.endsWith(`/${service}`)))]
-  if (inRole.length === 0) return error
-  return new CommandError(error.code, error.message, `Give the whole name: ${inRole.join(' or ')}.`)
+  const next =
+    inRole.length > 0
+      ? `Give the whole name: ${inRole.join(' or ')}.`
+      : (didYouMean(service, known) ?? '"meseta backup show" lists the services with data.')
+  return new CommandError('NOT_FOUND', `the backup has no service ${service}`, next)
 }
 
 /** Replaces the file only once the new one is whole. */

@@ -84,7 +84,7 @@ function adviceOf(picture: Picture, server: Server, view: BackupsView): string {
   if (code === backupCodes.full)
     return `Make room in ${dir} on ${name}. It must hold one backup more than keep, because the server deletes old ones only after it has saved a new one. ${settings} It tries again by itself.`
   if (view.incomplete)
-    return `Check that the service runs, and the field backup of its document. The server tries again, and ${log} there shows the errors of a dump command.`
+    return `Check that the service runs and its host answers, and the field backup of its document. The server tries again by itself, and ${log} on ${name} shows the details.`
   const checkDisk =
     dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
   const check = clusterFailure.test(code) ? `Run "meseta doctor" on ${name}. ` : checkDisk

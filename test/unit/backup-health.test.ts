@@ -1,6 +1,7 @@
 /** What `status` and the metrics say of the regular backups that servers report. */
 import { healthFamilies } from '../../actors/gateway/metrics/health-families.ts'
 import type { BackupsView } from '../../protocol/operator/backups.ts'
+import { splitReason } from '../../src/backup/data/save.ts'
 import { backupFacts } from '../../src/health/backups.ts'
 import { judge } from '../../src/health/index.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -48,6 +49,16 @@ test('the advice fits the cause', () => {
   assert.match(said({ code: 'NO_LEADER', failure: 'none leads' }), 'meseta doctor')
   // A server of release 0.6.0 sends the code within the text.
   assert.match(said({ failure: 'NO_LEADER: none leads' }), 'meseta doctor')
+})
+
+test('the reason for a missing part is one sentence, and is cut only after a word', () => {
+  assert.equal(splitReason('h3 does not answer. If the data is lost, restore it. Or wait.'), [
+    'h3 does not answer',
+    'If the data is lost, restore it. Or wait.',
+  ])
+  const [reason] = splitReason('several words '.repeat(50))
+  assert.ok(reason.length <= 300)
+  assert.match(reason, / (several|words) \.\.\.$/)
 })
 
 test.run()

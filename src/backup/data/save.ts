@@ -75,15 +75,24 @@ export async function saveData(
     } catch (error) {
       signal.throwIfAborted()
       const { message, advice = '' } = error as CommandError
+      const [reason, rest] = splitReason(message)
       const cause = isOwnDiskFull(error)
         ? { reason: 'the disk of the backup is full', disk_full: true }
-        : { reason: oneLine(message).slice(0, reasonLengthMax) }
+        : { reason }
       missing.push({ name, ...cause, failed: true })
-      for (const line of advice.split(/[\r\n]/).filter(Boolean)) note(`${name}: ${line}`)
+      for (const line of [rest, ...advice.split(/[\r\n]/)].filter(Boolean)) note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
   }
   return { parts, missing }
+}
+
+/** The first sentence of a message, cut after a word if it is too long, and the other sentences. */
+export function splitReason(message: string): [reason: string, rest: string] {
+  const [first = '', ...others] = oneLine(message).split(/\. (?=[A-Z])/)
+  const isLong = first.length > reasonLengthMax
+  const reason = isLong ? `${first.slice(0, reasonLengthMax - 4).replace(/ \S*$/, '')} ...` : first
+  return [reason, others.join('. ')]
 }
 
 async function unitsOf({ client }: DataOptions, documents: Documents): Promise<Unit[]> {

@@ -44,7 +44,9 @@ export const extract = command({
   ],
   own: {
     ...passphraseSetting,
-    file: option.text('the file to write; "-" is standard output', 'FILE', { default: '-' }),
+    file: option.text('the file to write or replace; "-" is standard output', 'FILE', {
+      default: '-',
+    }),
     document: option.flag('write the document of the service instead of its data'),
   },
   async run({ options, operands: [source = '', given = '', indexText], terminal }) {
