@@ -141,7 +141,10 @@ const ofServices = (bytes: number): Document[] => [
   },
   { aliases: many(bytes, (id) => id) },
   { aliases: many(bytes, (id) => [id, ...Array(3).fill('a'.repeat(63))].join('.')) },
-  { backup: { data: 'dump', stop: false, dump: long(bytes), restore: 'true' } },
+  {
+    storage: 1,
+    backup: { data: 'dump', stop: false, dump: long(bytes), restore: 'true', empty: true },
+  },
   { after: many(bytes, (id) => id) },
   { cpus: 1e9, scale: { min: 10_000, max: 10_000, target: { cpu: 100, mem: 100 } } },
   {
