@@ -172,7 +172,14 @@ function moveCommand({ operands, help, find }: Subject) {
       to: option.text('the host that gets the data (default: the scheduler chooses)', 'HOST'),
     },
     async run({ client, options, operands, terminal }) {
-      const { instance } = await find(client, operands, 'move', terminal)
+      const { instance, sharers } = await find(client, operands, 'move', terminal)
+      for (const name of new Set([...(instance.isNamed ? [] : [instance.name]), ...sharers])) {
+        const found = await describeService(client, name).catch(() => undefined)
+        if (found?.service.replaced !== undefined)
+          terminal.note(
+            `warning: the data that a restore of ${name} has replaced does not move along, so "meseta backup undo" cannot bring it back afterwards. Ctrl-C cancels the move`,
+          )
+      }
       const agent = await agentIdFor(client, options.to)
       return withProgress(terminal, async (progress) => {
         const transfer = await storage.move({ ...instance, to: agent, progress })
