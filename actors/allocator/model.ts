@@ -5,8 +5,6 @@ import type { Unavailability } from '../../protocol/v1/ids.ts'
 import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
 import type { Chain, ChainLink } from '../../src/base/chain.ts'
 import type { Bundle, Minimum } from './bundle.ts'
-import type { Account } from './lending/account.ts'
-import type { Standing } from './lending/standing.ts'
 import type { Policy, PreemptionCost } from './policies.ts'
 import type { Quota } from './quota.ts'
 
@@ -185,6 +183,64 @@ export interface Client {
   gangMs: number
   /** Undefined: it has never been slow. */
   account: Account | undefined
+}
+
+/** Only lending/standing.ts changes it. */
+export type Standing =
+  /** It answers in time. All its offers are exclusive. */
+  | 'prompt'
+  /** It was launching promptly, and is late once. It gets no offers until it answers, or for `STALL_MS`. */
+  | 'stalled'
+  /** Its offers are lent from the start. For a term after it has asked or launched, a few are protected. */
+  | 'unprotected'
+  /** It gets protected offers up to its fair share, and owes for those that it does not use. */
+  | 'protected'
+  /** It has requested a gang, and gets protected offers for it without a term. */
+  | 'gang'
+  /** The operator has granted it exclusive offers up to its fair share. */
+  | 'granted'
+
+/** The protected offers of a slow client, and its debt: see lending/account.ts. */
+export interface Account {
+  readonly offers: Map<Agent, ProtectedOffers>
+  /** The CPUs in all of them. */
+  cpus: number
+  /** The client gets protected offers until they have this many CPUs. */
+  allowance: number
+  /** Its fair share of the CPUs, as of the last review. */
+  fairCpus: number
+  debtMs: number
+  /** The time up to which the debt is computed. */
+  chargedMs: number
+  /** How often its protection has ended since its last launch. */
+  misses: number
+  /** Launches of other frameworks until it became slow or its protection ended. */
+  rivalLaunches: number
+  /** The age of the offers of its last ACCEPT. */
+  acceptMs: number
+  /** Since when it has had protected offers without a launch. Infinity: it has not. */
+  unusedSinceMs: number
+  /** When it was last late with an answer. */
+  lateMs: number
+  /** When it last got a protected offer. */
+  offeredMs: number
+  /** The resources of its last launch, even if it lost it. */
+  launch: ArrayLike<number>
+  /** When a launch last succeeded, and when one was last lost. */
+  launchedMs: number
+  lostMs: number
+  /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
+  needsWholeOffers: boolean
+  /** It declines two offers of one agent at once, as Aurora does. */
+  needsSingleOffers: boolean
+}
+
+/** The protected offers of one agent. */
+export interface ProtectedOffers {
+  readonly millis: number[]
+  /** When the first and the latest of them were made. */
+  readonly firstMs: number
+  latestMs: number
 }
 
 /** A slow client gets only lent and protected offers. */

@@ -10,51 +10,9 @@
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent, Client } from '../model.ts'
+import type { Account, Agent, Client, ProtectedOffers } from '../model.ts'
 import { COUNTED_PART, STALE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
 import { addMillis } from './state.ts'
-
-export interface Account {
-  readonly offers: Map<Agent, ProtectedOffers>
-  /** The CPUs in all of them. */
-  cpus: number
-  /** The client gets protected offers until they have this many CPUs. */
-  allowance: number
-  /** Its fair share of the CPUs, as of the last review. */
-  fairCpus: number
-  debtMs: number
-  /** The time up to which the debt is computed. */
-  chargedMs: number
-  /** How often its protection has ended since its last launch. */
-  misses: number
-  /** Launches of other frameworks until it became slow or its protection ended. */
-  rivalLaunches: number
-  /** The age of the offers of its last ACCEPT. */
-  acceptMs: number
-  /** Since when it has had protected offers without a launch. Infinity: it has not. */
-  unusedSinceMs: number
-  /** When it was last late with an answer. */
-  lateMs: number
-  /** When it last got a protected offer. */
-  offeredMs: number
-  /** The resources of its last launch, even if it lost it. */
-  launch: ArrayLike<number>
-  /** When a launch last succeeded, and when one was last lost. */
-  launchedMs: number
-  lostMs: number
-  /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
-  needsWholeOffers: boolean
-  /** It declines two offers of one agent at once, as Aurora does. */
-  needsSingleOffers: boolean
-}
-
-/** The protected offers of one agent. */
-export interface ProtectedOffers {
-  readonly millis: number[]
-  /** When the first and the latest of them were made. */
-  readonly firstMs: number
-  latestMs: number
-}
 
 export function newAccount(nowMs: number): Account {
   return {

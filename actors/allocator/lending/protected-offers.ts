@@ -7,9 +7,9 @@ import { countRanges, merge, portRanges, subtract } from '../../../src/resources
 import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import { chop, firstPorts } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent, Client } from '../model.ts'
+import type { Account, Agent, Client } from '../model.ts'
 import { EXCLUSIVE_MS, STALE_MS } from '../tuning.ts'
-import { type Account, accountOf, addProtected } from './account.ts'
+import { accountOf, addProtected } from './account.ts'
 import { totalCpus } from './allowance.ts'
 
 /** Whether the slow client may get another protected offer. */

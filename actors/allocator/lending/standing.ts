@@ -30,20 +30,6 @@ import {
 import { accountOf, charge, newAccount, removeProtected, repay, termOf } from './account.ts'
 import { setLent } from './lent.ts'
 
-export type Standing =
-  /** It answers in time. All its offers are exclusive. */
-  | 'prompt'
-  /** It was launching promptly, and is late once. It gets no offers until it answers, or for `STALL_MS`. */
-  | 'stalled'
-  /** Its offers are lent from the start. For a term after it has asked or launched, a few are protected. */
-  | 'unprotected'
-  /** It gets protected offers up to its fair share, and owes for those that it does not use. */
-  | 'protected'
-  /** It has requested a gang, and gets protected offers for it without a term. */
-  | 'gang'
-  /** The operator has granted it exclusive offers up to its fair share. */
-  | 'granted'
-
 /** Stands for "no term". */
 const DAY_MS = 86_400_000
 
