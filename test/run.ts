@@ -8,7 +8,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { availableParallelism } from 'node:os'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { cachedBroker } from '../src/adapters/nats/broker-cache.mjs'
 import { describeFile, describeRun, type FileResult } from './runner/results.ts'
@@ -17,6 +17,10 @@ import { findTests, project, releaseTests, selectTests } from './runner/selectio
 import { runInProcess } from './runner/test-process.ts'
 import { type Cost, readTimes, recordTimes } from './runner/times.ts'
 
+// npm puts the commands of packages first, and the `nft` of @vercel/nft would hide that of nftables.
+const folders = (process.env.PATH ?? '').split(delimiter)
+const isOfNpm = (folder: string) => Number(basename(folder) === '.bin')
+process.env.PATH = folders.sort((a, b) => isOfNpm(a) - isOfNpm(b)).join(delimiter)
 // Tests that change HOME, or start the broker by its name, would miss the one in the user's cache.
 const broker = cachedBroker()
 if (broker !== undefined) process.env.PATH += delimiter + dirname(broker)

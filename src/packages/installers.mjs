@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { basename, delimiter, join } from 'node:path'
 
 const RATTLER = 'py-rattler==0.30.0'
 
@@ -103,7 +103,9 @@ export function hasPackage(name) {
 }
 
 export function find(name) {
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/bin']
+  // npm puts the commands of packages on the PATH, and one of them is called `nft`.
+  const own = (process.env.PATH ?? '').split(delimiter).filter((each) => basename(each) !== '.bin')
+  const folders = [...own, '/usr/sbin', '/usr/bin']
   return folders.map((folder) => join(folder, name)).find(isProgram)
 }
 
