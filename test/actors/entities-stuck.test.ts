@@ -186,6 +186,7 @@ test('a finished machine ignores the mail for which it has an empty action, and 
     EMPTY: { actions: () => {} },
     NAMED: { actions: 'ignore' },
     GUARDED: { guard: () => false, actions: () => {} },
+    THROWING: { guard: () => assert.unreachable(), actions: () => {} },
     ACTING: { actions: () => calls++ },
     ASSIGNING: { actions: assign({}) },
     MOVING: '.open',
@@ -207,7 +208,7 @@ test('a finished machine ignores the mail for which it has an empty action, and 
   })
   await e.w.advance(3_000)
   const givenUp = (await e.stuck()).map(({ event }) => event.type)
-  assert.equal([givenUp, calls], [['GUARDED', 'ACTING', 'ASSIGNING', 'MOVING'], 0])
+  assert.equal([givenUp, calls], [['GUARDED', 'THROWING', 'ACTING', 'ASSIGNING', 'MOVING'], 0])
   assert.is(await e.outcome(late.send({ type: 'EMPTY' })), 'NOT_ACCEPTED')
   await e.w.stop()
 })

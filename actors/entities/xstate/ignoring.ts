@@ -17,7 +17,7 @@ export function ignoresLate(snapshot: AnyMachineSnapshot, event: Event): boolean
     if (typeof action === 'function') return action
     return named[typeof action === 'string' ? action : (action as Event).type]
   }
-  const transitions = transitionsFor(snapshot, event)
+  const transitions = transitionsOrNone(snapshot, event)
   return (
     transitions.length > 0 &&
     transitions.every(
@@ -28,6 +28,15 @@ export function ignoresLate(snapshot: AnyMachineSnapshot, event: Event): boolean
         (source.type === 'final' || actions.map(codeOf).every(doesNothing)),
     )
   )
+}
+
+/** A guard that throws now would throw for ever, since the machine no longer changes. */
+function transitionsOrNone(snapshot: AnyMachineSnapshot, event: Event) {
+  try {
+    return transitionsFor(snapshot, event)
+  } catch {
+    return []
+  }
 }
 
 /** XState skips a name that has no code. */
