@@ -18,6 +18,7 @@ import { isCommonJs } from './commonjs.ts'
 import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
 import { replacement } from './shared-packages.ts'
 import type { Destination } from './survey.ts'
+import { withTscIdioms } from './tsc-idioms.ts'
 import { warnOfSettings } from './tsconfig.ts'
 import {
   ANY_TYPESCRIPT,
@@ -226,8 +227,10 @@ function load(path: string, entry: string, placeOf: (path: string) => string): O
     const from = `from ${JSON.stringify(`./${basename(source)}`)}`
     return { contents: `export * ${from}; export { default } ${from}`, loader: 'ts' }
   }
-  const text = readFileSync(path, 'utf8')
-  if (!USES_LOCATION.test(text)) return {}
+  const given = readFileSync(path, 'utf8')
+  const text = ANY_TYPESCRIPT.test(path) ? withTscIdioms(given, path) : given
+  if (!USES_LOCATION.test(text))
+    return text === given ? {} : { contents: text, loader: loaderOf(path) }
   // On the first line, so that all lines keep their numbers.
   const meta = `var __importMeta = /* @__PURE__ */ __importMetaOf(${JSON.stringify(relative(dirname(entry), placeOf(path)))});`
   return { contents: meta + text.replace(/^#!/, '//'), loader: loaderOf(path) }

@@ -7,7 +7,8 @@ import { packageName } from './packages.ts'
 import type { Program } from './program.ts'
 import { SHARED } from './shared-packages.ts'
 import { referencesOf } from './trace.ts'
-import { CODE, isFile } from './typescript.ts'
+import { computedSources } from './tsc-idioms.ts'
+import { ANY_TYPESCRIPT, CODE, isFile } from './typescript.ts'
 
 export interface OwnNeeds {
   /** Files that it opens by a constant path. */
@@ -54,7 +55,10 @@ export async function needsOfOwnFile(file: string, { running }: Program): Promis
   const packages: Need[] = []
   for (const load of ofPackages)
     packages.push({ name: packageName(load.specifier), ...(await traceFrom(file, [load])) })
-  const matchedModules = patterns.loads.map(({ specifier }) => specifier).filter(isAbsolute)
+  const matchedModules = [
+    ...patterns.loads.map(({ specifier }) => specifier).filter(isAbsolute),
+    ...(ANY_TYPESCRIPT.test(file) ? computedSources(text, file) : []),
+  ]
   return {
     data: named.filter((path) => !started.includes(path)),
     modules: [

@@ -61,6 +61,18 @@ test('a bundle keeps a require and a __dirname that its code declares', async ()
   assert.is(run(), '__own 1 2')
 })
 
+test('a bundle takes the idioms of code that is written for the output of tsc', async () => {
+  const load = `const load = (name: string) => import(\`DOT/words/\${name}.js\`)`
+  const files = { 'words/en.ts': `export const word: string = 'hello'` }
+  const { run } = await pack('main.ts', {
+    ...files,
+    'main.ts': `export ${load}\nconsole.log((await load('en')).word, require.main === module)`,
+  })
+  assert.is(run(), 'hello false')
+  const plain = await pack('main.ts', { ...files, 'main.ts': `export ${load}` })
+  assert.match(plain.said, /does not get the folder \S*words/)
+})
+
 test('each feature that Node lacks is enough for a bundle', async () => {
   for (const code of [
     `export { Priced } from 'DOT/parts/price.ts'`,
