@@ -15,7 +15,9 @@ const SETTINGS = /conf|settings|\.(?:ini|properties|toml)$/i
 const SEARCHED_BYTES_MAX = 64 * 1024
 
 /** Why each private file among these is private: the rest of a sentence. */
-export function privateFiles(paths: readonly string[]): Map<string, string> {
+export function privateFiles(given: readonly string[]): Map<string, string> {
+  // git ignores all packages, and anybody can download them.
+  const paths = given.filter((path) => !path.includes('/node_modules/'))
   const ignored = ignoredByGit(paths)
   return new Map(
     paths.flatMap((path) => {

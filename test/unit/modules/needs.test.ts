@@ -82,6 +82,15 @@ test('.gitignore counts without a repository too', async () => {
   assert.match(said, /mine.txt, which is ignored by git/)
 })
 
+test("a package's file that the user's code opens is sent, although git ignores it", async () => {
+  const { run } = await pack('main.mjs', {
+    '.gitignore': 'node_modules',
+    'node_modules/fonts/big.flf': 'big',
+    'main.mjs': reads(`'node_modules/fonts/big.flf'`),
+  })
+  assert.is(run(), 'big')
+})
+
 test('a dependency that is only named in a text gets a warning', async () => {
   const { said } = await pack('main.ts', {
     ...needyPackagesFrom('npm'),
