@@ -1,9 +1,11 @@
 /** What Prometheus and exporters for Mesos read of a gateway. */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { healthFamilies } from '../../actors/gateway/metrics/health-families.ts'
 import { workloadFamilies } from '../../actors/gateway/metrics/workload-families.ts'
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
 import { systemClock } from '../../src/adapters/index.ts'
+import { judge } from '../../src/health/index.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { gatewayFor } from '../support/gateway.ts'
@@ -76,6 +78,8 @@ test('the dashboard and the alerts use series that exist', slow, async () => {
   // Only with a scheduler of services and jobs.
   for (const { name } of workloadFamilies([], [])) names.add(name)
   names.add('meseta_scheduler_up')
+  // Only with regular backups.
+  for (const { name } of healthFamilies(judge({ reports: [] }))) names.add(name)
   // Only with logins or TLS.
   names.add('meseta_expiry_timestamp_seconds')
   // Proxies have their own page.
