@@ -102,11 +102,13 @@ test('data that exists is replaced only with --force', slow, async () => {
 })
 
 test('replaced data is named, and can be brought back or deleted', slow, async () => {
-  assert.match(await run('service info files -o json'), '"replaced"')
+  assert.match(await run('status'), 'files keeps the data that a restore has replaced')
   for (const name of ['files', 'shop']) await run(`backup undo ${name}`)
   assert.is(readFileSync(await pathIn('files', 'rows'), 'utf8'), 'later')
   await allRun()
   assert.is(await run('store get greeting --service shop'), 'later')
+  const mistaken = await attempt(`service restore files --file ${file} --yes`)
+  assert.match(mistaken.stderr, /is a backup of the cluster.*backup restore-data/s)
   await run('backup discard files')
   assert.match((await attempt('backup undo files')).stderr, 'replaced data')
   for (const name of ['shop', 'paused']) await run(`service rm ${name}`)

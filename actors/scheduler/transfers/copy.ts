@@ -230,7 +230,7 @@ export class Copy {
     const { kind, notes } = this.#transfer.record
     if (lacks_user && kind === 'restore' && !how.users[0]?.has_image)
       notes.push(
-        `warning: ${found.host} has no user ${how.user}, so the files keep the ids that they were saved with. Add that user there, and restore again: the files then follow it`,
+        `warning: ${found.host} has no user ${how.user}, so the files keep the ids that they were saved with. Add that user there, and restore again over this data: the files then follow it`,
       )
     const side = { ...found, piece: 0, calledMs: this.#state.cx.monotonic() }
     this.#sides.push(side)

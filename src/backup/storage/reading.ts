@@ -13,6 +13,7 @@ import {
   hashOf,
   type Item,
 } from '../../containers/volumes/items.ts'
+import { isBackup } from '../file.ts'
 import { checksumName, Description, descriptionName } from './description.ts'
 import { type Header, paddingOf, RECORD_BYTES, readHeader } from './tar.ts'
 
@@ -49,6 +50,12 @@ export class ArchiveReader {
     this.#start = start
     this.#descriptor = fs.openSync(path, 'r')
     this.size = size
+    if (isBackup(readFully(this.#descriptor, start, RECORD_BYTES)))
+      throw new CommandError(
+        'CONFLICT',
+        `${path} is a backup of the cluster, and not a file of "meseta service save"`,
+        `Nothing has changed. Use: meseta backup restore-data ${path} SERVICE`,
+      )
     const header = this.size < RECORD_BYTES ? undefined : readHeader(this.#read)
     if (header?.name !== descriptionName)
       throw this.#damaged('is not a file of "meseta service save", or is compressed')
