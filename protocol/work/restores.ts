@@ -50,6 +50,8 @@ export const StartRestore = answered(
       indexes: Type.Optional(Type.Array(Uint32, { maxItems: 10_000 })),
       /** Of the replaced data. Default: the last. */
       number: Type.Optional(Uint32),
+      /** Takes replaced data although some of its volumes are gone. Those keep their present data. */
+      partial: Type.Optional(Type.Boolean()),
     }),
     ...identified,
   },

@@ -256,6 +256,8 @@ test('while data is on trial, it gets no traffic, and nothing copies or moves it
   await cluster.w.world.advance(5000)
   const { available, unrestored } = await cluster.w.service('db')
   assert.equal([available, await targets(), unrestored], [1, 0, [{ index: 0 }]])
+  const [listed] = (await cluster.w.call({ type: 'GET_SERVICES' })).get_services.services
+  assert.equal([listed.unrestored, listed.reason], [undefined, 'its data is being restored'])
   await cluster.step(id)
   for (const [type, fields] of [
     ['START_TRANSFER', { kind: 'move', index: 0 }],
@@ -267,5 +269,26 @@ test('while data is on trial, it gets no traffic, and nothing copies or moves it
   await cluster.w.until(async () => (await targets()) === 1)
   await cluster.w.stop()
 })
+
+for (const source of ['dump', 'state'])
+  test(`after a move, no undo of a ${source} mixes two moments unasked`, async () => {
+    const cluster = await started({ count: 2, backup: dump })
+    await cluster.step(await cluster.switchTo(source), 'commit')
+    await cluster.settle()
+    const { id } = (await cluster.call('START_TRANSFER', { kind: 'move', index: 1 })).transfer
+    await cluster.w.until(
+      async () => (await cluster.call('CONTINUE_TRANSFER', { id })).transfer.phase === 'ended',
+    )
+    const { restore, error } = await cluster.call('START_RESTORE', { source: 'replaced' })
+    if (source === 'state') {
+      assert.equal([error.code, (await cluster.w.service('db')).replaced], ['NOT_FOUND', undefined])
+      await cluster.w.until(async () => (await cluster.snapshots()).length === 0)
+    } else {
+      await cluster.w.until(async () => (await cluster.step(restore.id, 'switch')).failure)
+      assert.match((await cluster.step(restore.id)).failure, /instance 1 of db .* --force/)
+      await cluster.switchTo('replaced', { partial: true })
+    }
+    await cluster.w.stop()
+  })
 
 test.run()

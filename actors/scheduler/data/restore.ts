@@ -28,6 +28,8 @@ export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' |
   readonly by?: string | undefined
   /** Why its instances could not start again after a stop. */
   readonly stop_problem?: string | undefined
+  /** Why it must not switch. */
+  readonly refusal?: string | undefined
   /** A dump goes into empty storage, and not into a copy. */
   readonly is_empty: boolean
   /** The volumes are replicas of one log, so none may run beside one with the other contents. */

@@ -57,7 +57,9 @@ export function usableSnapshots(state: DataState, name: string, data: Replaced):
   return data.snapshots.filter((each) => isCurrent(state, each) && isUsed(each.holder))
 }
 
+/** Empty if none of it can come back. The replicas of a state are of use only together. */
 export function describeReplaced(state: DataState, data: Replaced): ReplacedData[] {
+  if (data.is_replicated && !data.snapshots.every((each) => isCurrent(state, each))) return []
   const hosts = data.snapshots.flatMap((each) => (isCurrent(state, each) ? each.binding.host : []))
   const { number, replaced_ms } = data
   return hosts.length === 0
@@ -68,14 +70,16 @@ export function describeReplaced(state: DataState, data: Replaced): ReplacedData
 /**
  * The fields about restores in the state of a service.
  * @param marked the data that a restore in place has left unfinished
+ * @param isListed lists feed the cluster's health, for which a restore that goes well is not a problem
  */
 export function restoreStateOf(
   state: DataState,
   name: string,
   marked: Unrestored[] | undefined,
+  isListed: boolean,
 ): { readonly unrestored?: Unrestored[]; readonly replaced?: ReplacedData[] } {
   const { open, reverts = [], replaced: all = [] } = state.restores.get(name)?.record ?? {}
-  const swaps = [...(open && hasSwitched(open) ? open.swaps : []), ...reverts]
+  const swaps = [...(open && hasSwitched(open) && !isListed ? open.swaps : []), ...reverts]
   const changing = swaps
     .filter((swap) => isCurrent(state, swap))
     .map(({ holder }) => ('index' in holder ? { index: holder.index } : {}))

@@ -34,6 +34,7 @@ import { Copy } from './copy.ts'
 import { holdersOfRequest, type TransferRequest } from './parts.ts'
 import type { Order } from './prepare.ts'
 import { revert } from './restore.ts'
+import { follow } from './snapshots.ts'
 import {
   enter,
   notify,
@@ -261,6 +262,8 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
     yield* saveRecord(state, transfer)
   }
   setHeld(state, transfer, false)
+  // A move may have ended the way back for a replicated state.
+  for (const restore of kind === 'move' ? state.restores.values() : []) follow(state, restore)
   enter(transfer, 'cleaning')
   yield* cleanUp(state, transfer)
 }

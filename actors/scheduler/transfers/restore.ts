@@ -10,7 +10,7 @@ import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { replacedDataMax, type WorkRestore } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { conflict, invalid, notFound } from '../core/reasons.ts'
+import { conflict, notFound } from '../core/reasons.ts'
 import { saveWorkload, scheduleEvaluation } from '../core/state.ts'
 import { markDirty } from '../core/tables.ts'
 import { usersOf } from '../data/holders.ts'
@@ -25,9 +25,8 @@ import {
 } from '../data/restore.ts'
 import { describeReplaced, hasSwitched, isCurrent, usableSnapshots } from '../data/restores.ts'
 import { addRestore, type DataState } from '../data/state.ts'
-import { type Data, isSameHolder } from '../data/subjects.ts'
+import { type Data, type Holder, isSameHolder, titleOf } from '../data/subjects.ts'
 import type { Transfer } from '../data/transfer.ts'
-import { indexesOf } from '../services/scaling/indexes.ts'
 import { serviceOf } from '../services/workload.ts'
 
 /** A caller that is silent for this long has been killed, and may make way for its repetition. */
@@ -38,9 +37,10 @@ type Asker = Pick<OpenRestore, 'request_id' | 'by' | 'stop_problem'>
 /** A repeated request gets the restore that it has started before. */
 export function startRestore(
   state: DataState,
-  { name, source, indexes, number }: RestoreRequest,
+  request: RestoreRequest,
   asker: Asker,
 ): Result<Restore, Failure> {
+  const { name, source, indexes, number } = request
   const service = serviceOf(state, name)?.document
   if (service === undefined) return err(notFound('service', name))
   const restore = state.restores.get(name) ?? newRestore(state, name)
@@ -62,10 +62,9 @@ export function startRestore(
     is_replicated: found?.value.is_replicated ?? source === 'state',
     phase: 'preparing',
     swaps: snapshots.map(({ name: take, ...data }) => ({ ...swapOf({ id }, data), take })),
+    refusal: found && refusalOfUndo(state, request, found.value),
     notes: [],
   }
-  if (found && snapshots.length < found.value.snapshots.length)
-    record.open.notes.push('some of its volumes are new since that restore, and keep their data')
   restore.heardMs = state.cx.monotonic()
   addRestore(state, restore)
   return ok(restore)
@@ -82,22 +81,34 @@ function findReplaced(
   number: number | undefined,
 ): Result<Replaced, Failure> {
   const data = replaced.findLast(
-    (each) =>
-      each.number === (number ?? each.number) && usableSnapshots(state, name, each).length > 0,
+    (each) => each.number === (number ?? each.number) && describeReplaced(state, each).length > 0,
   )
-  if (data === undefined)
-    return err(
-      notFound('replaced data', number === undefined ? `of ${name}` : `${number} of ${name}`),
-    )
+  const which = number === undefined ? `of ${name}` : `${number} of ${name}`
+  return data === undefined ? err(notFound('replaced data', which)) : ok(data)
+}
+
+/** Why replaced data would be mixed with present data; undefined if it may come back. */
+function refusalOfUndo(
+  state: DataState,
+  { name, partial }: RestoreRequest,
+  data: Replaced,
+): string | undefined {
   const usable = usableSnapshots(state, name, data)
-  const has = (index: number) =>
-    usable.some(({ holder }) => isSameHolder(holder, { service: name, index }))
-  const service = serviceOf(state, name)?.document
-  const isWhole =
-    usable.length === data.snapshots.length && service && indexesOf(service).every(has)
-  return isWhole || !data.is_replicated
-    ? ok(data)
-    : err(invalid(`the replicas of ${name} have changed since, so that state cannot come back`))
+  const has = (holder: Holder) => usable.some((each) => isSameHolder(each.holder, holder))
+  const { state_replicas = 0 } = serviceOf(state, name)?.templateToLaunch() ?? {}
+  const replicas = Array.from({ length: state_replicas }, (_, index) => ({ service: name, index }))
+  if (data.is_replicated && !replicas.every(has))
+    return 'it has more replicas now, so that state cannot come back'
+  const lacking = data.snapshots.flatMap(({ holder }) => (has(holder) ? [] : titleOf(holder)))
+  if (lacking.length === 0 || (partial && usable.length > 0)) return undefined
+  const rest = usable.length > 0 ? '. To bring back only the rest, add --force' : ''
+  return `the replaced data of ${lacking.join(', ')} was moved, wiped or unmounted since${rest}`
+}
+
+/** Deletes the replaced data that can no longer come back. */
+export function discardUseless(state: DataState, restore: Restore): void {
+  for (const data of restore.record.replaced)
+    if (describeReplaced(state, data).length === 0) discardReplaced(restore, data)
 }
 
 export function swapOf({ id }: Pick<OpenRestore, 'id'>, data: Data): Swap {
@@ -126,9 +137,11 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   // The snapshots that it has taken are the volumes now.
   const isTaken = ({ holder, name }: Snapshot) =>
     open.swaps.some((swap) => swap.take === name && isSameHolder(swap.holder, holder))
-  record.replaced = record.replaced
-    .map((data) => ({ ...data, snapshots: data.snapshots.filter((each) => !isTaken(each)) }))
-    .filter((data) => describeReplaced(state, data).length > 0)
+  record.replaced = record.replaced.map((data) => ({
+    ...data,
+    snapshots: data.snapshots.filter((each) => !isTaken(each)),
+  }))
+  discardUseless(state, restore)
   if (discard) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)
     record.replaced.push({ number, replaced_ms: state.cx.now(), is_replicated, snapshots })

@@ -22,7 +22,15 @@ import { addRestore, type DataState, removeRestore } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
 import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { serviceWorkloads } from '../services/workload.ts'
-import { admitClients, commit, revert, saveRestore, swapOf, transfersOf } from './restore.ts'
+import {
+  admitClients,
+  commit,
+  discardUseless,
+  revert,
+  saveRestore,
+  swapOf,
+  transfersOf,
+} from './restore.ts'
 import { CannotKeep, dataToKeep, requireUndisturbed } from './restore-scope.ts'
 import {
   listAgents,
@@ -71,6 +79,7 @@ export function follow(state: DataState, restore: Restore): void {
 function* run(state: DataState, restore: Restore): Steps {
   const { cx } = state
   const { record } = restore
+  if (record.open === undefined) discardUseless(state, restore)
   // This fails if another leader has written since.
   yield* save(state, restore)
   const left = () => record.reverts.length + record.garbage.length
@@ -129,6 +138,7 @@ class Switch {
   *run(): Steps {
     const [state, restore, open] = [this.#state, this.#restore, this.#open]
     const loads = open.source === 'dump' || open.source === 'state'
+    if (open.refusal !== undefined) throw new TransferFailure(open.refusal)
     while (transfersOf(state, open.id).length > 0) yield* this.#pause()
     if (loads) yield* this.#orInPlace(this.#plan())
     if (open.source === 'replaced') requireUndisturbed(state, holdersOf(open), open)

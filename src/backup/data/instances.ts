@@ -72,6 +72,21 @@ export async function watchTrial(restorer: Restorer, indexes: Indexes): Promise<
   }
 }
 
+/** The new data stays, because a health check may ask for something that the backup lacks. */
+export async function warnIfUnhealthy(restorer: Restorer, indexes: Indexes): Promise<void> {
+  const { client, service, signal, note } = restorer
+  for (const endMs = performance.now() + trialMs; !signal.aborted; await pause(lookMs)) {
+    const ours = (await listInstances(client, service)).filter((each) =>
+      indexes.some((index) => each.index === (index ?? each.index)),
+    )
+    if (ours.length > 0 && ours.every(({ healthy }) => healthy)) return
+    if (performance.now() < endMs) continue
+    return note(
+      `warning: ${service} has the restored data, but does not pass its health check, so it gets no traffic. "meseta service info ${service}" says why`,
+    )
+  }
+}
+
 async function explain({ client, service }: Restorer, indexes: Indexes) {
   const { reasons = [], keeps_failing, count } = (await describeService(client, service)).service
   if (count === 0) throw new CommandError('CONFLICT', 'its count is 0', 'Scale it up first.')

@@ -4,7 +4,7 @@ import { defined } from '../../base/defined.ts'
 import { describeService, listInstances } from '../../submit/client.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { findCommand, restoreDump } from './dump.ts'
-import { areAvailable, awaitInstances, startMs, watchTrial } from './instances.ts'
+import { areAvailable, awaitInstances, startMs, warnIfUnhealthy, watchTrial } from './instances.ts'
 import { OpenRestore, type Restorer } from './open-restore.ts'
 import type { Frames, SavedData, Subject } from './part.ts'
 import { restoreServiceState } from './state.ts'
@@ -54,6 +54,11 @@ export async function replaceData(steps: readonly Step[], loss: Loss): Promise<v
       : load(steps, restore, document, isLost ? [] : working)
   await (restore?.run(work, isLost) ?? work())
   for (const step of steps) await markRestore(step, 'done')
+  if (saved.source === 'dump' && document.health !== undefined)
+    await warnIfUnhealthy(
+      first,
+      steps.map(({ index }) => index),
+    )
 }
 
 /** Fails before any instance stops, if it can tell that the load would. */

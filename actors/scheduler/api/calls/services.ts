@@ -8,7 +8,7 @@ import { entries } from '../../../../src/paging/index.ts'
 import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
 import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
-import { invalid, notFound } from '../../core/reasons.ts'
+import { explained, invalid, maybe, notFound } from '../../core/reasons.ts'
 import { askAgents } from '../../core/requests.ts'
 import { restoreStateOf } from '../../data/restores.ts'
 import { onRestored } from '../../services/context.ts'
@@ -60,7 +60,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   GET_SERVICES(state, _call, answer, caller) {
     state.silentAgents.whenFresh(() => {
       const visible = visibleServices(state, caller)
-      const describe = (each: ServiceWorkload) => stateOf(state, each, caller)
+      const describe = (each: ServiceWorkload) => stateOf(state, each, caller, true)
       const records = visible.map(({ document }) => document)
       answer.listed({
         get_services: { services: entries(visible, describe), ...withoutProxy(state, records) },
@@ -339,8 +339,22 @@ function visibleServices(state: ServicesState, caller: Caller | undefined): Serv
     .sort((a, b) => (a.record < b.record ? -1 : 1))
 }
 
-function stateOf(state: ServicesState, workload: ServiceWorkload, caller?: Caller): ServiceState {
+function stateOf(
+  state: ServicesState,
+  workload: ServiceWorkload,
+  caller: Caller | undefined,
+  isListed = false,
+): ServiceState {
   const { name, unrestored } = workload.document
   const own = serviceState(state, workload, frameworksSeenBy(caller))
-  return { ...own, ...restoreStateOf(state.data, name, unrestored) }
+  const isOpen = state.data.restores.get(name)?.record.open !== undefined
+  const restoring = maybe(
+    'DATA_UNRESTORED',
+    isOpen && !unrestored ? 'its data is being restored' : undefined,
+  )
+  return {
+    ...own,
+    ...explained([...(own.reasons ?? []), restoring]),
+    ...restoreStateOf(state.data, name, unrestored, isListed),
+  }
 }

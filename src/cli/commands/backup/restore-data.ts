@@ -86,13 +86,18 @@ const undo = command({
     'Its instances stop briefly. Their present data is kept in turn, so a second undo brings that back. "meseta status" lists the numbers; the default is the last.',
   examples: [['meseta backup undo shop/db', 'after a restore from the wrong backup']],
   shared: connectionSettings,
+  own: { force: option.flag('also if only some instances still have their replaced data') },
   run: ({ options, operands: [given = '', text], terminal }) =>
     withCluster(options, async (client) => {
       const number = numberIn(text)
       const service = await exactWorkload(client, 'service', given)
       await untilStopped(async (signal) => {
         const restorer = { client, service, signal, note: terminal.note }
-        const restore = await OpenRestore.start(restorer, { source: 'replaced', ...number })
+        const restore = await OpenRestore.start(restorer, {
+          source: 'replaced',
+          partial: options.force,
+          ...number,
+        })
         if (restore === undefined)
           throw new CommandError(
             'UNSUPPORTED_CALL',
@@ -103,7 +108,7 @@ const undo = command({
       })
       terminal.out(`${service} has its replaced data again\n`)
       terminal.note(
-        `The data that it had until now is kept. "meseta backup discard ${service}" deletes it.`,
+        `The data that it had until now is kept. A second undo brings it back, and "meseta backup discard ${service}" deletes it.`,
       )
     }),
 })
