@@ -178,19 +178,20 @@ test(
   },
 )
 
-test('the last three replaced contents can come back, and go with their volumes', async () => {
+test('the three replaced contents of most value can come back, and go with their volumes', async () => {
   const cluster = await started({ backup: { ...dump, empty: true } })
   const numbers = async () => (await cluster.w.service('db')).replaced?.map(({ number }) => number)
   for (const file of ['one', 'two', 'three', 'four']) {
     await cluster.write(file)
+    await cluster.w.world.advance(file === 'three' ? 0 : 10_000)
     await cluster.step(await cluster.switchTo('dump'), 'commit')
   }
-  assert.equal(await numbers(), [2, 3, 4])
+  assert.equal(await numbers(), [1, 2, 4])
   await cluster.step(await cluster.switchTo('replaced', { number: 2 }), 'revert')
   await cluster.settle()
-  assert.equal([await cluster.contents(), await numbers()], [{ '0/data': [] }, [2, 3, 4]])
+  assert.equal([await cluster.contents(), await numbers()], [{ '0/data': [] }, [1, 2, 4]])
   await cluster.step(await cluster.switchTo('replaced', { number: 2 }), 'commit')
-  assert.equal([await cluster.contents(), await numbers()], [{ '0/data': ['two'] }, [3, 4, 5]])
+  assert.equal([await cluster.contents(), await numbers()], [{ '0/data': ['two'] }, [1, 4, 5]])
   await cluster.call('DISCARD_REPLACED_DATA', { number: 4 })
   await cluster.w.until(async () => (await cluster.snapshots()).length === 2)
 
@@ -267,6 +268,19 @@ test('while data is on trial, it gets no traffic, and nothing copies or moves it
     assert.match((await cluster.call(type, fields)).error.message, 'restore of db is under way')
   await cluster.step(id, 'commit')
   await cluster.w.until(async () => (await targets()) === 1)
+  await cluster.w.stop()
+})
+
+test('an undo stops nothing while a host with its data is away', async () => {
+  const cluster = await started({ backup: dump })
+  await cluster.step(await cluster.switchTo('dump'), 'commit')
+  await cluster.settle()
+  await cluster.w.crash((await cluster.w.instances('db'))[0].hostname)
+  const { id } = (await cluster.call('START_RESTORE', { source: 'replaced' })).restore
+  await cluster.w.until(async () => (await cluster.step(id, 'switch')).failure)
+  const { phase, failure } = await cluster.step(id)
+  assert.equal([phase, (await cluster.w.service('db')).unrestored], ['reverted', undefined])
+  assert.match(failure, 'does not answer')
   await cluster.w.stop()
 })
 

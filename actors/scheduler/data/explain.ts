@@ -90,6 +90,11 @@ export function splitText(data: readonly Data[]): string {
   return `must be on one host with its group, but ${at(first)}, and ${at(other)}. Bring them together with "${commandFor('move', other.holder)} --to ${first.binding.host}"`
 }
 
+/** For one of several replicas of a state. Restoring would take the others back too. */
+export function replicaAdvice(holder: Holder): string {
+  return `replace the replica with "${commandFor('wipe', holder)} --yes": it then catches up from the others. Only if most replicas are lost, use "meseta backup restore-data"`
+}
+
 /** @param unrecorded other volumes that it has had */
 export function lossAdvice(holder: Holder, unrecorded: readonly VolumeBinding[] = []): string {
   const service = 'service' in holder ? ` ${holder.service}` : ''

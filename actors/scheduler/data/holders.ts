@@ -27,6 +27,12 @@ export function declaredSizes(state: DataState, holder: Holder): Record<string, 
   return ownStorage(serviceWith(state, holder)?.templateToLaunch() ?? {}) ?? {}
 }
 
+/** Whether it is one of several replicas of a state. */
+export function isReplica(state: DataState, holder: Holder): boolean {
+  const { state_replicas = 0 } = serviceWith(state, holder)?.templateToLaunch() ?? {}
+  return 'index' in holder && state_replicas > Math.max(1, holder.index)
+}
+
 /** Gives it other data. Calls `then` when that is written. */
 export function setBinding(
   state: DataState,

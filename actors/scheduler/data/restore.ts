@@ -44,6 +44,8 @@ export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' |
 export interface Replaced {
   readonly number: number
   readonly replaced_ms: number
+  /** How long the service has had it. */
+  readonly used_ms: number
   readonly is_replicated: boolean
   readonly snapshots: readonly Snapshot[]
 }
@@ -53,6 +55,8 @@ export interface RestoreRecord {
   readonly name: string
   /** The last restore of a backup of the cluster before this record was written. */
   readonly restored_ms?: number | undefined
+  /** Since when the service has had its present data, if that comes from a restore. */
+  since_ms?: number
   open?: OpenRestore | undefined
   /** How the last one has ended. */
   last?: OpenRestore & { readonly failure?: string | undefined; readonly ended_ms: number }

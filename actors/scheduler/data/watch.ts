@@ -5,8 +5,8 @@ import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { askAgents } from '../core/requests.ts'
 import { groupsOf } from '../core/state.ts'
-import { lossAdvice } from './explain.ts'
-import { tasksOfHolders } from './holders.ts'
+import { lossAdvice, replicaAdvice } from './explain.ts'
+import { isReplica, tasksOfHolders } from './holders.ts'
 import type { DataState, Obstacle } from './state.ts'
 import { commandFor, type Data } from './subjects.ts'
 import { agentOf, volumesOn } from './volumes/on-agents.ts'
@@ -75,14 +75,14 @@ export function explainObstacle(
 ): Reason | undefined {
   const { kind: obstacle, unrecorded = [] } = state.obstacles.get(id) ?? {}
   if (obstacle === undefined) return undefined
-  const advice = lossAdvice(holder, unrecorded)
+  const advice = isReplica(state, holder) ? replicaAdvice(holder) : lossAdvice(holder, unrecorded)
   const lost = `${unrecorded.length > 0 ? 'lacks' : 'has lost'} ${what}`
   const mayRun = tasksOfHolders(state, [holder]).length > 0
   const gone = mayRun ? `run "meseta agent gone ${agent_id} --yes", and then ` : ''
   const message = {
     replaced: `${lost}: ${host} has joined anew without it. If its disk is not mounted, mount it and reboot. Otherwise, ${gone}${advice}`,
     deleted: `${lost}: its volume on ${host} was deleted. To go on, ${advice}`,
-    silent: `waits: ${what} is on ${host}, which is down or gone. If the data is lost, ${gone}${advice}`,
+    silent: `waits: ${what} is on ${host}, which is down or gone. After maintenance, "meseta maintenance stop ${host}" brings it back. If the data is lost, ${gone}${advice}`,
     inactive: `waits: ${what} is on ${host}, which is out of service. Move it with "${commandFor('move', holder)}", or run "meseta agent activate ${host}"`,
   }[obstacle]
   const isLost = obstacle === 'replaced' || obstacle === 'deleted'

@@ -134,6 +134,10 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   const snapshots = open.swaps.map((swap) => snapshotOf(swap, swap.keep))
   const number = (record.replaced.at(-1)?.number ?? 0) + 1
   const { is_replicated } = open
+  const replaced_ms = state.cx.now()
+  const used_ms = replaced_ms - (record.since_ms ?? 0)
+  const revived = record.replaced.find((data) => data.number === open.number)
+  if (snapshots.length > 0) record.since_ms = replaced_ms - (revived?.used_ms ?? 0)
   // The snapshots that it has taken are the volumes now.
   const isTaken = ({ holder, name }: Snapshot) =>
     open.swaps.some((swap) => swap.take === name && isSameHolder(swap.holder, holder))
@@ -144,11 +148,13 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   discardUseless(state, restore)
   if (discard) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)
-    record.replaced.push({ number, replaced_ms: state.cx.now(), is_replicated, snapshots })
-  for (const oldest of record.replaced.slice(0, -replacedDataMax)) {
-    discardReplaced(restore, oldest)
+    record.replaced.push({ number, replaced_ms, used_ms, is_replicated, snapshots })
+  if (record.replaced.length > replacedDataMax) {
+    // Data that was replaced soon after its own restore is little more than a copy of a backup.
+    const briefest = record.replaced.slice(0, -1).reduce((a, b) => (b.used_ms < a.used_ms ? b : a))
+    discardReplaced(restore, briefest)
     open.notes.push(
-      `the replaced data ${oldest.number} is deleted: only ${replacedDataMax} are kept`,
+      `the replaced data ${briefest.number} is deleted: only ${replacedDataMax} are kept, and it was in use for the shortest time`,
     )
   }
   end(state, restore, undefined)

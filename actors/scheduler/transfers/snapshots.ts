@@ -142,6 +142,9 @@ class Switch {
     while (transfersOf(state, open.id).length > 0) yield* this.#pause()
     if (loads) yield* this.#orInPlace(this.#plan())
     if (open.source === 'replaced') requireUndisturbed(state, holdersOf(open), open)
+    // No instance stops unless all agents answer.
+    for (const { take: name, ...data } of loads ? [] : open.swaps)
+      yield* this.#call(data, MakeSnapshots, { name, of: 'written', check: true })
     this.#check()
     open.phase = 'switching'
     yield* save(state, restore, open.swaps)

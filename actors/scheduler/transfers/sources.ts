@@ -3,8 +3,8 @@ import { GetHealth } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { lossAdvice } from '../data/explain.ts'
-import { bindingOf, declaredSizes, tasksOfHolders } from '../data/holders.ts'
+import { lossAdvice, replicaAdvice } from '../data/explain.ts'
+import { bindingOf, declaredSizes, isReplica, tasksOfHolders } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, titleOf } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'
@@ -97,7 +97,9 @@ export function* findSource(
   if (kind !== 'restore' && home?.used !== true)
     throw new TransferFailure(`${titleOf(holder)} has no data yet`, 'NOT_FOUND')
   if (home === undefined) return undefined
-  const advice = lossAdvice(holder, unrecordedOf(state, holder, agents))
+  const advice = isReplica(state, holder)
+    ? replicaAdvice(holder)
+    : lossAdvice(holder, unrecordedOf(state, holder, agents))
   const agent = agentOf(agents, home)
   if (agent !== undefined && (yield* answers(state, idOf(agent)))) {
     const source = presentOn(agent, home)

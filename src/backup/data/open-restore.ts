@@ -98,7 +98,7 @@ export class OpenRestore {
         // Any other advice is about data that the revert has changed since.
         [codeOf(error) === 'COMMAND_FAILED' ? advice : '', outcome].filter(Boolean).join('\n'),
       )
-    const later = `The scheduler gives ${service} its former data back by itself, and "meseta status" warns until then.`
+    const later = `The scheduler gives ${service} the data from before this command back by itself, and "meseta status" warns until then.`
     const ask = () =>
       this.#repeat({ step: 'revert' }).catch(() => Promise.reject(fail(message, later)))
     let restore = await ask()

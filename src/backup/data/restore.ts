@@ -7,6 +7,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
+import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { describeService, listInstances, unlessMissing } from '../../submit/client.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
@@ -121,11 +122,13 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   // Its instances may have got storage of their own since the backup.
   const isOwn = saved.source !== 'state' && ownStorage(document) !== undefined
   const step = { ...given, index: saved.index ?? (isOwn ? 0 : undefined) }
+  const unfinished = await unfinishedRestore(step)
+  if (!force && !into?.isNew && unfinished === undefined && (await hasQuorum(step, document)))
+    return leaveOut(`most replicas of its state run. To replace it, add: ${saved.service} --force`)
   const places = await survey(step, force)
   if (!(await hasInstance(step, found.service.count, document, places)))
     return leaveOut(`it has no instance ${step.index} now. Scale it up to restore that part`)
   const obstacle = into?.isNew ? undefined : reasonToKeep(step, places)
-  const unfinished = await unfinishedRestore(step)
   const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
   if (obstacle !== undefined && !force && !resumes) {
     if (unfinished === undefined) return leaveOut(obstacle)
@@ -136,6 +139,21 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   if (obstacle === undefined) await markRestore(step, 'lost')
   const loss = obstacle === undefined ? 'all' : places.lost.length > 0 ? 'some' : 'none'
   return [{ ...step, loss }]
+}
+
+/** Then a replica that is away or lost is no reason to restore the state. */
+async function hasQuorum(
+  { client, service, saved }: Step,
+  { state_replicas = 0 }: ServiceDocument,
+): Promise<boolean> {
+  if (saved.source !== 'state') return false
+  // The scheduler may not have heard yet that an agent is lost.
+  const active = (await agentsOf(client)).filter((agent) => agent.active).map(idOf)
+  const replicas = (await listInstances(client, service)).filter(
+    ({ index, state, agent_id }) =>
+      index < state_replicas && state === 'available' && active.includes(agent_id),
+  )
+  return replicas.length > state_replicas / 2
 }
 
 /** The volumes of an instance that was scaled away can get files, but nothing can load a dump there. */

@@ -3,10 +3,10 @@ import Type from 'typebox'
 import { DiscardReplacedData } from '../../../../protocol/work/index.ts'
 import { restoreAs } from '../../../backup/data/copy-service.ts'
 import { OpenRestore } from '../../../backup/data/open-restore.ts'
-import { partName, type SavedData } from '../../../backup/data/part.ts'
+import { partName, type SavedData, standsFor } from '../../../backup/data/part.ts'
 import { restoreData } from '../../../backup/data/restore.ts'
 import { markRestore, unfinishedRestore } from '../../../backup/data/unrestored.ts'
-import { checkNames, isData, selector, withBackup } from '../../../backup/index.ts'
+import { isData, selector, withBackup } from '../../../backup/index.ts'
 import { gapsOf } from '../../../backup/report.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { untilStopped } from '../../../base/signals.ts'
@@ -14,7 +14,7 @@ import { withCluster } from '../../../cluster/connection.ts'
 import { namesIn } from '../../../cluster/ids.ts'
 import * as option from '../../../settings/option.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
-import { callScheduler } from '../../../submit/client.ts'
+import { callScheduler, describeService } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { command } from '../../options/command.ts'
 
@@ -26,7 +26,7 @@ const restoreDataCommand = command({
   summary: 'Give services the data that they have lost, or take them back to a backup.',
   about:
     'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
-    'Its instances then stop briefly, and their data is set aside. If the restore fails or is interrupted, the service gets that data back. After a success, "backup undo" does that. ' +
+    'Its instances then stop briefly, and their data is set aside. If the restore fails or is interrupted, the service gets that data back. After a success, "backup undo" does that, for up to three restores. ' +
     'A service that has lost its state or its database first starts empty, so keep its clients away until the command has ended.',
   examples: [
     ['meseta backup restore-data cluster.backup --passphrase-file passphrase', 'all lost data'],
@@ -47,10 +47,13 @@ const restoreDataCommand = command({
     return withBackup(file, passphrase_file, async (backup, descriptor) => {
       for (const line of gapsOf(backup)) terminal.note(line)
       const all = backup.parts.filter(isData)
-      checkNames(
-        { only },
-        all.map(({ name }) => name),
-      )
+      const unknown = only.find((each) => !all.some(({ name }) => standsFor(each, name)))
+      if (unknown !== undefined)
+        throw new CommandError(
+          'NOT_FOUND',
+          `the backup has no data of ${unknown.slice('data:'.length)}`,
+          `"meseta backup show ${file}" lists its parts. Give a service's name with its role.`,
+        )
       if (all.length === 0) return terminal.out('The backup has no data of services.\n')
       const parts = all.filter(({ name }) => selector({ only })(name))
       const failed = await withCluster(options, (client) =>
@@ -91,6 +94,13 @@ const undo = command({
     withCluster(options, async (client) => {
       const number = numberIn(text)
       const service = await exactWorkload(client, 'service', given)
+      const { replaced = [] } = (await describeService(client, service)).service
+      if (!replaced.some((each) => each.number === (number.number ?? each.number)))
+        throw new CommandError(
+          'NOT_FOUND',
+          `${service} has no replaced data ${text ?? ''}`.trim(),
+          replaced.length > 0 ? `It has ${replaced.map((each) => each.number).join(', ')}.` : '',
+        )
       await untilStopped(async (signal) => {
         const restorer = { client, service, signal, note: terminal.note }
         const restore = await OpenRestore.start(restorer, {
