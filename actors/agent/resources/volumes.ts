@@ -77,9 +77,10 @@ export async function destroyVolume(
   volume: VolumeLocation,
 ): Promise<void> {
   const isInWorkDir = volume.path.startsWith(`${posix.resolve(workDir)}/volumes/roles/`)
-  const snapshots = isInWorkDir ? [{ path: snapshotsOf(workDir, volume.path), mounted: false }] : []
+  const snapshots = { path: snapshotsOf(workDir, volume.path), mounted: false }
   try {
-    await changeVolumes(disk, { remove: [...snapshots, volume], make: [] })
+    const hasSnapshots = isInWorkDir && (await disk.stat(snapshots.path)) !== undefined
+    await changeVolumes(disk, { remove: hasSnapshots ? [snapshots, volume] : [volume], make: [] })
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     const cause = (error.cause as NodeJS.ErrnoException | undefined)?.code
