@@ -9,6 +9,7 @@ import { getRequestListener } from '@hono/node-server'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { type } from 'arktype'
+import { build } from 'esbuild'
 import express from 'express'
 import { generateSource } from 'oazapfts'
 import Type from 'typebox'
@@ -189,7 +190,8 @@ test('a generated client has the types of requests and answers, and calls the se
     encoding: 'utf8',
   })
   assert.equal([compiled.stdout, compiled.status], ['', 0])
-  const { use } = await import(path('use.mts'))
+  await build({ entryPoints: [path('use.mts')], outfile: path('use.mjs'), format: 'esm' })
+  const { use } = await import(path('use.mjs'))
   assert.equal(await use(`${url}/api`), [2, 'Main', undefined, 400])
 })
 
