@@ -5,10 +5,11 @@
  * adds what the program would lack. What cannot be added gets a warning, and is never a reason to refuse the module.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join, posix, relative } from 'node:path'
+import { basename, dirname, isAbsolute, join, posix, relative, resolve } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../protocol/work/task-files.ts'
 import { groupBy } from '../base/group-by.ts'
 import { type Assembly, assemble } from './assembly.ts'
+import { likelyFiles } from './likely-files.ts'
 import type { Fits, ModuleFiles } from './module-files.ts'
 import { commonFolder, needsOfOwnFile, type OwnNeeds } from './own-needs.ts'
 import {
@@ -39,6 +40,7 @@ export interface ModuleDocument {
   warn(text: string): void
 }
 
+const NAMED_MAX = 10
 const LIMITS = `the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB and ${FILES_COUNT_MAX} files`
 /** These start a worker only for a transport of pino. */
 const FOR_TRANSPORTS = /^(?:pino|thread-stream)$/
@@ -283,6 +285,28 @@ class Collection {
 
   #warnOfOwnFiles({ root }: Assembly): void {
     const { provides, warn, include } = this.#document
+    const traced = new Set(
+      [...this.#own.values()].flatMap(({ data, modules, matched, inWorkingDirectory }) => [
+        ...data,
+        ...modules,
+        ...matched,
+        ...inWorkingDirectory.map((path) => resolve(path)),
+      ]),
+    )
+    const { sources, running } = this.#program
+    const likely = likelyFiles([...this.#own.keys()]).filter(
+      (path) =>
+        !traced.has(path) &&
+        !sources.has(path) &&
+        !running.has(path) &&
+        !provides(relative(root, path)),
+    )
+    if (likely.length > 0) {
+      const more = likely.length > NAMED_MAX ? ` and ${likely.length - NAMED_MAX} more` : ''
+      warn(
+        `does not get ${likely.slice(0, NAMED_MAX).map(shown).join(', ')}${more}, which its code may open by a computed path. If so, add them to module_include`,
+      )
+    }
     for (const [file, { matched, inWorkingDirectory, loadsByName }] of this.#own) {
       const left = matched.filter(
         (path) => !this.#program.sources.has(path) && !provides(relative(root, path)),

@@ -136,6 +136,11 @@ export function filesIn(folder: string): string[] {
     .sort()
 }
 
+/** The texts in code that look like the relative path of a file, except in imports. */
+export function namesOfFilesIn(code: string): string[] {
+  return code.replaceAll(IMPORT, '').match(FILE_NAME) ?? []
+}
+
 export function namesText(code: string, text: string): boolean {
   return [`'`, '"', '`'].some((quote) => code.includes(quote + text + quote))
 }
@@ -163,8 +168,7 @@ function merged(traces: readonly Trace[]): Trace {
 function dataNamedIn(file: string): string[] {
   const text = CODE.test(file) ? readFileSync(file, 'utf8') : ''
   if (!USES_LOCATION.test(text)) return []
-  const names = text.replaceAll(IMPORT, '').match(FILE_NAME) ?? []
-  const paths = new Set(names.map((name) => join(dirname(file), name)))
+  const paths = new Set(namesOfFilesIn(text).map((name) => join(dirname(file), name)))
   return [...paths].filter((path) => !CODE.test(path) && !NEVER_READ.test(path) && isFile(path))
 }
 

@@ -137,10 +137,21 @@ async function readModule(document: Document, subject: string, room: Room) {
       })
   const advice = isFolder
     ? 'name its entry file as the module, so that only the code in use is sent'
-    : `${include.length > 0 ? 'put less into module_include, ' : ''}import fewer packages, or get its data with fetch`
+    : `${include.length > 0 ? 'put less into module_include, ' : ''}import fewer packages, or get its data with fetch${largestOf(found.sources)}`
   const walked = walk(module, room, found.sources, advice)
   noteModuleFiles(subject, found, localFilesOf(walked))
   return { main: found.main, entries: entriesOf(walked) }
+}
+
+function largestOf(sources: ReadonlyMap<string, Source>): string {
+  const sizeOf = (source: Source) =>
+    typeof source === 'string'
+      ? (statSync(source, { throwIfNoEntry: false })?.size ?? 0)
+      : source.length
+  const [path, bytes] = [...sources]
+    .map(([path, source]) => [path, sizeOf(source)] as const)
+    .reduce((largest, each) => (each[1] > largest[1] ? each : largest))
+  return `. Its largest file is ${path}, with ${(bytes / 2 ** 20).toFixed(1)} MiB`
 }
 
 /** Those of its storage, volumes and secret files. */

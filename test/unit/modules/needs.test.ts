@@ -123,6 +123,27 @@ test('a file with a constant path is sent and listed, unless the document has it
   assert.equal([provided.paths, provided.said], [['main.mjs'], ''])
 })
 
+test('a file whose path comes from a parameter or from another file is named', async () => {
+  const { said } = await pack('main.mjs', {
+    'paths.mjs': 'export const ROOT = import.meta.dirname',
+    'main.mjs': `import { ROOT } from 'DOT/paths.mjs'
+      const load = (name) => read(join(ROOT, name))
+      load('a.txt'), read(join(ROOT, 'pages', page))`,
+    'a.txt': '',
+    'pages/b.html': '',
+    'unused.txt': '',
+  })
+  assert.match(said, /does not get \S+a.txt, \S+pages.b.html, which its code may open/)
+})
+
+test('a module that is too large is refused with its largest file', async () => {
+  const files = {
+    'main.mjs': `new URL('./model.bin', import.meta.url)`,
+    'model.bin': ' '.repeat(9 * 2 ** 20),
+  }
+  assert.match(await refusal('main.mjs', files), 'largest file is model.bin, with 9.0 MiB')
+})
+
 test('a path that means the storage on an agent sends nothing', async () => {
   const files = { 'src/main.mjs': reads(`'../data/rows'`), 'data/rows': '', 'package.json': '{}' }
   const { paths, said } = await pack('src/main.mjs', files, 'storage = "1GB"')
