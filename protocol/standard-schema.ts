@@ -51,8 +51,10 @@ export function validate(
   try {
     const props = propsOf(schema)
     const result = props.validate(value)
+    // Zod answers with a promise if a check throws. Its own method throws what the check did.
+    if ('then' in result && props.vendor === 'zod') (schema as ZodSchema).safeParse?.(value)
     if ('then' in result || (promises.length > 0 && !NOTICING_PROMISES.includes(props.vendor)))
-      return err(`${name}: its schema is asynchronous or has thrown, and a turn cannot wait`)
+      return err(`${name}: its schema is asynchronous, and a turn cannot wait`)
     if (!result.issues) return ok(result.value)
     const { message = 'is not valid', path = [] } = result.issues[0] ?? {}
     const keys = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step))
@@ -78,6 +80,10 @@ function onNewPromise(listener: (promise: Promise<unknown>) => void): () => void
 /** The web UI imports types from here, and is compiled without those of Node. */
 declare const process: {
   getBuiltinModule(name: 'node:v8'): { promiseHooks: { onInit(hook: unknown): () => void } }
+}
+
+interface ZodSchema extends StandardSchema {
+  safeParse?(value: unknown): unknown
 }
 
 interface YupSchema extends StandardSchema {

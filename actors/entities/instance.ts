@@ -191,7 +191,7 @@ export class Instance {
     if (!receipts.hasRoomForKey) receipts.expire(this.nowMs, change)
     if (receipts.hasRoomForKey) return
     throw new LimitError(
-      `its keys have ${KEYS_BYTES_MAX} bytes. Until some expire, it takes only requests without a key. A lower keysMs also applies to the stored keys, and keepAnswers: false makes new ones smaller`,
+      `its keys have ${KEYS_BYTES_MAX} bytes. Until some expire, it takes only requests without a key. To make room now, lower keysMs: that also applies to the stored keys. keepAnswers: false frees nothing, but lets more later keys fit`,
     )
   }
 

@@ -133,6 +133,13 @@ test('a check that throws or is asynchronous refuses the value, and leaves no re
   assert.equal(unhandled, [])
 })
 
+test('the refusal says what a check of Zod has thrown', () => {
+  const schema = z.string().refine(() => {
+    throw new Error('the price list is missing')
+  })
+  assert.match(message('A', 'B.', schema).check('x'), 'has thrown: the price list is missing')
+})
+
 test('a declaration names a schema that is always asynchronous', () => {
   for (const schema of [v.objectAsync({}), Type.Refine(Type.String(), async () => true)])
     assert.match(withWarnings(() => message('A', 'B.', schema))[1], 'schema of A is asynchronous')
