@@ -9270,6 +9270,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              partial:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
