@@ -73,8 +73,14 @@ export async function watchTrial(restorer: Restorer, indexes: Indexes): Promise<
 }
 
 /** The new data stays, because a health check may ask for something that the backup lacks. */
-export async function warnIfUnhealthy(restorer: Restorer, indexes: Indexes): Promise<void> {
+export async function warnIfUnhealthy(
+  restorer: Restorer,
+  indexes: Indexes,
+  intervalMs: number,
+): Promise<void> {
   const { client, service, signal, note } = restorer
+  // Until the next check, its result is about the former data.
+  await pause(Math.min(intervalMs + 1000, trialMs), undefined, { signal }).catch(() => {})
   for (const endMs = performance.now() + trialMs; !signal.aborted; await pause(lookMs)) {
     const ours = (await listInstances(client, service)).filter((each) =>
       indexes.some((index) => each.index === (index ?? each.index)),

@@ -58,6 +58,7 @@ export async function replaceData(steps: readonly Step[], loss: Loss): Promise<v
     await warnIfUnhealthy(
       first,
       steps.map(({ index }) => index),
+      document.health.interval * 1000,
     )
 }
 
