@@ -51,8 +51,7 @@ export function validate(
   try {
     const props = propsOf(schema)
     const result = props.validate(value)
-    // Zod answers with a promise if a check throws. Its own method throws what the check did.
-    if ('then' in result && props.vendor === 'zod') (schema as ZodSchema).safeParse?.(value)
+    if ('then' in result && props.vendor === 'zod') rethrowFromZod(schema, value, promises)
     if ('then' in result || (promises.length > 0 && !NOTICING_PROMISES.includes(props.vendor)))
       return err(`${name}: its schema is asynchronous, and a turn cannot wait`)
     if (!result.issues) return ok(result.value)
@@ -84,6 +83,16 @@ declare const process: {
 
 interface ZodSchema extends StandardSchema {
   safeParse?(value: unknown): unknown
+}
+
+/** Zod also answers with a promise if a check throws. Its own method throws that error, and then makes no promise. */
+function rethrowFromZod(schema: ZodSchema, value: unknown, promises: readonly unknown[]): void {
+  const count = promises.length
+  try {
+    schema.safeParse?.(value)
+  } catch (error) {
+    if (promises.length === count) throw error
+  }
 }
 
 interface YupSchema extends StandardSchema {
