@@ -121,7 +121,7 @@ export function noteLent(cluster: Cluster, client: Client, nowMs: number): void 
   const isRare = nowMs - account.lateMs >= TERM_MS
   const isStall = client.promptLaunches > 0 && client.gang === undefined && isRare
   charge(account, 0, nowMs)
-  // A single launch of another framework is no reason to protect a framework that may be frozen.
+  // A single launch of another framework does not justify protecting a framework that may be frozen.
   if (isNew && client.framework.launches === 0) account.debtMs = STALL_MS * WASTE_MAX
   if (isRare) account.rivalLaunches = rivalLaunches(cluster, client)
   account.lateMs = nowMs

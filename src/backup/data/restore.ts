@@ -141,7 +141,7 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   return [{ ...step, loss }]
 }
 
-/** Then a replica that is away or lost is no reason to restore the state. */
+/** Then a replica that is away or lost does not call for a restore of the state. */
 async function hasQuorum(
   { client, service, saved }: Step,
   { state_replicas = 0 }: ServiceDocument,
