@@ -222,7 +222,7 @@ function entryPoints() {
     'src/bench/publisher-main.ts',
     'src/cli/commands/bench/runs.ts',
     'actors/entities/operator.ts',
-    'actors/host/index.ts',
+    'actors/daemon/index.ts',
     'actors/gateway/v1/protobuf/index.ts',
     'actors/simulated-agents/index.ts',
     'actors/bench-entities/index.ts',

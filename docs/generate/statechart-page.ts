@@ -2,15 +2,15 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate'
 import { agentMachine } from '../../actors/agent/machine.ts'
 import { lifecycle as allocator } from '../../actors/allocator/machine.ts'
+import { hostMachine } from '../../actors/daemon/host/machine.ts'
+import { backupsMachine } from '../../actors/daemon/server/backups/machine.ts'
+import { serverMachine } from '../../actors/daemon/server/machine.ts'
 import { lifecycle as election } from '../../actors/election/machine.ts'
 import { commandMachine } from '../../actors/executor/command-machine.ts'
 import { customMachine } from '../../actors/executor/custom-machine.ts'
-import { hostMachine } from '../../actors/host/machine.ts'
 import { lifecycle as replica } from '../../actors/log/replica/machine.ts'
 import { lifecycle as master } from '../../actors/master/machine.ts'
 import { lifecycle as registrar } from '../../actors/registrar/machine.ts'
-import { backupsMachine } from '../../actors/server/backups/machine.ts'
-import { serverMachine } from '../../actors/server/machine.ts'
 import { lifecycle as updates } from '../../actors/updates/machine.ts'
 import { lifecycle as framework } from '../../src/framework/scheduler.ts'
 
@@ -27,9 +27,9 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
   ['Status-update manager', 'actors/updates/machine.ts', updates],
   ['Command executor', 'actors/executor/command-machine.ts', commandMachine(noActions)],
   ['Custom executor', 'actors/executor/custom-machine.ts', customMachine(noActions)],
-  ['Daemon of a host', 'actors/host/machine.ts', hostMachine],
-  ['Server', 'actors/server/machine.ts', serverMachine],
-  ['Regular backups', 'actors/server/backups/machine.ts', backupsMachine],
+  ['Daemon of a host', 'actors/daemon/host/machine.ts', hostMachine],
+  ['Server', 'actors/daemon/server/machine.ts', serverMachine],
+  ['Regular backups', 'actors/daemon/server/backups/machine.ts', backupsMachine],
   ['Scheduler of the SDK', 'src/framework/scheduler.ts', framework],
 ]
 

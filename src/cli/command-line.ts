@@ -61,7 +61,7 @@ async function advised(
   if (!(error instanceof CommandError)) return error
   const lacksLogin = error.details.missing_credentials !== undefined
   if (!lacksLogin && !codes.includes(error.code)) return error
-  return import('../host/daemon/advice.ts')
+  return import('../host/files/advice.ts')
     .then(({ withAdviceOnServers }) => withAdviceOnServers(error, argv, env))
     .catch(() => error)
 }

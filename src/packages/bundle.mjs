@@ -22,8 +22,8 @@ export async function bundleCommand(esbuild, options) {
   rmSync(directory, { recursive: true, force: true })
   const bundles = [
     // `init` and `join` run the daemon themselves with --foreground.
-    { name: 'commands', hosted: ['actors/host/index'] },
-    { name: 'command-daemon', command: 'daemon', hosted: ['actors/host/index'] },
+    { name: 'commands', hosted: ['actors/daemon/index'] },
+    { name: 'command-daemon', command: 'daemon', hosted: ['actors/daemon/index'] },
     ...['up', 'status'].map((command) => ({ name: `command-${command}`, command })),
     { name: 'command-entity', command: 'entity', hosted: ['actors/entities/operator'] },
     ...components.map((component) => ({

@@ -1,7 +1,7 @@
 /** The supervision of a daemon's actors, on a simulated computer. */
 import { invariant } from '../../src/base/invariant.ts'
-import { auditOnServer, unsentAuditOf } from '../../src/host/daemon/audit.ts'
 import type { DaemonPorts } from '../../src/host/daemon/context.ts'
+import { auditOnServer, unsentAuditOf } from '../../src/host/files/audit.ts'
 import { found } from '../../src/host/setup/founding.ts'
 import { defaultPort } from '../../src/security/servers/server.ts'
 import { parseShared, removeDrafts } from '../../src/security/servers/shared-authority.ts'

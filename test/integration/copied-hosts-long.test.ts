@@ -1,6 +1,6 @@
 /** Copies, moves, proxies and leaving, as docs/operate/hosts.md says. Each test builds on the one before. */
 import { serverPaths } from '../../protocol/servers.ts'
-import { signedNotice } from '../../src/host/daemon/notices.ts'
+import { signedNotice } from '../../src/host/files/notices.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

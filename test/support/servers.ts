@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { Host } from '../../src/host/daemon/host.ts'
+import { Host } from '../../src/host/files/host.ts'
 import { killProcessesIn } from '../../src/host/up/leftovers.ts'
 import { freePort } from '../../src/host/up/occupied.ts'
 import { type Ended, meseta, Running } from './meseta.ts'

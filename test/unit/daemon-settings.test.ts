@@ -1,7 +1,7 @@
 /** The settings of the daemon come from the file of its host, wherever that is. */
 import { writeFileSync } from 'node:fs'
-import { Host } from '../../src/host/daemon/host.ts'
-import { hangTimeoutOf } from '../../src/host/daemon/settings.ts'
+import { Host } from '../../src/host/files/host.ts'
+import { hangTimeoutOf } from '../../src/host/files/settings.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 

@@ -1,4 +1,4 @@
-import { Routes } from '../../actors/server/dead-routes.ts'
+import { Routes } from '../../actors/daemon/server/dead-routes.ts'
 import { parseTcpTable } from '../../src/adapters/system/tcp-connections.ts'
 import { assert, suite } from '../support/suite.ts'
 

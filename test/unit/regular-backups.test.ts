@@ -1,8 +1,8 @@
 /** Which files the regular backups of a server count, and which they delete. */
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { BackupFiles } from '../../actors/daemon/server/backups/files.ts'
 import { encodeBackup } from '../../src/backup/file.ts'
-import { BackupFiles } from '../../src/host/daemon/backup-files.ts'
 import { systemBackupPorts } from '../../src/host/ports/backups.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { Host } from '../../src/host/daemon/host.ts'
-import { webAddress } from '../../src/host/daemon/web-address.ts'
+import { Host } from '../../src/host/files/host.ts'
+import { webAddress } from '../../src/host/files/web-address.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 

@@ -1,8 +1,8 @@
 /** `meseta daemon`: the one service of a host. */
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { runDaemon } from '../../host/daemon/daemon.ts'
-import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
-import { daemonSettings, hangTimeoutOf } from '../../host/daemon/settings.ts'
+import { Host, hostDirectorySetting } from '../../host/files/host.ts'
+import { daemonSettings, hangTimeoutOf } from '../../host/files/settings.ts'
 import { command } from '../options/command.ts'
 
 export const daemonCommand = command({

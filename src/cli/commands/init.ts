@@ -4,17 +4,17 @@ import { authorityVariable } from '../../../protocol/servers.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
 import { authorityIn, openBackup, restoreBackup } from '../../backup/index.ts'
 import { usage } from '../../base/command-error.ts'
-import { Host, hostDirectorySetting, type ServerFile } from '../../host/daemon/host.ts'
-import { requireOriginal } from '../../host/daemon/identity.ts'
+import { Host, hostDirectorySetting, type ServerFile } from '../../host/files/host.ts'
+import { requireOriginal } from '../../host/files/identity.ts'
 import {
   addressProblem,
   changeAddress,
   isAddressListed,
   silentPeers,
-} from '../../host/daemon/new-address.ts'
-import { checkProxy, saveProxy } from '../../host/daemon/proxy.ts'
-import { finishRestore } from '../../host/daemon/restore.ts'
-import { webAddress } from '../../host/daemon/web-address.ts'
+} from '../../host/files/new-address.ts'
+import { checkProxy, saveProxy } from '../../host/files/proxy.ts'
+import { finishRestore } from '../../host/files/restore.ts'
+import { webAddress } from '../../host/files/web-address.ts'
 import { checkAddress, parseServers } from '../../host/setup/addresses.ts'
 import { afterRestore, found, isRestoredFrom } from '../../host/setup/founding.ts'
 import { createJoinLines, defaultLifeMs } from '../../host/setup/join-lines.ts'

@@ -1,6 +1,6 @@
 import { CommandError, usage } from '../../base/command-error.ts'
-import { changeShared } from '../../host/daemon/changes.ts'
-import { Host, hostDirectorySetting } from '../../host/daemon/host.ts'
+import { changeShared } from '../../host/files/changes.ts'
+import { Host, hostDirectorySetting } from '../../host/files/host.ts'
 import { createJoinLines, defaultLifeMs } from '../../host/setup/join-lines.ts'
 import {
   hostRoles,

@@ -8,8 +8,8 @@ import { parsePid } from '../../runtime/pid.ts'
 import type { Issued } from '../../security/broker/accounts.ts'
 import { agentName, proxyName } from '../../security/servers/server.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { changeShared } from '../daemon/changes.ts'
-import type { Host } from '../daemon/host.ts'
+import { changeShared } from '../files/changes.ts'
+import type { Host } from '../files/host.ts'
 
 interface Agent {
   readonly id: string

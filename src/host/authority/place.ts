@@ -9,8 +9,8 @@ import { nameProblem } from '../../security/broker/roles.ts'
 import { loginsOf } from '../../security/servers/server.ts'
 import { writeFiles } from '../../security/servers/shared-authority.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { changeShared } from '../daemon/changes.ts'
-import { Host } from '../daemon/host.ts'
+import { changeShared } from '../files/changes.ts'
+import { Host } from '../files/host.ts'
 
 export const defaultDirectory = 'meseta-security'
 

@@ -19,9 +19,9 @@ import { resolverIn } from '../../names/range.ts'
 import { followingResidents, type Resident } from '../../names/residents.ts'
 import { readList } from '../../paging/reading.ts'
 import { isLoopback } from '../../security/servers/server.ts'
-import type { Host } from '../daemon/host.ts'
-import { agentDirectory, resolverFiles } from '../daemon/identity.ts'
-import { proxyListen } from '../daemon/programs.ts'
+import type { Host } from '../files/host.ts'
+import { agentDirectory, resolverFiles } from '../files/identity.ts'
+import { proxyListen } from '../files/programs.ts'
 import {
   askProxy,
   askResolver,

@@ -4,14 +4,14 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Connection, Log, Ports, Transport } from '../../runtime/ports.ts'
 import type { Server } from '../../security/servers/server.ts'
 import type { HostChecks } from '../checks/checks.ts'
+import type { DaemonStatus, Order } from '../files/control.ts'
+import type { Host } from '../files/host.ts'
+import type { NodeLaunch } from '../files/programs.ts'
+import type { Waiting } from '../files/waiting.ts'
 import type { BackupPorts } from '../ports/backups.ts'
 import type { Liveness } from '../processes/liveness.ts'
-import type { DaemonStatus, Order } from './control.ts'
 import type { observe, setupOf } from './health.ts'
-import type { Host } from './host.ts'
-import type { NodeLaunch } from './programs.ts'
 import type { ResolverPort } from './resolver.ts'
-import type { Waiting } from './waiting.ts'
 
 export type BrokerClient = Pick<ClusterClient, 'connection' | 'subjects' | 'request' | 'close'>
 

@@ -1,4 +1,4 @@
-/** The process of `meseta daemon`. It connects the actors in actors/host to signals, systemd and its socket. */
+/** The process of `meseta daemon`. It connects the actors in actors/daemon to signals, systemd and its socket. */
 import { rmSync } from 'node:fs'
 import { systemPorts } from '../../adapters/index.ts'
 import { unlessFull, whenThereIsRoom } from '../../adapters/storage/full-disk.ts'
@@ -10,17 +10,17 @@ import { connectCluster } from '../../cluster/connection.ts'
 import { installedFile } from '../../installed.ts'
 import type { Log } from '../../runtime/ports.ts'
 import { HostChecks } from '../checks/checks.ts'
+import type { Order } from '../files/control.ts'
+import { serveControl } from '../files/control.ts'
+import type { Host } from '../files/host.ts'
+import { claimHost } from '../files/identity.ts'
+import { proxyLaunch } from '../files/proxy-process.ts'
 import { serviceManager } from '../node/systemd.ts'
 import { systemBackupPorts } from '../ports/backups.ts'
 import { endTasks } from '../setup/wipe.ts'
 import type { DaemonOptions, DaemonPorts, RunningDaemon } from './context.ts'
-import type { Order } from './control.ts'
-import { serveControl } from './control.ts'
 import { observe, setupOf } from './health.ts'
-import type { Host } from './host.ts'
-import { claimHost } from './identity.ts'
 import { ProblemLog } from './problem-log.ts'
-import { proxyLaunch } from './proxy-process.ts'
 import { systemResolver } from './resolver.ts'
 
 const statusMs = 1000
@@ -32,7 +32,7 @@ export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Pr
   // Audit records must not attribute the daemon's changes to the person who has started it.
   delete process.env.SUDO_USER
   claimHost(host)
-  const { startDaemon } = (await importFile(installedFile('actors/host/index'))) as {
+  const { startDaemon } = (await importFile(installedFile('actors/daemon/index'))) as {
     startDaemon(options: DaemonOptions): Promise<RunningDaemon>
   }
   const systemd = serviceManager(process.env, (problem) => log.write('warn', problem))

@@ -14,9 +14,9 @@ import { asNode } from '../../cluster/nodes.ts'
 import { lookAtReplicas } from '../../cluster/replica-health.ts'
 import { daemonName } from '../../health/picture.ts'
 import { clientPort, nodeName, routePort, type Server } from '../../security/servers/server.ts'
-import type { Host } from './host.ts'
-import { hasLostAddress } from './new-address.ts'
-import { hasUnit } from './unit.ts'
+import type { Host } from '../files/host.ts'
+import { hasLostAddress } from '../files/new-address.ts'
+import { hasUnit } from '../files/unit.ts'
 
 const timeoutMs = 3000
 

@@ -7,8 +7,8 @@ import { namesZone } from '../../../protocol/domains.ts'
 import type { ResolverStatus } from '../../names/directory.ts'
 import { documentOf, textOf } from '../../names/directory.ts'
 import { resolverIn } from '../../names/range.ts'
-import type { Host } from './host.ts'
-import { resolverFiles } from './identity.ts'
+import type { Host } from '../files/host.ts'
+import { resolverFiles } from '../files/identity.ts'
 
 export interface ResolverPort {
   /** The last status, and whether its writer still runs. */

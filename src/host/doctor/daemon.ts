@@ -1,8 +1,8 @@
 /** What the daemon knows of its processes. The login of an agent cannot learn that from the cluster. */
 import { age } from '../../terminal/times.ts'
-import { askDaemon } from '../daemon/control.ts'
-import type { Host } from '../daemon/host.ts'
-import { hasUnit } from '../daemon/unit.ts'
+import { askDaemon } from '../files/control.ts'
+import type { Host } from '../files/host.ts'
+import { hasUnit } from '../files/unit.ts'
 import type { Finding } from './finding.ts'
 
 /** A daemon that hangs must not keep the other checks from running. */

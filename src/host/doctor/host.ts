@@ -14,8 +14,8 @@ import {
 import { join } from 'node:path'
 import { isNearlyFull } from '../../../protocol/disk-space.ts'
 import { mebibyte } from '../../base/bytes.ts'
-import type { Host } from '../daemon/host.ts'
-import { agentDirectory } from '../daemon/identity.ts'
+import type { Host } from '../files/host.ts'
+import { agentDirectory } from '../files/identity.ts'
 import type { Finding } from './finding.ts'
 
 /** Where the services of the package keep their data. */

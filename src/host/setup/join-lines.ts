@@ -8,9 +8,9 @@ import {
 import { addressText } from '../../security/servers/server.ts'
 import { certificateOf } from '../../security/servers/shared-authority.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { changeShared } from '../daemon/changes.ts'
-import type { Host } from '../daemon/host.ts'
-import { configured } from '../daemon/programs.ts'
+import { changeShared } from '../files/changes.ts'
+import type { Host } from '../files/host.ts'
+import { configured } from '../files/programs.ts'
 
 export const defaultLifeMs = 24 * 3_600_000
 

@@ -2,8 +2,8 @@
 import { dirname, join } from 'node:path'
 import { certificatesIn } from '../../adapters/nats/expiries.ts'
 import { claimsOf } from '../../security/broker/tokens.ts'
-import type { Host } from '../daemon/host.ts'
-import { sendNotice } from '../daemon/notices.ts'
+import type { Host } from '../files/host.ts'
+import { sendNotice } from '../files/notices.ts'
 import { isCopy, readRecord, recordPath } from '../machine/record.ts'
 
 /** The files of those for the host's own cluster. Only the login of a node is bound to a machine. */

@@ -1,8 +1,8 @@
 /** Why a host that has just joined does not become ready, if the network or a clock is the cause. */
 import { CommandError } from '../../base/command-error.ts'
 import { type Address, clientPort, isSamePlace, routePort } from '../../security/servers/server.ts'
-import type { Host } from '../daemon/host.ts'
-import { listOf } from '../daemon/requests.ts'
+import type { Host } from '../files/host.ts'
+import { listOf } from '../files/requests.ts'
 import { accepts, clockAdvice, clocksText, timeOf } from '../ports/https-client.ts'
 
 export interface Obstacle {

@@ -22,12 +22,12 @@ import {
 import { parseShared } from '../../security/servers/shared-authority.ts'
 import { confirmed } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
-import { askDaemon, socketOf } from '../daemon/control.ts'
-import type { Host, ServerFile } from '../daemon/host.ts'
-import { requireOriginal } from '../daemon/identity.ts'
-import { configured } from '../daemon/programs.ts'
-import { proxySettings, saveProxyLogin } from '../daemon/proxy.ts'
-import { retirementOf } from '../daemon/retirement.ts'
+import { askDaemon, socketOf } from '../files/control.ts'
+import type { Host, ServerFile } from '../files/host.ts'
+import { requireOriginal } from '../files/identity.ts'
+import { configured } from '../files/programs.ts'
+import { proxySettings, saveProxyLogin } from '../files/proxy.ts'
+import { retirementOf } from '../files/retirement.ts'
 
 /** So that the output of one task cannot fill the disk of a new agent. */
 const taskOutputMb = 50

@@ -7,7 +7,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { textOf } from '../../names/directory.ts'
 import { run } from '../../names/kernel.ts'
 import { ownCgroups } from '../../runtime/index.ts'
-import { systemctl } from '../daemon/unit.ts'
+import { systemctl } from '../files/unit.ts'
 
 const bridge = 'meseta0'
 const secretsFolder = '/run/meseta-secrets'

@@ -13,8 +13,8 @@ import { importFile } from '../../bundled.ts'
 import { transportOf } from '../../cluster/connection.ts'
 import { installedFile } from '../../installed.ts'
 import type { Ports } from '../../runtime/ports.ts'
-import type { Host } from '../daemon/host.ts'
-import { agentDirectory } from '../daemon/identity.ts'
+import type { Host } from '../files/host.ts'
+import { agentDirectory } from '../files/identity.ts'
 import { readRecord, recordName } from '../machine/record.ts'
 
 /** What an agent keeps in its work directory. One that the settings name may hold other things too. */

@@ -1,9 +1,9 @@
 /** What happens to the cluster of a run. Each change begins on a settled cluster, and arms its own faults. */
 import type { Backup } from '../../../src/backup/file.ts'
-import type { Host } from '../../../src/host/daemon/host.ts'
-import { changeAddress } from '../../../src/host/daemon/new-address.ts'
-import { dropProxyLogin, saveProxy } from '../../../src/host/daemon/proxy.ts'
-import { finishRestore } from '../../../src/host/daemon/restore.ts'
+import type { Host } from '../../../src/host/files/host.ts'
+import { changeAddress } from '../../../src/host/files/new-address.ts'
+import { dropProxyLogin, saveProxy } from '../../../src/host/files/proxy.ts'
+import { finishRestore } from '../../../src/host/files/restore.ts'
 import { defaultPort } from '../../../src/security/servers/server.ts'
 import { parseShared } from '../../../src/security/servers/shared-authority.ts'
 import { pick } from '../chance.ts'

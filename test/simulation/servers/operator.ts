@@ -3,11 +3,11 @@
  * until it succeeds. The roster says what the cluster should then be.
  */
 import { beginReplacement } from '../../../src/cli/commands/security/replace-keys/server.ts'
-import { changeShared } from '../../../src/host/daemon/changes.ts'
-import { askDaemon } from '../../../src/host/daemon/control.ts'
-import type { Host } from '../../../src/host/daemon/host.ts'
-import { dismiss } from '../../../src/host/daemon/membership.ts'
-import { saveProxy } from '../../../src/host/daemon/proxy.ts'
+import { changeShared } from '../../../src/host/files/changes.ts'
+import { askDaemon } from '../../../src/host/files/control.ts'
+import type { Host } from '../../../src/host/files/host.ts'
+import { dismiss } from '../../../src/host/files/membership.ts'
+import { saveProxy } from '../../../src/host/files/proxy.ts'
 import { found, isRestoredFrom } from '../../../src/host/setup/founding.ts'
 import { createJoinLines, defaultLifeMs } from '../../../src/host/setup/join-lines.ts'
 import type { Joining } from '../../../src/host/setup/joining.ts'

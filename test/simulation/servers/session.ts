@@ -2,7 +2,7 @@
 import { InvariantError } from '../../../src/base/invariant.ts'
 import { sleep } from '../../../src/base/time.ts'
 import { withResolvers } from '../../../src/base/with-resolvers.ts'
-import { Host } from '../../../src/host/daemon/host.ts'
+import { Host } from '../../../src/host/files/host.ts'
 import type { HostPorts } from '../../../src/host/ports/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import type { SharedAuthority } from '../../../src/security/servers/shared-authority.ts'

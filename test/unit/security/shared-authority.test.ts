@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { tokenIn } from '../../../src/adapters/nats/user-token.ts'
-import { Host } from '../../../src/host/daemon/host.ts'
 import { checkKeys } from '../../../src/host/doctor/servers.ts'
+import { Host } from '../../../src/host/files/host.ts'
 import { claimsOf } from '../../../src/security/broker/tokens.ts'
 import { withLogin } from '../../../src/security/broker/unlisted.ts'
 import {

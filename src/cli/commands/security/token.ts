@@ -10,8 +10,8 @@ import {
   placeOf,
   serverWith,
 } from '../../../host/authority/place.ts'
-import { Host } from '../../../host/daemon/host.ts'
 import { authorityOf } from '../../../host/doctor/authority.ts'
+import { Host } from '../../../host/files/host.ts'
 import { Authority } from '../../../security/broker/authority.ts'
 import {
   newToken,

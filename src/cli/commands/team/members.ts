@@ -17,8 +17,8 @@ import {
   placeOf,
 } from '../../../host/authority/place.ts'
 import { reloadLine, revokeNames } from '../../../host/authority/revoking.ts'
-import { webAddress } from '../../../host/daemon/web-address.ts'
 import { authorityOf } from '../../../host/doctor/authority.ts'
+import { webAddress } from '../../../host/files/web-address.ts'
 import type { Authority } from '../../../security/broker/authority.ts'
 import { encodeJoinToken } from '../../../security/broker/join-token.ts'
 import { newToken, readTokens, setToken, tokenFileOf } from '../../../security/http/token-file.ts'

@@ -1,6 +1,6 @@
 /** The processes of a simulated computer. They act on their real command lines and files. */
 import { EventEmitter } from 'node:events'
-import { trustOfServer } from '../../../../src/host/daemon/requests.ts'
+import { trustOfServer } from '../../../../src/host/files/requests.ts'
 import type { Trust } from '../../../../src/host/ports/https.ts'
 import type { Output, Process, Programs } from '../../../../src/host/processes/ports.ts'
 import { generationOf } from '../../../../src/security/servers/generations.ts'

@@ -1,0 +1,31 @@
+/** The agent of a host. Its tasks outlive it. */
+import type { Daemon } from '../../../src/host/daemon/context.ts'
+import type { HostFile } from '../../../src/host/files/host.ts'
+import type { ChildSpec } from '../../../src/runtime/index.ts'
+import { agentName } from '../../../src/security/servers/server.ts'
+import { keepRunning } from '../periodic.ts'
+import { NodeProcess } from './node-process.ts'
+import { watchResolver } from './resolver.ts'
+import { followServers } from './server-list.ts'
+
+export function hostAgent(daemon: Daemon, file: HostFile): ChildSpec {
+  const { host } = daemon
+  const agent = new NodeProcess(daemon, {
+    node: {
+      module: 'agent',
+      name: agentName(file.name),
+      credentials: host.agentCredentials,
+      flags: ['--authenticate'],
+      defaults: {
+        work_dir: host.path('agent'),
+        ...(file.task_output_max && { task_output_max: String(file.task_output_max) }),
+      },
+    },
+  })
+  daemon.waiting.set('agent', () => agent.waiting)
+  return keepRunning('agent', [
+    agent.spec,
+    followServers(daemon, 'agent', file, agent),
+    watchResolver(daemon),
+  ])
+}
