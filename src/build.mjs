@@ -221,7 +221,7 @@ function entryPoints() {
     'src/bench/peer-main.ts',
     'src/bench/publisher-main.ts',
     'src/cli/commands/bench/runs.ts',
-    'actors/entities/operator.ts',
+    'actors/entities/operator/index.ts',
     'actors/daemon/index.ts',
     'actors/gateway/v1/protobuf/index.ts',
     'actors/simulated-agents/index.ts',

@@ -4,28 +4,15 @@ import { mebibyte } from '../../src/base/bytes.ts'
 import type { ActorsClient } from '../../src/framework/asking.ts'
 import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
 import { type ReplicatedStateOptions, replicatedState } from '../state/index.ts'
-import type { EntityType } from './definition.ts'
+import type { EntityType } from './define/definition.ts'
+import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
-import { GIVEN_UP_MAX } from './given-up.ts'
-import { hostBehaviour } from './host.ts'
-import type { Hosted } from './turn.ts'
+import { hostBehaviour } from './host/host.ts'
+import { GIVEN_UP_MAX } from './store/given-up.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
-export { type EntitiesOfOptions, entitiesOf } from './client.ts'
-export { type Closable, connectEntities, type EntitiesClient } from './connect.ts'
-export type {
-  EntityContext,
-  EntityHandlers,
-  EntityInput,
-  EntityRequestOptions,
-  EntityType,
-  HeldRequest,
-  InvokeLimits,
-  MachineEntityOptions,
-  MachineState,
-  TableEntityOptions,
-} from './definition.ts'
-export { entity } from './entity.ts'
+export { type EntitiesOfOptions, entitiesOf } from './client/client.ts'
+export { type Closable, connectEntities, type EntitiesClient } from './client/connect.ts'
 export type {
   ClientOf,
   Entities,
@@ -40,12 +27,31 @@ export type {
   WaitOptions,
   Watchable,
   WatchOptions,
-} from './handles.ts'
+} from './client/handles.ts'
+export type {
+  EntityContext,
+  EntityHandlers,
+  EntityInput,
+  EntityRequestOptions,
+  EntityType,
+  HeldRequest,
+  InvokeLimits,
+  MachineEntityOptions,
+  MachineState,
+  TableEntityOptions,
+} from './define/definition.ts'
+export { entity } from './define/entity.ts'
+export { cxOf, entityRef } from './define/plain.ts'
+export type {
+  AnyEvent,
+  EntityRef,
+  MachineType,
+  PlainState,
+  SignatureOf,
+} from './define/plain-types.ts'
+export type { Inspection } from './host/inspection.ts'
 export { entityHandler } from './http/handler.ts'
 export type { EntityAccess, EntityHandlerOptions, EntityRoute } from './http/options.ts'
-export type { Inspection } from './inspection.ts'
-export { cxOf, entityRef } from './plain.ts'
-export type { AnyEvent, EntityRef, MachineType, PlainState, SignatureOf } from './plain-types.ts'
 
 export interface EntitiesOptions extends ReplicatedStateOptions {
   /** An entity leaves memory after this long without a message. Default 120,000. */

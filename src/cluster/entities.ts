@@ -15,7 +15,7 @@ import { nodesOf } from './nodes.ts'
 import { ofService, type Reach } from './service-actors.ts'
 import { RemoteState, serviceOf } from './states.ts'
 
-const component = installedFile('actors/entities/operator')
+const component = installedFile('actors/entities/operator/index')
 
 interface RequestOptions {
   readonly key?: string | undefined

@@ -25,7 +25,7 @@ export async function bundleCommand(esbuild, options) {
     { name: 'commands', hosted: ['actors/daemon/index'] },
     { name: 'command-daemon', command: 'daemon', hosted: ['actors/daemon/index'] },
     ...['up', 'status'].map((command) => ({ name: `command-${command}`, command })),
-    { name: 'command-entity', command: 'entity', hosted: ['actors/entities/operator'] },
+    { name: 'command-entity', command: 'entity', hosted: ['actors/entities/operator/index'] },
     ...components.map((component) => ({
       name: `module-${basename(dirname(component))}`,
       command: 'start',

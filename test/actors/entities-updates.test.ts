@@ -1,9 +1,9 @@
 /** Entities through updates and reverts: what waits, what is migrated, and what an operator sees. */
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
-import { encodeBody } from '../../actors/entities/data.ts'
 import { entitiesOf, entity } from '../../actors/entities/index.ts'
-import { mailName } from '../../actors/entities/record.ts'
+import { encodeBody } from '../../actors/entities/store/data.ts'
+import { mailName } from '../../actors/entities/store/record.ts'
 import { message } from '../../protocol/message.ts'
 import { CommitVariables } from '../../protocol/state.ts'
 import { pid } from '../../src/runtime/index.ts'

@@ -1,8 +1,8 @@
 /** A value comes back from the state of an entity as it was, or its author learns why not. */
 import { deepStrictEqual } from 'node:assert'
 import Type from 'typebox'
-import { checksumOf, decodeData, encodeBody, encodeData } from '../../actors/entities/data.ts'
 import { entity } from '../../actors/entities/index.ts'
+import { checksumOf, decodeData, encodeBody, encodeData } from '../../actors/entities/store/data.ts'
 import { message } from '../../protocol/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,6 +1,6 @@
 /** Nodes that host entities, and a client of theirs, on the virtual clock. */
 import { entities, entitiesOf } from '../../actors/entities/index.ts'
-import { repairsOf } from '../../actors/entities/operator.ts'
+import { repairsOf } from '../../actors/entities/operator/index.ts'
 import { RemoteState } from '../../src/cluster/states.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'

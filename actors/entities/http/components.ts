@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Fields } from '../../../protocol/checkable.ts'
 import { isStandard, jsonSchemaOf } from '../../../protocol/standard-schema.ts'
-import { splitSchema } from '../schemas/references.ts'
+import { splitSchema } from '../define/schemas/references.ts'
 
 const PREFIX = '#/components/schemas/'
 const JSON_TYPES = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object']

@@ -1,6 +1,6 @@
 /** What an application tells `entityHandler`. Guide: docs/develop/entity-http.md. */
 import type { Clock } from '../../../src/runtime/index.ts'
-import type { EntitySet } from '../handles.ts'
+import type { EntitySet } from '../client/handles.ts'
 
 /** What is public of one type. Without further fields, nothing is. */
 export interface EntityRoute {

@@ -1,7 +1,8 @@
 /** Reads the parts of a request. Each function throws a Problem that names what is wrong. */
-import { encodeBody, UnstorableError } from '../data.ts'
-import { idProblem } from '../record.ts'
-import { BODY_BYTES_MAX } from '../turn.ts'
+
+import { BODY_BYTES_MAX } from '../define/turn.ts'
+import { encodeBody, UnstorableError } from '../store/data.ts'
+import { idProblem } from '../store/record.ts'
 import { Problem } from './responses.ts'
 
 export const KEY_LENGTH_MAX = 255

@@ -7,7 +7,7 @@
  */
 import { setMaxListeners } from 'node:events'
 import { CallError, type Clock } from '../../../src/runtime/index.ts'
-import type { EntityUpdate } from '../handles.ts'
+import type { EntityUpdate } from '../client/handles.ts'
 import { Cursors, DONE } from './cursors.ts'
 import { EventStream } from './event-stream.ts'
 import type { EntityHandlerOptions } from './options.ts'

@@ -4,7 +4,7 @@
  * is, and `requireInvokes` then refuses the entity.
  */
 import type { AnyStateMachine } from 'xstate'
-import type { Turn } from '../turn.ts'
+import type { Turn } from '../define/turn.ts'
 import { activeStates, INIT, isInline, type State } from './internals.ts'
 import { machineOf, namingOf, outlineOf, stateWithId } from './outline.ts'
 import { needsStandIn } from './stand-in.ts'

@@ -3,8 +3,8 @@
  * change with the id of the machine, with a new `id` and with a new name.
  */
 import type { AnyStateMachine } from 'xstate'
-import type { Timer } from '../record.ts'
-import { requireDelay } from '../turn.ts'
+import { requireDelay } from '../define/turn.ts'
+import type { Timer } from '../store/record.ts'
 import { type Actor, AFTER, activeStates, type State } from './internals.ts'
 import { stateAt, stateWithId } from './outline.ts'
 import type { Scheduled, Timers } from './timers.ts'

@@ -4,7 +4,7 @@
  */
 import { createActor } from 'xstate'
 import { defined } from '../../../src/base/defined.ts'
-import type { EntityContext } from '../definition.ts'
+import type { EntityContext } from '../define/definition.ts'
 import type { Sent, StandIn } from './exchange.ts'
 import {
   type Actor,

@@ -1,5 +1,5 @@
 /** References to the actors of an entity, in stored values and in events that leave or enter a turn. */
-import { isPlain, STANDS_FOR } from '../data.ts'
+import { isPlain, STANDS_FOR } from '../store/data.ts'
 import type { Actor, Event, Snapshot, System } from './internals.ts'
 
 /** The `id` and the `sessionId` of the entity's own machine. */

@@ -1,7 +1,7 @@
 /** Builds the tree of a turn from its stored form. No action runs. */
 import type { AnyActorLogic, AnyActorScope, AnyStateMachine } from 'xstate'
-import { decodeData } from '../data.ts'
-import type { Turn } from '../turn.ts'
+import type { Turn } from '../define/turn.ts'
+import { decodeData } from '../store/data.ts'
 import { type Actor, type Child, type Snapshot, type State, stopChild } from './internals.ts'
 import { blankSnapshot, machineOf, outlineOf, stateWithId } from './outline.ts'
 import {

@@ -1,9 +1,9 @@
 /** Ends the turn of a tree, and leaves its stored form, its timers and its invocations in the turn. */
 
-import { decodeData, encodeData, UnstorableError } from '../data.ts'
-import { sum } from '../receipts.ts'
-import type { Timer } from '../record.ts'
-import { STATE_BYTES_MAX } from '../turn.ts'
+import { STATE_BYTES_MAX } from '../define/turn.ts'
+import { decodeData, encodeData, UnstorableError } from '../store/data.ts'
+import { sum } from '../store/receipts.ts'
+import type { Timer } from '../store/record.ts'
 import { type Actor, activeStates, type Snapshot, syncsSnapshots } from './internals.ts'
 import { machineOf, namingOf, outlineOf } from './outline.ts'
 import {

@@ -3,7 +3,7 @@
  * to it, and the real one gets that after the commit (outside.ts).
  */
 import type { AnyActorLogic } from 'xstate'
-import type { Turn } from '../turn.ts'
+import type { Turn } from '../define/turn.ts'
 import { type Child, type Event, INIT, STOP } from './internals.ts'
 import { machineOf } from './outline.ts'
 

@@ -1,6 +1,7 @@
 /** XState's scheduler for the time of one turn. It keeps its timers in the record of the entity. */
-import type { Timer } from '../record.ts'
-import { requireDelay, type Turn } from '../turn.ts'
+
+import { requireDelay, type Turn } from '../define/turn.ts'
+import type { Timer } from '../store/record.ts'
 import { type Actor, AFTER, activeStates, type Event } from './internals.ts'
 
 export interface Scheduled {

@@ -4,10 +4,9 @@
  */
 import { type AnyActorLogic, type AnyActorScope, type AnyStateMachine, createActor } from 'xstate'
 import { watchActions } from '../../../src/runtime/actor/statechart.ts'
-import type { EntityContext, InvokeLimits } from '../definition.ts'
-import type { Losses } from '../losses.ts'
-import { reasonOf } from '../messages.ts'
-import type { Turn } from '../turn.ts'
+import type { EntityContext, InvokeLimits } from '../define/definition.ts'
+import { reasonOf } from '../define/messages.ts'
+import type { Turn } from '../define/turn.ts'
 import type { StandIn } from './exchange.ts'
 import {
   type Actor,
@@ -19,6 +18,7 @@ import {
   stopChild,
   syncsSnapshots,
 } from './internals.ts'
+import type { Losses } from './losses.ts'
 import { ROOT, RootReference } from './references.ts'
 import { needsStandIn, standInOf } from './stand-in.ts'
 import { Timers } from './timers.ts'

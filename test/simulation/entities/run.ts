@@ -1,7 +1,7 @@
 /** One run of a world of entities: requests under faults, then a time without faults, then the rules. */
 import { createHash } from 'node:crypto'
-import { repairsOf } from '../../../actors/entities/operator.ts'
-import { dueName } from '../../../actors/entities/record.ts'
+import { repairsOf } from '../../../actors/entities/operator/index.ts'
+import { dueName } from '../../../actors/entities/store/record.ts'
 import { Positions } from '../../../protocol/log.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { ListVariables } from '../../../protocol/state.ts'

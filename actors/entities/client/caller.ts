@@ -1,0 +1,340 @@
+/** Sends requests to entities, and repeats each until its entity has answered, wherever that runs by then. */
+import {
+  AskEntity,
+  type EntityAddress,
+  INSPECT,
+  TIMEOUT_MS_MAX,
+  WATCH,
+  WATCH_HOLD_MS,
+} from '../../../protocol/entities.ts'
+import { advice, type Details } from '../../../protocol/errors.ts'
+import type { Message } from '../../../protocol/message.ts'
+import { type AskError, CallError, type Context, type Outcome } from '../../../src/runtime/index.ts'
+import type { EntityRequestOptions } from '../define/definition.ts'
+import { type Declarations, encodeFor, type Stamp, stampOf } from '../define/messages.ts'
+import { BODY_BYTES_MAX } from '../define/turn.ts'
+import type { Inspection } from '../host/inspection.ts'
+import { decodeData, fitErrors } from '../store/data.ts'
+import { idProblem, nameOf } from '../store/record.ts'
+import type { Host, Placement } from './placement.ts'
+import { SendWindow } from './send-window.ts'
+
+const TIMEOUT_MS = 30_000
+/** A request that waits at its entity is repeated this often, in case that copy is outdated. */
+const ATTEMPT_MS = 10_000
+/** A host that takes longer is asked whether it is alive. */
+const PATIENCE_MS = 1_000
+const PAUSE_MS_MAX = 400
+const PENDING_MAX = 100_000
+/** Number of requests under way to one entity. It is more than can wait there, so those cannot block all others. */
+const WINDOW = 1_024
+
+interface Call {
+  readonly to: EntityAddress
+  readonly message: string
+  readonly body: Uint8Array
+  readonly key: string | undefined
+  readonly stamp: Stamp
+  readonly lane: Lane
+  readonly number: number
+  readonly untilMs: number
+  readonly end: (outcome: Outcome<unknown> | { readonly thrown: unknown }) => void
+  /** The time of its first attempt that may have had an effect. */
+  sentMs: number | undefined
+  /** Its last attempt, while that is under way. */
+  attempt: { readonly host: Host; readonly sinceMs: number } | undefined
+  /** The version that its message or the stored state needs. */
+  versionMin: number
+  /** An attempt has ended without an answer, so it may take effect. */
+  isInDoubt: boolean
+  pauseMs: number
+  why: string
+}
+
+/** The requests to one entity, in the order of their numbers. */
+interface Lane {
+  readonly open: Set<Call>
+  readonly queued: Set<Call>
+  next: number
+}
+
+export class Caller {
+  /** Set until it knows which nodes host entities. */
+  isListening = false
+  readonly #cx: Context
+  readonly #placement: Placement
+  readonly #id: string
+  readonly #lanes = new Map<string, Lane>()
+  readonly #window = new SendWindow<Call>((call) => this.#send(call))
+  /** The requests that a busy host has turned away, oldest first. Each answer gives the first one another chance. */
+  readonly #turnedAway = new Set<Call>()
+  #pending = 0
+  /** Counts requests and attempts. A new lane numbers on from here, so no number returns. */
+  #serial = 0
+  #isWatching = false
+  #closed: AskError | undefined
+
+  constructor(cx: Context, placement: Placement) {
+    this.#cx = cx
+    this.#placement = placement
+    this.#id = cx.newId().replaceAll('-', '').slice(-16)
+    // Unlike `terminate`, the signal of a job also tells of a kill.
+    cx.job((ended) => new Promise(() => ended.addEventListener('abort', () => this.close())))
+  }
+
+  get clock(): Context['ports']['clock'] {
+    return this.#cx.ports.clock
+  }
+
+  /** May be called outside the actor's turns. A message without a declaration is checked only by the entity. */
+  ask(
+    to: EntityAddress,
+    message: Message | string,
+    body: unknown,
+    { key, timeoutMs = TIMEOUT_MS, signal }: EntityRequestOptions = {},
+    receiver?: Partial<Declarations>,
+  ): Promise<never> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      const encoded = fitErrors(encodeFor(receiver, body), BODY_BYTES_MAX)
+      const refusal = this.#closed ?? problemOf(to, message, body, encoded, key, timeoutMs)
+      if (refusal !== undefined) throw errorOf(refusal)
+      if (this.#pending >= PENDING_MAX)
+        throw errorOf({ code: 'MAILBOX_FULL', message: `${PENDING_MAX} requests are pending` })
+      const name = nameOf(to)
+      const lane = this.#lanes.get(name) ?? {
+        open: new Set(),
+        queued: new Set(),
+        next: this.#serial,
+      }
+      const { clock } = this.#cx.ports
+      const abort = () => call.end({ thrown: signal?.reason })
+      const timer = clock.setTimeout(
+        () => call.end({ ok: false, error: timeoutOf(call) }),
+        timeoutMs,
+      )
+      const stamp = typeof message === 'string' ? {} : stampOf(receiver, message.name)
+      const call: Call = {
+        to: { entity: to.entity, id: to.id },
+        message: typeof message === 'string' ? message : message.name,
+        body: encoded,
+        key,
+        stamp,
+        lane,
+        number: lane.next++,
+        untilMs: clock.monotonic() + timeoutMs,
+        sentMs: undefined,
+        attempt: undefined,
+        versionMin: stamp.version_min ?? 0,
+        isInDoubt: false,
+        pauseMs: 2,
+        why: '',
+        end: (outcome) => {
+          if (!lane.open.delete(call) && !lane.queued.delete(call)) return
+          this.#pending--
+          this.#turnedAway.delete(call)
+          this.#window.leave(call)
+          clock.clearTimeout(timer)
+          signal?.removeEventListener('abort', abort)
+          if ('thrown' in outcome) reject(outcome.thrown)
+          else if (outcome.ok) resolve(outcome.value as never)
+          else reject(errorOf(outcome.error))
+          this.#advance(name, lane)
+        },
+      }
+      this.#serial++
+      this.#pending++
+      this.#lanes.set(name, lane)
+      lane.queued.add(call)
+      signal?.addEventListener('abort', abort)
+      this.#advance(name, lane)
+    })
+  }
+
+  /** Sends the requests that have no host, or one that no longer answers. */
+  hostsChanged(): void {
+    for (const call of this.#calls()) if (call.attempt?.host.isSilent !== false) this.#send(call)
+  }
+
+  close(why: AskError = { code: 'CONNECTION_CLOSED', message: 'the connection is closed' }): void {
+    this.#closed ??= why
+    for (const { open, queued } of this.#lanes.values())
+      for (const call of [...queued, ...open]) call.end({ ok: false, error: why })
+  }
+
+  #calls(): Call[] {
+    return [...this.#lanes.values()].flatMap(({ open }) => [...open])
+  }
+
+  #advance(name: string, lane: Lane): void {
+    for (const call of lane.queued) {
+      if (lane.open.size >= WINDOW || this.#closed) break
+      lane.queued.delete(call)
+      lane.open.add(call)
+      this.#send(call)
+    }
+    if (lane.open.size + lane.queued.size === 0) this.#lanes.delete(name)
+  }
+
+  #hostOf(call: Call): Host | undefined {
+    const hosts = this.#placement.hostsOf(call.to.entity)
+    if (hosts.some(({ service }) => service !== hosts[0]?.service)) {
+      const services = [...new Set(hosts.map(({ service }) => service))].sort().join(', ')
+      const message = `several services have the entity ${call.to.entity}: ${services}. Name one as the service`
+      call.end({ ok: false, error: { code: 'AMBIGUOUS', message } })
+      return undefined
+    }
+    const able = hosts.filter(({ versions }) => versions.get(call.to.entity)! >= call.versionMin)
+    const alive = able.filter(({ isSilent }) => !isSilent)
+    return this.#placement.hostOf(call.to, alive.length > 0 ? alive : able)
+  }
+
+  #send(call: Call): void {
+    const cx = this.#cx
+    this.#turnedAway.delete(call)
+    if (this.isListening || this.#closed || !call.lane.open.has(call)) return
+    const host = this.#hostOf(call)
+    if (host === undefined || host === call.attempt?.host) return
+    if (!this.#window.enter(call)) {
+      call.why ||= 'too many other requests are under way'
+      return
+    }
+    const { to, message, body, key, number, lane } = call
+    const attempt = { host, sinceMs: cx.monotonic() }
+    // Frozen, so that it is not copied.
+    const request = Object.freeze({
+      to,
+      message,
+      body,
+      ...(key !== undefined && { key }),
+      ...call.stamp,
+      caller: this.#id,
+      number,
+      serial: ++this.#serial,
+      open: rangesOf(lane.open),
+      is_repeated: call.sentMs !== undefined,
+      sent_ms: call.sentMs ?? cx.now(),
+      timeout_ms: call.untilMs - attempt.sinceMs,
+    })
+    call.isInDoubt ||= call.attempt !== undefined
+    Object.assign(call, { attempt, sentMs: request.sent_ms })
+    cx.ask(host.pid, AskEntity, request, { timeoutMs: ATTEMPT_MS }, (outcome) => {
+      // The answer to an earlier attempt does not count, because the later one may still take effect.
+      if (call.attempt !== attempt) return
+      call.attempt = undefined
+      this.#window.leave(call)
+      if (!outcome.ok) return this.#repeat(call, outcome.error, !request.is_repeated)
+      this.#answered(call, decodeData(outcome.value) as Outcome<unknown>)
+      const [next] = this.#turnedAway
+      if (next !== undefined) this.#send(next)
+    })
+    this.#watch()
+  }
+
+  #answered(call: Call, outcome: Outcome<unknown>): void {
+    const version = versionNeeded(call, outcome)
+    if (version > call.versionMin) {
+      call.versionMin = version
+      if (this.#hostOf(call) !== undefined) return void this.#send(call)
+    }
+    // A refusal would say that the request has had no effect, but a newer node may still take it.
+    if (!outcome.ok && version > 0 && call.isInDoubt && this.#hostOf(call) === undefined)
+      this.#repeat(call, outcome.error)
+    else call.end(outcome)
+  }
+
+  #repeat(call: Call, { code, message, details }: AskError, wasOnlyAttempt = false): void {
+    if (!call.lane.open.has(call)) return
+    const isTurnedAway = (details as Details | undefined)?.has_no_effect === true
+    if (isTurnedAway) this.#turnedAway.add(call)
+    // It starts afresh, so the entity needs no receipts to know that it is new.
+    if (isTurnedAway && wasOnlyAttempt) call.sentMs = undefined
+    else call.isInDoubt = true
+    if (code !== 'TIMEOUT') call.why = String((details as Details | undefined)?.reason ?? message)
+    call.pauseMs = Math.min(2 * call.pauseMs, PAUSE_MS_MAX)
+    const pauseMs = code === 'TIMEOUT' ? 0 : call.pauseMs * (1 - this.#cx.random.next() / 2)
+    this.#cx.after(`repeat ${++this.#serial}`, pauseMs, () => call.attempt ?? this.#send(call))
+  }
+
+  /** The group notices a frozen or unreachable node only after 10 s. */
+  #watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.#cx.after('watch', PATIENCE_MS / 2, () => {
+      this.#isWatching = false
+      const lateMs = this.#cx.monotonic() - PATIENCE_MS
+      for (const call of this.#calls()) {
+        if (call.attempt === undefined || call.attempt.sinceMs > lateMs) continue
+        const holdMs = call.message === WATCH ? WATCH_HOLD_MS : 0
+        if (call.attempt.sinceMs + holdMs <= lateMs) this.#placement.check(call.attempt.host.pid)
+        // Its entity may hold it, and wait for one of the requests behind it.
+        if (this.#window.has(call)) this.#window.leave(call)
+      }
+      if (this.#pending > 0) this.#watch()
+    })
+  }
+}
+
+/** During an update, a node may be too old for the stored state or for the message. Otherwise 0. */
+function versionNeeded({ message }: Call, outcome: Outcome<unknown>): number {
+  if (outcome.ok) {
+    const seen = message === INSPECT ? (outcome.value as Inspection) : undefined
+    return seen?.problem ? seen.version : 0
+  }
+  const details = outcome.error.details as Details | undefined
+  const isUnreadable = outcome.error.code === 'ENTITY_UNREADABLE'
+  return Number((isUnreadable ? details?.version : details?.needs_version) ?? 0)
+}
+
+function rangesOf(calls: Iterable<Call>): Array<[number, number]> {
+  const ranges: Array<[number, number]> = []
+  for (const { number } of calls) {
+    const last = ranges.at(-1)
+    if (last?.[1] === number - 1) last[1] = number
+    else ranges.push([number, number])
+  }
+  return ranges
+}
+
+function problemOf(
+  to: EntityAddress,
+  message: Message | string,
+  body: unknown,
+  { length }: Uint8Array,
+  key: unknown,
+  timeoutMs: number,
+): AskError | undefined {
+  if (!(timeoutMs >= 0 && timeoutMs <= TIMEOUT_MS_MAX))
+    throw new RangeError(`timeoutMs must be between 0 and ${TIMEOUT_MS_MAX}, not ${timeoutMs}`)
+  if (typeof message !== 'string' && typeof message?.check !== 'function')
+    throw new TypeError('a request needs a declaration from message()')
+  if (length > BODY_BYTES_MAX)
+    return {
+      code: 'TOO_LARGE',
+      message: `the body has ${length} bytes, of at most ${BODY_BYTES_MAX}`,
+    }
+  const isKey =
+    key === undefined || (typeof key === 'string' && /^\P{Surrogate}{1,256}$/u.test(key))
+  const problem =
+    idProblem(to.id) ??
+    (isKey ? undefined : 'a key must be a string of 1 to 256 characters') ??
+    (typeof message === 'string' ? undefined : message.check(body))
+  return problem === undefined ? undefined : { code: 'INVALID_MESSAGE', message: problem }
+}
+
+function timeoutOf({ to, message, sentMs, why, lane, versionMin }: Call): AskError {
+  const version = versionMin > 0 ? `version ${versionMin} of ` : ''
+  if (sentMs === undefined && why === '' && lane.open.size < WINDOW)
+    return {
+      code: 'NO_ACTOR',
+      message: `no node hosts ${version}the entity ${to.entity}, or their state has no quorum`,
+    }
+  const last = why === '' ? '' : ` (${why})`
+  const text = `${nameOf(to)} has not answered ${message} in time${last}. It may or may not take effect`
+  return { code: 'TIMEOUT', message: text }
+}
+
+export function errorOf({ code, message, details }: AskError): CallError {
+  const isOwn = code.startsWith('ENTITY_') || code === 'STATE_FULL'
+  return new CallError(code, message, isOwn ? advice(code, details as Details) : '', details)
+}

@@ -1,0 +1,41 @@
+/** Entities for a separate program. */
+
+import type { Message } from '../../../protocol/message.ts'
+import { type ActorsConnectOptions, connectActors } from '../../../src/framework/asking.ts'
+import type { EntityType } from '../define/definition.ts'
+import type { MachineType, Signature } from '../define/plain-types.ts'
+import { entitiesOf } from './client.ts'
+import type { Entities, MachineSet, MessageSet } from './handles.ts'
+
+export interface EntitiesClient<Ms extends readonly Message[], State>
+  extends Entities<Ms, State>,
+    Closable {}
+
+export interface Closable {
+  /** Leaves the cluster. Pending requests reject with CONNECTION_CLOSED. */
+  close(): Promise<void>
+}
+
+/**
+ * Connects a program to the entities of one type. Rejects if the broker cannot be reached.
+ *
+ * @example
+ * const orders = await connectEntities(Order)
+ * await orders.get('o-17').send({ type: 'PAY', cents: 900 }, { key: requestId })
+ * await orders.close()
+ */
+export function connectEntities<S extends Signature>(
+  type: MachineType<S>,
+  options?: ActorsConnectOptions,
+): Promise<MachineSet<S> & Closable>
+export function connectEntities<Ms extends readonly Message[], State, View = State>(
+  type: EntityType<Ms, State, View>,
+  options?: ActorsConnectOptions,
+): Promise<MessageSet<Ms, State, View> & Closable>
+export async function connectEntities(
+  type: EntityType,
+  options: ActorsConnectOptions = {},
+): Promise<Closable> {
+  const actors = await connectActors(options)
+  return { ...entitiesOf(actors, type), close: actors.close }
+}

@@ -1,0 +1,93 @@
+/**
+ * Which node an entity belongs to: of those that host its type, the one with the highest hash of both names
+ * (rendezvous hashing). So a node that comes or goes moves only its own share. Nodes that disagree about this
+ * are slower, but never wrong (activation.ts).
+ */
+import { crc32 } from 'node:zlib'
+import { DescribeHost, type EntityAddress } from '../../../protocol/entities.ts'
+import type { Payload } from '../../../protocol/message.ts'
+import { type Context, type GroupChanged, type Pid, parsePid } from '../../../src/runtime/index.ts'
+import { nameOf } from '../store/record.ts'
+
+const DESCRIBE_MS = 2_000
+
+export interface Host {
+  readonly pid: Pid
+  readonly service: string
+  /** By label. */
+  readonly versions: ReadonlyMap<string, number>
+  readonly seed: number
+  /** It is still in the group, but has not answered. */
+  isSilent: boolean
+}
+
+export class Placement {
+  /** Only the hosts of this service count. */
+  service: string | undefined
+  readonly #cx: Context
+  readonly #changed: () => void
+  /** A member is undefined until it has described itself. */
+  readonly #members = new Map<Pid, Host | undefined>()
+  readonly #asked = new Set<Pid>()
+
+  constructor(cx: Context, changed: () => void) {
+    this.#cx = cx
+    this.#changed = changed
+  }
+
+  /** Takes a change of the group. */
+  follow({ joined, left }: Payload<typeof GroupChanged>): void {
+    for (const pid of left) this.#members.delete(pid)
+    for (const pid of joined) {
+      this.#members.set(pid, undefined)
+      this.check(pid)
+    }
+    if (left.length > 0) this.#changed()
+  }
+
+  /** Asks a member whether it still answers, and goes on until it does. */
+  check(pid: Pid): void {
+    if (this.#asked.has(pid) || !this.#members.has(pid)) return
+    this.#asked.add(pid)
+    this.#cx.ask(pid, DescribeHost, {}, { timeoutMs: DESCRIBE_MS }, (outcome) => {
+      this.#asked.delete(pid)
+      if (!this.#members.has(pid)) return
+      const known = this.#members.get(pid)
+      if (!outcome.ok) this.#cx.after(`check ${pid}`, DESCRIBE_MS / 4, () => this.check(pid))
+      if (known !== undefined) {
+        if (known.isSilent !== outcome.ok) return
+        known.isSilent = !outcome.ok
+      } else if (outcome.ok) {
+        const { service, types } = outcome.value
+        const versions = new Map(types.map(({ label, version }) => [label, version]))
+        const seed = crc32(parsePid(pid).node)
+        this.#members.set(pid, { pid, service, versions, seed, isSilent: false })
+      }
+      this.#changed()
+    })
+  }
+
+  hostsOf(label: string): Host[] {
+    return [...this.#members.values()].filter(
+      (host): host is Host =>
+        !!host?.versions.has(label) && (this.service ?? host.service) === host.service,
+    )
+  }
+
+  hostOf(address: EntityAddress, hosts = this.hostsOf(address.entity)): Host | undefined {
+    const hash = crc32(nameOf(address))
+    let [best, highest]: [Host | undefined, number] = [undefined, -1]
+    for (const host of hosts) {
+      const weight = mix(hash ^ host.seed)
+      if (weight > highest) [best, highest] = [host, weight]
+    }
+    return best
+  }
+}
+
+/** The finalizer of MurmurHash3. A checksum alone would give similar names the same node. */
+function mix(value: number): number {
+  let hash = Math.imul(value ^ (value >>> 16), 0x85ebca6b)
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
+  return (hash ^ (hash >>> 16)) >>> 0
+}

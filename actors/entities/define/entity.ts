@@ -1,0 +1,238 @@
+/** Declares a type of entity. */
+
+import type { TSchema } from 'typebox'
+import type { AnyStateMachine } from 'xstate'
+import { checkable } from '../../../protocol/checkable.ts'
+import { EntityAddress } from '../../../protocol/entities.ts'
+import { checker, type Message } from '../../../protocol/message.ts'
+import { isStandard } from '../../../protocol/standard-schema.ts'
+import { decodeData, encodeData } from '../store/data.ts'
+import { Losses } from '../xstate/losses.ts'
+import { type Dialect, type Handler, MachineLogic, machineProblem } from '../xstate/machine.ts'
+import { machineOf } from '../xstate/outline.ts'
+import type {
+  EntityType,
+  MachineEntityOptions,
+  MachineLike,
+  MachineState,
+  TableEntityOptions,
+} from './definition.ts'
+import { migrationsProblem } from './messages.ts'
+import { EventMessages, type PlainOptions, plainDialect, plainProblem } from './plain.ts'
+import type {
+  EventSchemas,
+  MachineType,
+  PlainEntityOptions,
+  PlainState,
+  SignatureOf,
+} from './plain-types.ts'
+import { type Hosted, type Logic, requireNoPromise, type Turn } from './turn.ts'
+
+const DAY_MS = 86_400_000
+const checkAddress = checker('address', EntityAddress)
+
+type Options = Partial<MachineEntityOptions<MachineLike, readonly Message[], unknown>> &
+  Partial<TableEntityOptions<unknown, readonly Message[]>> &
+  PlainOptions
+
+/** The parts of a type that depend on how it is written. */
+type Kind = Pick<Hosted, 'declared' | 'logic' | 'machine' | 'isPlain' | 'unchecked'>
+type Names = ReadonlyArray<keyof Options>
+
+const COMMON_OPTIONS: Names = [
+  'label',
+  'version',
+  'migrate',
+  'migrateMessages',
+  'messageAttemptsMax',
+  'keysMs',
+  'keepAnswers',
+  'invokes',
+  'view',
+  'viewSchema',
+  'index',
+  'keepFinishedMs',
+]
+const PLAIN_OPTIONS: Names = [...COMMON_OPTIONS, 'input', 'events', 'answers', 'autoCreate']
+const MESSAGE_OPTIONS: Names = [
+  ...COMMON_OPTIONS,
+  'messages',
+  'init',
+  'handlers',
+  'machine',
+  'answer',
+]
+
+/**
+ * A type of entity: an XState machine, of which there is one actor for each id.
+ * @example const Order = entity(orderMachine, { label: 'order' })
+ * @throws TypeError if the options are wrong
+ */
+export function entity<
+  Machine extends MachineLike,
+  Input extends TSchema | undefined = undefined,
+  Events extends EventSchemas | undefined = undefined,
+  View = PlainState<Machine>,
+  Answers = object,
+>(
+  machine: Machine,
+  options: PlainEntityOptions<Machine, Input, Events, View, Answers>,
+): MachineType<NoInfer<SignatureOf<Machine, Input, Events, View, Answers>>>
+/** A machine that takes declared messages. */
+export function entity<
+  Machine extends MachineLike,
+  const Ms extends readonly Message[],
+  View = MachineState<Machine>,
+>(options: MachineEntityOptions<Machine, Ms, View>): EntityType<Ms, MachineState<Machine>, View>
+/** A table of handlers. */
+export function entity<State, const Ms extends readonly Message[], View = State>(
+  options: TableEntityOptions<State, Ms, View>,
+): EntityType<Ms, State, View>
+export function entity(first: object, second: object = {}): EntityType {
+  const isPlain = 'getInitialSnapshot' in first
+  const given = (isPlain ? second : first) as Options
+  const options = withCheckedView(given)
+  const {
+    label = '',
+    version = 1,
+    keysMs = DAY_MS,
+    migrate,
+    view,
+    viewSchema,
+    keepFinishedMs,
+  } = options
+  const { migrateMessages = {}, messageAttemptsMax = Number.POSITIVE_INFINITY } = options
+  if (checkAddress({ entity: label, id: '-' }) !== undefined)
+    throw new TypeError('the label of an entity must have 1 to 48 letters, digits, "-" or "_"')
+  const refuse = (problem: string) => new TypeError(`the entity ${label}: ${problem}`)
+  if (!Number.isSafeInteger(version) || version < 1) throw refuse('version must be 1, 2, 3, ...')
+  if (!(keysMs > 0 && keysMs < 1e15)) throw refuse('keysMs must be a positive number')
+  if (!(messageAttemptsMax >= 1)) throw refuse('messageAttemptsMax must be at least 1')
+  if (keepFinishedMs !== undefined && !isDuration(keepFinishedMs))
+    throw refuse('keepFinishedMs must be a finite number of milliseconds, 0 or more')
+  if (given.view !== undefined && (typeof given.view !== 'function' || isStandard(given.view)))
+    throw refuse('view must be a function of the state. Its schema goes into viewSchema')
+  if (viewSchema !== undefined && (view === undefined || Object(viewSchema) !== viewSchema))
+    throw refuse('viewSchema must be a schema, and needs a view')
+  const known: readonly string[] = isPlain ? PLAIN_OPTIONS : MESSAGE_OPTIONS
+  const unknownOptions = Object.keys(options).filter((name) => !known.includes(name))
+  if (isPlain && unknownOptions.length > 0)
+    throw refuse(`there is no option ${unknownOptions[0]}, only: ${known.join(', ')}`)
+  const kind = isPlain ? plainKind(first as AnyStateMachine, options) : messageKind(options)
+  if (typeof kind === 'string') throw refuse(kind)
+  if (kind.machine === undefined && (options.index || keepFinishedMs !== undefined))
+    throw refuse('index and keepFinishedMs need a machine')
+  const problem = migrationsProblem({ version, declared: kind.declared, migrateMessages })
+  if (problem !== undefined) throw refuse(problem)
+  const type: EntityType & Hosted = {
+    ...kind,
+    label,
+    messages: options.messages ?? [...kind.declared.values()],
+    version,
+    keysMs,
+    keepAnswers: options.keepAnswers !== false,
+    migrate,
+    migrateMessages,
+    messageAttemptsMax,
+    view,
+    viewSchema,
+    ownAnswers: new Set(Object.keys(options.answers ?? {})),
+    isIndexed: options.index ?? isPlain,
+    keepFinishedMs,
+    unknownOptions,
+  }
+  return type
+}
+
+/** As with the schema of an answer, a view that does not fit fails its turn. */
+function withCheckedView(options: Options): Options {
+  const { label, view } = options
+  if (view === undefined || Object(options.viewSchema) !== options.viewSchema) return options
+  const viewSchema = checkable(`the view of ${label}`, options.viewSchema!)
+  const check = checker('view', viewSchema)
+  const checkedView = (state: never) => {
+    const seen = requireNoPromise(view(state))
+    const problem = check(seen)
+    if (problem !== undefined) throw new TypeError(problem)
+    return seen
+  }
+  return { ...options, viewSchema, view: checkedView } as Options
+}
+
+function isDuration(ms: unknown): boolean {
+  return typeof ms === 'number' && ms >= 0 && ms < 1e15
+}
+
+/** A text says what is wrong with the options. */
+function plainKind(given: AnyStateMachine, options: Options): Kind | string {
+  const machine = machineOf(given)!
+  const problem = machineProblem(given, options.invokes) ?? plainProblem(machine, options)
+  if (problem !== undefined) return problem
+  const declared = new EventMessages(machine, options)
+  const logic = new MachineLogic(given, new Map(), plainDialect(declared, options), options)
+  return { declared, logic, machine, isPlain: true, unchecked: declared.unchecked }
+}
+
+function messageKind(options: Options): Kind | string {
+  const { messages = [] } = options
+  if (options.messages === undefined && options.machine !== undefined)
+    return 'without messages, the machine comes first: entity(machine, { label })'
+  if (messages.length === 0 || messages.some((each) => typeof each?.check !== 'function'))
+    return 'messages must be a list of declarations from message()'
+  const declared = new Map(messages.map((message) => [message.name, message]))
+  const handlers = new Map(Object.entries(options.handlers ?? {}) as Array<[string, Handler]>)
+  const stray = [...handlers.keys()].find((name) => !declared.has(name))
+  if (stray !== undefined) return `the handler ${stray} is not in its messages`
+  const common = { declared, isPlain: false, unchecked: new Set<string>() }
+  if (typeof options.machine?.getInitialSnapshot === 'function') {
+    const given = options.machine as AnyStateMachine
+    const unfit = machineProblem(given, options.invokes)
+    if (unfit !== undefined) return unfit
+    const logic = new MachineLogic(given, handlers, messageDialect(options), options)
+    return { ...common, logic, machine: machineOf(given) }
+  }
+  if (options.machine !== undefined || typeof options.init !== 'function')
+    return 'it needs a machine of XState 5, or init and handlers'
+  const unhandled = messages.find(({ name }) => !handlers.has(name))
+  if (unhandled !== undefined) return `${unhandled.name} has no handler`
+  return { ...common, logic: tableLogic(options.init, handlers, options.view), machine: undefined }
+}
+
+function messageDialect({ answer }: Options): Dialect {
+  return {
+    input: ({ cx }) => ({ id: cx.id, cx }),
+    event: (message) => message,
+    answer: answer && ((snapshot, { type }) => answer(snapshot, type)),
+  }
+}
+
+function tableLogic(
+  init: NonNullable<Options['init']>,
+  handlers: ReadonlyMap<string, Handler>,
+  view = (state: unknown) => state,
+): Logic {
+  const losses = new Losses()
+  const store = (turn: Turn, state: unknown) => {
+    turn.snapshot = encodeData(state)
+    if (losses.isSearchDue()) losses.search(turn.cx, state)
+  }
+  return {
+    create(turn) {
+      const state = requireNoPromise(init(turn.self.id, turn.cx))
+      if (typeof state !== 'object' || state === null)
+        throw new TypeError('init must return an object, which the handlers change in place')
+      store(turn, state)
+    },
+    take(turn, { type, body }) {
+      const state = decodeData(turn.snapshot!, turn.cx)
+      requireNoPromise(handlers.get(type)?.(state, body, turn.cx))
+      if (turn.raised.length > 0) throw new TypeError('cx.raise needs a machine')
+      store(turn, state)
+      return 'accepted'
+    },
+    view: (turn) => requireNoPromise(view(decodeData(turn.snapshot!))),
+    adopt(turn) {
+      decodeData(turn.snapshot!)
+    },
+  }
+}

@@ -1,0 +1,203 @@
+/** Machines that know nothing of Meseta: their events are flat, and their input is their own. */
+import Type, { type TSchema } from 'typebox'
+import type { AnyStateMachine } from 'xstate'
+import { CREATE } from '../../../protocol/entities.ts'
+import { isObject } from '../../../protocol/is-object.ts'
+import { type Message, message, type ParsingMessage } from '../../../protocol/message.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import { nameOf } from '../store/record.ts'
+import type { Event } from '../xstate/internals.ts'
+import type { Dialect } from '../xstate/machine.ts'
+import { outlineOf } from '../xstate/outline.ts'
+import type { EntityContext, EntityRequestOptions, EntityType } from './definition.ts'
+import { bodyFor, Refusal } from './messages.ts'
+import type { EntityRef, MachineType, Signature } from './plain-types.ts'
+import { defaultsOf } from './schemas/defaults.ts'
+import { type Hosted, requireNoPromise } from './turn.ts'
+
+export interface PlainOptions {
+  readonly input?: TSchema
+  readonly events?: Readonly<Record<string, TSchema>>
+  readonly answers?: Readonly<Record<string, (snapshot: never, event: Event) => unknown>>
+  readonly autoCreate?: boolean | ((id: string) => unknown)
+}
+
+const AnyFields = Type.Object({})
+
+/** The messages of a plain machine: one creates it, and each other one is an event without its `type`. */
+export class EventMessages extends Map<string, Message> {
+  /** The names of those without a schema. */
+  readonly unchecked = new Set<string>()
+  /** What comes before the `*` in the wildcards that callers may use. */
+  readonly #prefixes: string[] = []
+
+  constructor(machine: AnyStateMachine, { input, events }: PlainOptions) {
+    super()
+    const creation = message(CREATE, 'Creates the entity.', input ?? Type.Unknown())
+    this.set(CREATE, withParse(creation, parserOf(creation)))
+    if (input === undefined) this.unchecked.add(CREATE)
+    for (const [type, schema] of Object.entries(events ?? {}))
+      this.set(type, eventMessage(type, schema))
+    for (const type of events === undefined ? eventsOf(machine) : []) {
+      if (type.endsWith('*')) this.#prefixes.push(prefixOf(type))
+      else {
+        this.set(type, eventMessage(type))
+        this.unchecked.add(type)
+      }
+    }
+  }
+
+  override get(type: string): Message | undefined {
+    return super.get(type) ?? (matches(this.#prefixes, type) ? eventMessage(type) : undefined)
+  }
+
+  override has(type: string): boolean {
+    return this.get(type) !== undefined
+  }
+}
+
+/** Why these options do not fit the machine, if they do not. */
+export function plainProblem(machine: AnyStateMachine, options: PlainOptions): string | undefined {
+  const { events = {}, answers = {} } = options
+  if (!isObject(events) || '~standard' in events || '~kind' in events)
+    return 'events must have a schema for each event, as in { PAY: z.object({ card: z.string() }) }'
+  const known = eventsOf(machine)
+  const prefixes = known.filter((type) => type.endsWith('*')).map(prefixOf)
+  for (const type of Object.keys({ ...events, ...answers }))
+    if (!known.includes(type) && !matches(prefixes, type))
+      return `its machine has no event ${type}, only: ${known.join(', ')}`
+  for (const [type, schema] of Object.entries(events))
+    if (Object(schema) !== schema) return `events.${type} must be a schema`
+  for (const [type, answer] of Object.entries(answers))
+    if (typeof answer !== 'function' || '~standard' in answer)
+      return `answers.${type} must be a function of the snapshot`
+  return undefined
+}
+
+export function plainDialect(declared: EventMessages, options: PlainOptions): Dialect {
+  const { autoCreate } = options
+  const answers = new Map(Object.entries(options.answers ?? {}))
+  return {
+    input({ self }, first) {
+      if (first.type === CREATE) return first.body
+      if (!autoCreate)
+        throw new Refusal('NOT_FOUND', `${nameOf(self)} does not exist: create it first`)
+      const input = autoCreate === true ? undefined : requireNoPromise(autoCreate(self.id))
+      return bodyFor(declared.get(CREATE)!, input)
+    },
+    // The type comes last, or a body could pass for another event.
+    event: ({ type, body }) => ({ ...(body as object), type }),
+    answer(snapshot, event, view) {
+      const answer = answers.get(event.type)
+      return answer === undefined ? view() : answer(snapshot as never, event)
+    },
+  }
+}
+
+/** Splits an event into a message and its body. The receiver refuses an event that it does not know. */
+export function requestOf(type: EntityType, event: Event): readonly [Message, object] {
+  if (typeof event?.type !== 'string')
+    throw new TypeError("an event must be an object with a type, such as { type: 'PAY' }")
+  const { type: name, ...body } = event
+  // Programs pass on the events of their users, which must not reach `@remove`.
+  if (name.startsWith('@')) throw new TypeError(`the type of an event cannot begin with @: ${name}`)
+  return [(type as Partial<Hosted>).declared?.get(name) ?? eventMessage(name), body]
+}
+
+export function creationOf(type: EntityType): Message {
+  const declared = (type as Partial<Hosted>).declared?.get(CREATE)
+  return declared ?? message(CREATE, 'Creates the entity.', Type.Unknown())
+}
+
+/**
+ * The `cx` of the entity that an actor belongs to.
+ * @param self XState gives it to actions, to `context` and `input` functions, and to invoked promises
+ * @example entry: ({ self }) => cxOf(self).log('info', 'paid')
+ */
+export function cxOf(self: { readonly system: unknown }): EntityContext {
+  const cx = (self?.system as { readonly cx?: EntityContext } | undefined)?.cx
+  if (cx === undefined) throw new TypeError('cxOf needs the `self` of an actor inside an entity')
+  return cx
+}
+
+/**
+ * Another entity of the same service.
+ * @param from the `self` of an action or invoked promise, or the `cx` of a handler
+ * @example entry: ({ self }) => entityRef(self, Till, 'main').send({ type: 'BOOK', cents: 900 })
+ */
+export function entityRef<S extends Signature>(
+  from: { readonly system: unknown } | EntityContext<never>,
+  type: MachineType<S>,
+  id: string,
+): EntityRef<S> {
+  const cx = 'system' in from ? cxOf(from) : from
+  const to = { entity: type.label, id }
+  return {
+    create: (input?: unknown) => cx.send(to, creationOf(type), input),
+    send: (event) => cx.send(to, ...requestOf(type, event)),
+    ask: (event: Event, options?: EntityRequestOptions) =>
+      cx.ask(to, ...requestOf(type, event), options) as Promise<never>,
+  }
+}
+
+/** A schema may describe the whole event, or only its other fields. It gets the `type` if it fails without it. */
+function eventMessage(type: string, schema: TSchema = AnyFields): Message {
+  const declared: Message = message(type, `Sends the event ${type}.`, schema)
+  const attempt = parserOf(declared)
+  const parse = (body: unknown): Result<unknown> => {
+    if (!isObject(body)) return attempt(body)
+    // In a union of events, the sender's own `type` would choose the schema of another one.
+    if ('type' in body) return attempt({ ...body, type })
+    const result = attempt(body)
+    if (result.ok) return result
+    const withType = attempt({ ...body, type })
+    return withType.ok || result.error.startsWith(`${type}.type:`) ? withType : result
+  }
+  return withParse(declared, parse)
+}
+
+type Parse = (body: unknown) => Result<unknown>
+
+/** A Standard Schema applies its defaults itself. */
+function parserOf(declared: Message): Parse {
+  if ('parse' in declared) return (declared as ParsingMessage).parse
+  const checked: Parse = (body) => {
+    const problem = declared.check(body)
+    return problem === undefined ? ok(body) : err(problem)
+  }
+  const complete = defaultsOf(declared.body)
+  if (complete === undefined) return checked
+  return (body) => {
+    const result = checked(complete(body))
+    // JSON Schema allows a default that does not fit its own schema.
+    return result.ok || declared.check(body) !== undefined ? result : ok(body)
+  }
+}
+
+function withParse(declared: Message, parse: Parse): Message {
+  const check = (body: unknown): string | undefined => {
+    const result = parse(body)
+    return result.ok ? undefined : result.error
+  }
+  return Object.freeze({ ...declared, parse, check })
+}
+
+/** Unlike `machine.events`, this includes the events whose transitions are empty. */
+function eventsOf(machine: AnyStateMachine): string[] {
+  const states = [...outlineOf(machine).states.values()]
+  return [...new Set(states.flatMap(({ transitions }) => [...transitions.keys()]))].filter(isPublic)
+}
+
+/** A caller must not forge the result of a promise, or a timer. */
+function isPublic(type: string): boolean {
+  return !type.startsWith('xstate.') && !type.startsWith('@')
+}
+
+function prefixOf(wildcard: string): string {
+  return wildcard.slice(0, -1)
+}
+
+/** In XState, `mouse.*` also matches `mouse`. */
+function matches(prefixes: readonly string[], type: string): boolean {
+  return prefixes.some((prefix) => `${type}.`.startsWith(prefix)) && isPublic(type)
+}

@@ -1,0 +1,384 @@
+/**
+ * One turn of an entity. It begins with the stored bytes and only collects what should happen, so a turn that
+ * throws is simply dropped.
+ */
+import type { TSchema } from 'typebox'
+import type { AnyStateMachine } from 'xstate'
+import type { EntityAddress } from '../../../protocol/entities.ts'
+import { type Check, checker, type Message } from '../../../protocol/message.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
+import { defined } from '../../../src/base/defined.ts'
+import type { Admission } from '../../../src/runtime/actor/accepted.ts'
+import {
+  type AskError,
+  type Context,
+  type LogLevel,
+  type Outcome,
+  type Pid,
+  parsePid,
+  type Random,
+} from '../../../src/runtime/index.ts'
+import { encodeBody, encodeData, fitErrors, STANDS_FOR } from '../store/data.ts'
+import { type Identity, sum } from '../store/receipts.ts'
+import { type EntityRecord, idProblem, nameOf, type Timer } from '../store/record.ts'
+import type { Command, Sent } from '../xstate/exchange.ts'
+import type { EntityContext, HeldRequest } from './definition.ts'
+import {
+  type Declarations,
+  encodeFor,
+  type MessageEvent,
+  type StampedMessage,
+  stampOf,
+} from './messages.ts'
+
+/** The state of an entity, with its timers and deferred messages. */
+export const STATE_BYTES_MAX = mebibyte
+/** The body of a message, and an answer. */
+export const BODY_BYTES_MAX = 256 * 1024
+/** The timers of an entity, its deferred messages, its waiting requests, and the messages of one turn. */
+export const ITEMS_MAX = 1_000
+
+/** The version in a stored message does not count toward its size. */
+const STAMP_BYTES = 32
+
+/** What an invoked promise or callback has sent. */
+export interface InvocationEvent extends Sent {
+  readonly run: string
+}
+
+/** A machine or a handler table. Each function reads the state from the turn, and leaves the new one there. */
+export interface Logic {
+  /** @param first the message that finds no entity */
+  create(turn: Turn, first: MessageEvent): void
+  take(turn: Turn, message: MessageEvent): Admission
+  defers?(turn: Turn, message: MessageEvent): boolean
+  /** The part of a state that callers see. Default: all. */
+  shown?(state: unknown): unknown
+  /** What watchers see. */
+  view(turn: Turn): unknown
+  /** Checks that a stored state fits this version, and sets the timers that it now needs. */
+  adopt(turn: Turn, isOlder: boolean): void
+}
+
+/** A type of entity as its host sees it. */
+export interface Hosted extends Declarations {
+  readonly label: string
+  readonly messageAttemptsMax: number
+  readonly keysMs: number
+  readonly keepAnswers: boolean
+  readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
+  readonly logic: Logic
+  /** Undefined for a table of handlers. */
+  readonly machine: AnyStateMachine | undefined
+  /** The names of the messages without a schema. */
+  readonly unchecked: ReadonlySet<string>
+  /** Without it, watchers see the whole state. */
+  readonly view: ((state: never) => unknown) | undefined
+  readonly viewSchema: TSchema | undefined
+  /** The events that a plain machine does not answer with its view. */
+  readonly ownAnswers: ReadonlySet<string>
+  readonly isIndexed: boolean
+  readonly keepFinishedMs: number | undefined
+  /** The host warns of them, because `entity` has no log. */
+  readonly unknownOptions?: readonly string[]
+}
+
+/** What the host lends to its entities. */
+export interface Surroundings {
+  readonly cx: Context
+  readonly types: ReadonlyMap<string, Hosted>
+  readonly ask: EntityContext['ask']
+}
+
+export class LimitError extends Error {}
+
+export class Turn {
+  readonly self: EntityAddress
+  readonly cx: EntityContext
+  readonly nowMs: number
+  snapshot: Uint8Array | undefined
+  timers: readonly Timer[]
+  running: readonly string[]
+  deferred: EntityRecord['deferred']
+
+  from: EntityAddress | undefined
+  request: HeldRequest | undefined
+  /** The encoded outcome of that request. Null if it is held. */
+  answer: Uint8Array | null | undefined
+  /** To requests of earlier turns. */
+  readonly answers: Array<readonly [Identity, Uint8Array]> = []
+  readonly mail: Array<readonly [to: EntityAddress, event: Uint8Array]> = []
+  readonly sent: Array<readonly [to: Pid, message: Message, body: Uint8Array]> = []
+  readonly toInvocations: Command[] = []
+  readonly raised: Array<{ readonly type: string }> = []
+  readonly emitted: Uint8Array[] = []
+  emittedBytes = 0
+  isRemoved = false
+  isOver = false
+
+  constructor(self: EntityAddress, record: EntityRecord, around: Surroundings) {
+    this.self = self
+    this.cx = new TurnContext(this, around)
+    this.nowMs = around.cx.now()
+    this.snapshot = record.snapshot
+    this.timers = record.timers
+    this.running = record.running
+    this.deferred = record.deferred
+  }
+
+  /** @throws LimitError or UnstorableError */
+  emit(event: object): void {
+    const bytes = fitErrors(encodeData(event), BODY_BYTES_MAX - this.emittedBytes)
+    requireSize('what one turn emits', this.emittedBytes + bytes.length, BODY_BYTES_MAX)
+    this.emitted.push(bytes)
+    this.emittedBytes += bytes.length
+  }
+
+  /** A machine that collects errors must not stop because libraries attach whole responses to them. */
+  fitErrors(): void {
+    const { snapshot } = this
+    const excess = bytesOf(this) - STATE_BYTES_MAX
+    if (snapshot === undefined || excess <= 0) return
+    this.snapshot = fitErrors(snapshot, snapshot.length - excess)
+    if (this.snapshot !== snapshot)
+      this.cx.log('warn', 'its state is full, so the largest fields of its errors are not stored')
+  }
+
+  /**
+   * A migration or a retry may have put the entity over a limit. It can then do anything but grow.
+   * @throws LimitError
+   */
+  requireLimits(before: Contents): void {
+    const { timers, running, deferred, mail } = this
+    if (timers.length > before.timers.length) requireCount('timers', timers)
+    if (running.length > before.running.length) requireCount('invocations', running)
+    requireCount('deferred messages', deferred)
+    requireCount('messages from one turn', mail)
+    const bytes = bytesOf(this)
+    if (bytes > bytesOf(before)) requireSize('its state', bytes, STATE_BYTES_MAX)
+    requireSize(
+      'what one turn sends',
+      sum(mail, ([, event]) => sizeOfEvent(event)),
+      mebibyte,
+    )
+  }
+}
+
+/** The parts of a record or a turn that have limits. */
+type Contents = Pick<Turn, 'timers' | 'running' | 'deferred'> & Pick<EntityRecord, 'snapshot'>
+
+export function bytesOf({ snapshot, timers, deferred }: Contents): number {
+  const timed = sum(timers, ({ id, event }) => id.length + sizeOfEvent(event))
+  return (snapshot?.length ?? 0) + timed + sum(deferred, ({ event }) => sizeOfEvent(event))
+}
+
+/** How much of its room for bytes or for timers an entity uses, from 0 to 1. */
+export function fullnessOf(contents: Contents): number {
+  return Math.max(bytesOf(contents) / STATE_BYTES_MAX, contents.timers.length / ITEMS_MAX)
+}
+
+function sizeOfEvent({ length }: Uint8Array): number {
+  return Math.max(1, length - STAMP_BYTES)
+}
+
+/** Takes what an entity's code has returned. */
+export function requireNoPromise<T>(result: T): T {
+  if (!(result instanceof Promise)) return result
+  result.catch(() => undefined)
+  throw new TypeError('a handler cannot be async: invoke a promise in a state of a machine')
+}
+
+export function requireDelay(delayMs: number): number {
+  // The bound keeps the names of timers in order.
+  if (typeof delayMs === 'number' && delayMs < 1e15) return Math.max(0, delayMs)
+  throw new RangeError(
+    `the delay of a timer must be a finite number of milliseconds below 1e15, not ${delayMs}`,
+  )
+}
+
+function requireCount(what: string, { length }: readonly unknown[]): void {
+  if (length > ITEMS_MAX) throw new LimitError(`${length} ${what}, of at most ${ITEMS_MAX}`)
+}
+
+function requireSize(what: string, bytes: number, limit: number, advice = ''): void {
+  if (bytes > limit)
+    throw new LimitError(`${what} has ${bytes} bytes, of at most ${limit}${advice}`)
+}
+
+export function encodeOutcome(outcome: Outcome<unknown>): Uint8Array {
+  const bytes = fitErrors(encodeData(defined(outcome)), BODY_BYTES_MAX)
+  requireSize(
+    'an answer',
+    bytes.length,
+    BODY_BYTES_MAX,
+    '. Answer with less, as a smaller view does',
+  )
+  return bytes
+}
+
+const replyChecks = new WeakMap<Message, Check>()
+
+/** Has no public fields, because XState walks through the context that holds it. */
+class TurnContext implements EntityContext {
+  readonly #turn: Turn
+  readonly #around: Surroundings
+
+  constructor(turn: Turn, around: Surroundings) {
+    this.#turn = turn
+    this.#around = around
+  }
+
+  get [STANDS_FOR](): string {
+    return 'cx'
+  }
+
+  get id(): string {
+    return this.#turn.self.id
+  }
+
+  get self(): EntityAddress {
+    return { ...this.#turn.self }
+  }
+
+  get from(): EntityAddress | undefined {
+    return this.#turn.from
+  }
+
+  get random(): Random {
+    return this.#around.cx.random
+  }
+
+  now(): number {
+    return this.#around.cx.now()
+  }
+
+  newId(): string {
+    return this.#around.cx.newId()
+  }
+
+  log(level: LogLevel, message: string, fields?: Record<string, unknown>): void {
+    this.#around.cx.log(level, message, { entity: nameOf(this.#turn.self), ...fields })
+  }
+
+  reply(answer: unknown): void {
+    this.answer(this.#open('reply').request, answer)
+  }
+
+  refuse(error: AskError): void {
+    this.deny(this.#open('refuse').request, error)
+  }
+
+  hold(): HeldRequest | undefined {
+    const turn = this.#open('hold')
+    if (turn.request !== undefined) turn.answer ??= null
+    return turn.request && { ...turn.request }
+  }
+
+  answer(held: HeldRequest | undefined, value: unknown): void {
+    const message =
+      held && this.#around.types.get(this.#turn.self.entity)?.declared.get(held.message)
+    if (message?.reply !== undefined) {
+      const check = replyChecks.get(message) ?? checker(`${message.name}.reply`, message.reply)
+      replyChecks.set(message, check)
+      requireValid(check(value))
+    }
+    this.#respond(held, { ok: true, value })
+  }
+
+  deny(held: HeldRequest | undefined, error: AskError): void {
+    if (typeof error?.code !== 'string' || typeof error.message !== 'string')
+      throw new TypeError('a refusal must be { code, message }, both strings')
+    const { code, message, details } = error
+    this.#respond(held, { ok: false, error: defined({ code, message, details }) })
+  }
+
+  send(to: EntityAddress | Pid, message: Message, body: unknown): void {
+    const turn = this.#open('send')
+    if (typeof to === 'string') {
+      parsePid(to)
+      requireValid(message.check(body))
+      turn.sent.push([to, message, encodeBody(body)])
+    } else {
+      const event = this.#eventOf(to, message, body, turn.self)
+      turn.mail.push([{ entity: to.entity, id: to.id }, event])
+    }
+  }
+
+  get ask(): EntityContext['ask'] {
+    if (this.#turn.isOver) return this.#around.ask
+    throw new TypeError('a turn cannot wait: call cx.ask in an invoked promise, or use cx.send')
+  }
+
+  remind(id: string, delayMs: number, message: Message, body: unknown): void {
+    const turn = this.#open('remind')
+    if (typeof id !== 'string')
+      throw new TypeError('a reminder needs an id: cx.remind(id, ms, ...)')
+    const event = this.#eventOf(turn.self, message, body)
+    const [set_ms, at_ms] = [turn.nowMs, turn.nowMs + requireDelay(delayMs)]
+    this.cancel(id)
+    turn.timers = [...turn.timers, { id, at_ms, set_ms, event }]
+  }
+
+  cancel(id: string): void {
+    const turn = this.#open('cancel')
+    const isOther = (timer: Timer) => timer.id !== id || timer.source !== undefined
+    if (!turn.timers.every(isOther)) turn.timers = turn.timers.filter(isOther)
+  }
+
+  raise(event: { readonly type: string }): void {
+    this.#open('raise').raised.push(event)
+  }
+
+  remove(): void {
+    this.#open('remove').isRemoved = true
+  }
+
+  after(): never {
+    throw new TypeError('a function cannot be stored: use cx.remind, or `after` of a state')
+  }
+
+  job(): never {
+    throw new TypeError('a function cannot be stored: invoke a promise in a state of a machine')
+  }
+
+  #open(call: string): Turn {
+    if (!this.#turn.isOver) return this.#turn
+    throw new TypeError(
+      `cx.${call} works only during a turn: call it in an action, such as onDone's`,
+    )
+  }
+
+  #respond(held: HeldRequest | undefined, outcome: Outcome<unknown>): void {
+    const turn = this.#open('answer')
+    if (!held) return
+    const bytes = encodeOutcome(outcome)
+    const { request } = turn
+    if (held.caller === request?.caller && held.number === request.number) turn.answer ??= bytes
+    else turn.answers.push([held, bytes])
+  }
+
+  #eventOf(to: EntityAddress, message: Message, body: unknown, from?: EntityAddress): Uint8Array {
+    const type = this.#around.types.get(to?.entity)
+    if (type === undefined)
+      throw new TypeError(
+        `this node has no entity ${to?.entity}: add its type to entities([...]), and send to { entity: LABEL, id }`,
+      )
+    if (!type.declared.has(message?.name))
+      throw new TypeError(`${message?.name} is not in the messages or events of ${to.entity}`)
+    requireValid(idProblem(to.id) ?? message.check(body))
+    const stamp = stampOf(type, message.name)
+    const encoded = encodeFor(type, {
+      type: message.name,
+      body,
+      from,
+      ...stamp,
+    } satisfies StampedMessage)
+    const event = fitErrors(encoded, BODY_BYTES_MAX + STAMP_BYTES)
+    requireSize('a message', sizeOfEvent(event), BODY_BYTES_MAX)
+    return event
+  }
+}
+
+function requireValid(problem: string | undefined): void {
+  if (problem !== undefined) throw new TypeError(problem)
+}

@@ -1,0 +1,237 @@
+/**
+ * The turns of an entity that have no caller: mail, timers and deferred messages. Nobody would send these again,
+ * so none is ever dropped:
+ *
+ * - One that needs another version of the code stays where it is, and its sender's later ones wait behind it.
+ * - One whose turn throws is tried again, and later ones pass it.
+ * - One that the state does not accept, or that has no attempts left, goes to the list of given-up messages.
+ */
+
+import {
+  fitMessage,
+  isRefusedByState,
+  type MessageEvent,
+  reasonOf,
+  type StampedMessage,
+} from '../define/messages.ts'
+import { fullnessOf, type Turn } from '../define/turn.ts'
+import { type Change, EXCESS } from '../store/change.ts'
+import { decodeData } from '../store/data.ts'
+import { encodeGivenUp, givenUpName } from '../store/given-up.ts'
+import { type Deferred, nameOf, type Timer } from '../store/record.ts'
+import { backoffMs } from './attempts.ts'
+import type { Instance } from './instance.ts'
+import type { Hold, Mailbox } from './mailbox.ts'
+
+/** Failing mail moves into the record only up to this share of its limits. The rest is for the state. */
+const FULLNESS_MAX = 0.5
+/** The sender of an entity's own timers. */
+const SELF = ''
+
+interface Letter {
+  readonly event: Uint8Array
+  readonly type: string
+  readonly sender: string
+  /** Undefined if this version cannot take it, and then `misfit` says why. */
+  readonly message?: MessageEvent
+  readonly misfit?: string
+  /** A later version wrote it. */
+  readonly isNewer?: boolean
+  /** Later messages do not wait for this misfit. */
+  readonly blocksNothing?: boolean
+}
+
+interface Failure {
+  readonly code: string
+  readonly message: string
+  /** The state defers the message, but has no room for it. */
+  readonly isDeferred?: boolean
+}
+
+export class Deliveries {
+  /** The reminders and deferred messages that this version cannot take, by their events. */
+  readonly misfits = new Map<Uint8Array, Letter>()
+  readonly #instance: Instance
+  readonly #gaveUp: () => void
+
+  /** @param gaveUp is called once a given-up message is stored */
+  constructor(instance: Instance, gaveUp: () => void) {
+    this.#instance = instance
+    this.#gaveUp = gaveUp
+    if (instance.problem !== undefined) return
+    const { timers, deferred } = instance.record
+    for (const { event } of [...timers.filter(isMessage), ...deferred]) {
+      const letter = this.#read(event)
+      if (letter.misfit !== undefined) this.misfits.set(event, letter)
+    }
+  }
+
+  /** The timers that can fire by a time, in their order. */
+  timersUntil(untilMs: number): Timer[] {
+    return this.#unblocked(this.#dueBy(untilMs))
+  }
+
+  /** The deferred messages that can be offered again, oldest first. */
+  get deferred(): Deferred[] {
+    return this.#unblocked(this.#instance.record.deferred)
+  }
+
+  /** Takes a message from another entity. Returns why it must stay in its mailbox, if it must. */
+  receive(event: Uint8Array, mailbox: Mailbox, change: Change): Hold | undefined {
+    const letter = this.#read(event)
+    const { type, sender, misfit } = letter
+    if (misfit !== undefined)
+      return { type, sender, reason: misfit, blocks: letter.blocksNothing ? 'none' : 'sender' }
+    const blocks = this.#waitsInRecord(sender) ? 'sender' : mailbox.blockOf(sender, type)
+    if (blocks !== 'none') return { type, sender, blocks }
+
+    const failure = this.#run(letter, change, () => {})
+    if (failure === undefined) return undefined
+    const reason = failure.message
+    if (failure.isDeferred) return { type, sender, reason, blocks: 'type' }
+    // The version that wrote the message may well take it.
+    if (letter.isNewer) return { type, sender, reason, blocks: 'sender' }
+    const hasRoom = fullnessOf(this.#instance.record) < FULLNESS_MAX
+    if (!hasRoom && !this.#isFinal(failure, 1)) return { type, sender, reason, blocks: 'none' }
+    this.#fail(letter, failure, change)
+    return undefined
+  }
+
+  /** Offers a deferred message again. Returns false if it is still deferred. */
+  undefer(deferred: Deferred, change: Change): boolean {
+    const instance = this.#instance
+    const letter = this.#read(deferred.event)
+    try {
+      const turn = instance.begin()
+      if (turn.snapshot !== undefined && instance.type.logic.defers?.(turn, letter.message!))
+        return false
+    } catch {
+      // Its turn throws too, and reports it.
+    }
+    const others = instance.record.deferred.filter((each) => each !== deferred)
+    const failure = this.#run(letter, change, (turn) => (turn.deferred = others))
+    if (failure === undefined) return true
+    instance.record.deferred = others
+    this.#fail(letter, failure, change)
+    return true
+  }
+
+  fire(timer: Timer, change: Change): void {
+    const instance = this.#instance
+    const others = instance.record.timers.filter((each) => each !== timer)
+    const letter = isMessage(timer) ? this.#read(timer.event) : undefined
+    const failure = letter
+      ? this.#run(letter, change, (turn) => (turn.timers = others))
+      : instance.fire(timer, change)
+    if (failure === undefined) return
+    instance.record.timers = others
+    if (letter) this.#fail(letter, failure, change, timer)
+    else this.#postpone(timer, failure, change)
+  }
+
+  #read(event: Uint8Array): Letter {
+    const { type: receiver, name } = this.#instance
+    let stored: StampedMessage
+    try {
+      stored = decodeData(event) as StampedMessage
+    } catch (error) {
+      return {
+        event,
+        type: 'a message',
+        sender: SELF,
+        misfit: reasonOf(error),
+        blocksNothing: true,
+      }
+    }
+    const { type, from, version = 0 } = stored
+    const sender = from === undefined ? SELF : nameOf(from)
+    try {
+      const message = fitMessage(receiver, name, stored)
+      return { event, type, sender, message, isNewer: version > receiver.version }
+    } catch (error) {
+      const wasRemoved = version < receiver.version && !receiver.declared.has(type)
+      // Release 0.5 stores no version, and lets later messages pass. An upgrade must not stop those.
+      const blocksNothing = wasRemoved || stored.version === undefined
+      return { event, type, sender, misfit: reasonOf(error), blocksNothing }
+    }
+  }
+
+  /** @param remove takes the message from the place where it has waited */
+  #run(letter: Letter, change: Change, remove: (turn: Turn) => void): Failure | undefined {
+    const instance = this.#instance
+    const { type, event, message } = letter
+    let isDeferred = false
+    const failure = instance.attempt(type, change, (turn) => {
+      if (message === undefined) throw new Error(letter.misfit)
+      remove(turn)
+      isDeferred = instance.take(turn, message) === 'deferred'
+      if (isDeferred) turn.deferred = [...turn.deferred, { type, event }]
+    })
+    return failure && { ...failure, isDeferred }
+  }
+
+  #isFinal({ code, isDeferred }: Failure, failures: number): boolean {
+    const hasNoAttempts = failures >= this.#instance.type.messageAttemptsMax
+    return isRefusedByState(code) || (hasNoAttempts && !isDeferred)
+  }
+
+  #fail({ type, event }: Letter, failure: Failure, change: Change, last?: Timer): void {
+    const { cx, nowMs, self } = this.#instance.begin()
+    const timer = last ?? { id: `${type} ${cx.newId()}`, set_ms: nowMs, event }
+    if (!this.#isFinal(failure, (timer.failures ?? 0) + 1))
+      return void this.#postpone(timer, failure, change)
+    const value = encodeGivenUp({ event, reason: failure.message })
+    const name = givenUpName(self, this.#instance.nextStamp(), cx.newId().slice(-12), value.length)
+    change.store(name, value)
+    change.isWrite = true
+    change.allow(EXCESS.background)
+    change.effects.push(this.#gaveUp, () => cx.log('warn', `gave up a message: ${failure.message}`))
+  }
+
+  #postpone(timer: Timer, { message }: Failure, change: Change): void {
+    const { record } = this.#instance
+    const failures = (timer.failures ?? 0) + 1
+    const at_ms = this.#instance.nowMs + backoffMs(failures)
+    record.timers = [...record.timers, { ...timer, at_ms, failures, error: message.slice(0, 200) }]
+    change.isWrite = true
+    change.allow(EXCESS.background)
+  }
+
+  #dueBy(untilMs: number): Timer[] {
+    const { record, problem } = this.#instance
+    return (problem ? [] : record.timers)
+      .filter(({ at_ms }) => at_ms !== undefined && at_ms <= untilMs)
+      .sort((a, b) => a.at_ms! - b.at_ms!)
+  }
+
+  /** Leaves out the misfits, and what waits behind them. */
+  #unblocked<Item extends Timer | Deferred>(items: Item[]): Item[] {
+    if (this.misfits.size === 0) return items
+    const blocked = new Set<string>()
+    return items.filter((item) => {
+      const misfit = this.misfits.get(item.event)
+      if (misfit === undefined) return blocked.size === 0 || !blocked.has(senderOf(item))
+      if (!misfit.blocksNothing) blocked.add(misfit.sender)
+      return false
+    })
+  }
+
+  #waitsInRecord(sender: string): boolean {
+    if (this.misfits.size === 0) return false
+    const { record, nowMs } = this.#instance
+    return [...record.deferred, ...this.#dueBy(nowMs)].some(({ event }) => {
+      const misfit = this.misfits.get(event)
+      return misfit?.sender === sender && !misfit.blocksNothing
+    })
+  }
+}
+
+/** False for the timers of a machine, whose events are not messages. */
+export function isMessage(item: Timer | Deferred): boolean {
+  return !('source' in item) || item.source === undefined
+}
+
+function senderOf(item: Timer | Deferred): string {
+  const from = isMessage(item) ? (decodeData(item.event) as MessageEvent).from : undefined
+  return from === undefined ? SELF : nameOf(from)
+}

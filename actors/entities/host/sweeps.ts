@@ -1,0 +1,86 @@
+/** How a host finds the entities that have work but no caller: it lists the timers that are due, and the mail. */
+import type { EntityAddress } from '../../../protocol/entities.ts'
+import { ListVariables } from '../../../protocol/state.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
+import type { Pid } from '../../../src/runtime/index.ts'
+import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
+import { stateOptions } from '../store/storage.ts'
+import { type Activation, HORIZON_MS, type Home } from './activation.ts'
+
+export const PAGE_LENGTH = 500
+/** A sweep pauses while more entities wait for the state, so that requests still get through. */
+const BACKLOG_MAX = 500
+const MAIL_BYTES_MAX = 16 * mebibyte
+const PAUSE_MS = 20
+const RETRY_MS = 1_000
+
+export interface Swept extends Home {
+  readonly state: Pid
+  reportsOn(address: EntityAddress): boolean
+  find(address: EntityAddress): Activation | undefined
+  activate(address: EntityAddress): Activation
+}
+
+interface Task {
+  range(): { readonly prefix: string; readonly before?: string }
+  /** Takes a page of names. Calls `then` with the name after which the next page begins. */
+  visit(names: readonly string[], then: (after: string, isCut?: boolean) => void): void
+  /** Called when a sweep has seen all names. */
+  completed?(): void
+}
+
+/** Goes through the variables with a prefix, once at a time. */
+export class Sweep {
+  readonly #host: Swept
+  readonly #task: Task
+  #isRunning = false
+  #isWanted = false
+
+  constructor(host: Swept, task: Task) {
+    this.#host = host
+    this.#task = task
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning
+  }
+
+  request(): void {
+    this.#isWanted = this.#isRunning
+    if (this.#isRunning) return
+    this.#isRunning = true
+    this.#list({})
+  }
+
+  #list(cursor: { readonly after?: string }): void {
+    const { cx, state, storage, bytes } = this.#host
+    const range = { ...this.#task.range(), ...cursor, limit: PAGE_LENGTH }
+    const end = () => {
+      this.#task.completed?.()
+      this.#isRunning = false
+      if (this.#isWanted) this.request()
+    }
+    if (storage.backlog > BACKLOG_MAX || bytes.mail > MAIL_BYTES_MAX)
+      cx.after(range.prefix, PAUSE_MS, () => this.#list(cursor))
+    else
+      cx.ask(state, ListVariables, range, stateOptions, (outcome) => {
+        if (!outcome.ok) return cx.after(range.prefix, RETRY_MS, () => this.#list(cursor))
+        if (outcome.value.names.length === 0) return end()
+        const { names, more } = outcome.value
+        this.#task.visit(names, (after, isCut) => (more || isCut ? this.#list({ after }) : end()))
+      })
+  }
+}
+
+export function timerSweep(host: Swept): Sweep {
+  return new Sweep(host, {
+    range: () => ({ prefix: DUE_PREFIX, before: dueName(host.cx.now() + HORIZON_MS) }),
+    visit(names, then) {
+      for (const name of names) {
+        const address = receiverOfDue(name)
+        if (host.owns(address)) host.activate(address).wake(name)
+      }
+      then(names.at(-1)!)
+    },
+  })
+}
