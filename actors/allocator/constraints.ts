@@ -2,7 +2,7 @@
 
 import type { AttributeConstraint, OfferConstraints } from '../../protocol/v1/framework.ts'
 import type { Attribute } from '../../protocol/v1/resources.ts'
-import { compilePattern } from '../../src/input/regex.ts'
+import { compilePattern } from '../../src/base/input/regex.ts'
 import type { Admission, Agent } from './model.ts'
 
 /** The operand of a predicate: text, an absent attribute, or an attribute of another type. */

@@ -1,6 +1,6 @@
 /** The metrics of allocation, under Mesos' names. */
 import type { Metric } from '../../protocol/v1/index.ts'
-import type { Durations } from '../../src/metrics/percentiles.ts'
+import type { Durations } from '../../src/base/metrics/percentiles.ts'
 import type { Cluster } from './cluster.ts'
 import { waitingTasks } from './preemption/demand.ts'
 import { Standing } from './preemption/standing.ts'

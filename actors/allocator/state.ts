@@ -1,5 +1,5 @@
 /** The state of the allocator's actor: its model of the cluster, and the progress of its runs. */
-import { Durations } from '../../src/metrics/percentiles.ts'
+import { Durations } from '../../src/base/metrics/percentiles.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
 import { ResourceNames } from './bundle.ts'
 import type { Order } from './candidates.ts'

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import type { AuditQuery, AuditRecord } from '../../protocol/audit.ts'
-import { readUtf8 } from '../../src/input/disk-text.ts'
+import { readUtf8 } from '../../src/runtime/disk-text.ts'
 import { type Disk, DiskError } from '../../src/runtime/ports.ts'
 import { inOrder, shareOf } from '../../src/security/audit/index.ts'
 

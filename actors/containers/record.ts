@@ -2,7 +2,7 @@
 
 import type { TaskUsage } from '../../protocol/v1/status.ts'
 import { sleep } from '../../src/base/time.ts'
-import { readUtf8 } from '../../src/input/disk-text.ts'
+import { readUtf8 } from '../../src/runtime/disk-text.ts'
 import {
   type Disk,
   DiskError,

@@ -6,13 +6,13 @@
 import { posix } from 'node:path'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { readUtf8 } from '../../src/input/disk-text.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import {
   isLinkedVolume,
   isStorageInImage,
   linkOfVolume,
 } from '../../src/resources/service-storage.ts'
+import { readUtf8 } from '../../src/runtime/disk-text.ts'
 import { type Disk, DiskError, type Ports, recordSuffixes } from '../../src/runtime/index.ts'
 import {
   type ContainerPaths,

@@ -10,7 +10,7 @@ import { detectorToOwner } from '../../protocol/detector.ts'
 import { MesetaError } from '../../protocol/errors.ts'
 import type { Leader } from '../../protocol/leader.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { hostPortText } from '../../src/input/address.ts'
+import { hostPortText } from '../../src/base/input/address.ts'
 import type { DaemonContext } from '../../src/runtime/daemon-context.ts'
 import {
   type Context,

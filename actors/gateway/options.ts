@@ -1,8 +1,8 @@
 /** The options of a gateway. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
-import { parseHostPort } from '../../src/input/address.ts'
-import { isIpAddress } from '../../src/input/ip-address.ts'
+import { parseHostPort } from '../../src/base/input/address.ts'
+import { isIpAddress } from '../../src/base/input/ip-address.ts'
 
 const count = (description: string, standard: number) =>
   Type.Integer({ minimum: 1, default: standard, description })

@@ -1,6 +1,6 @@
 /** The proxy's counts as Prometheus' families, named like the gateway's families. */
 
-import { type Family, type Sample, single } from '../../src/metrics/prometheus.ts'
+import { type Family, type Sample, single } from '../../src/base/metrics/prometheus.ts'
 import { latencyBuckets, type VersionMetrics } from '../../src/proxy/metrics.ts'
 import type { ProxyServer } from '../../src/proxy/server.ts'
 

@@ -4,7 +4,7 @@ import type { Reply } from '../../protocol/message.ts'
 import type { GetMetrics } from '../../protocol/operator/index.ts'
 import { defaultCluster, subjects } from '../../protocol/subjects.ts'
 import { terminalTaskStates } from '../../protocol/v1/status.ts'
-import { readList } from '../paging/reading.ts'
+import { readList } from '../base/paging.ts'
 import { BenchError } from './failure.ts'
 import type { Testbed } from './testbed.ts'
 

@@ -1,7 +1,7 @@
 /** Operator API calls over any transport: returns whole lists, and refusals as errors. */
 import { decode, encode } from '../../protocol/codec.ts'
 import { advice, type Details, type ErrorReply } from '../../protocol/errors.ts'
-import { readList } from '../paging/reading.ts'
+import { readList } from '../base/paging.ts'
 
 /** What a client provides. */
 export interface Carrier {

@@ -1,7 +1,7 @@
 /** Ids by unique prefix, so that nobody has to type a UUID. */
 import { advice, failure } from '../../protocol/errors.ts'
 import { CommandError, commandError, usage } from '../base/command-error.ts'
-import { didYouMean } from '../input/suggestions.ts'
+import { didYouMean } from '../base/input/suggestions.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** Lists the roles that are in use. */
 import { GetRoles } from '../../protocol/operator/index.ts'
 import type { Role } from '../../protocol/v1/state.ts'
-import { didYouMean } from '../input/suggestions.ts'
+import { didYouMean } from '../base/input/suggestions.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
 

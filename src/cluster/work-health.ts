@@ -9,9 +9,9 @@ import {
   type ServiceState,
 } from '../../protocol/work/index.ts'
 import { CommandError } from '../base/command-error.ts'
+import { readList } from '../base/paging.ts'
 import { expectsScheduler } from '../client/work-scheduler.ts'
 import { type AskMaster, readAgents } from '../health/facts.ts'
-import { readList } from '../paging/reading.ts'
 import type { ClusterClient } from './connection.ts'
 import { ignoreRefusal } from './refusals.ts'
 

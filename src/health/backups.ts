@@ -2,7 +2,7 @@
 import { type BackupsView, backupCodes, destinationFile } from '../../protocol/operator/backups.ts'
 import type { ServiceState } from '../../protocol/work/index.ts'
 import { defined } from '../base/defined.ts'
-import { shellWord } from '../input/shell.ts'
+import { shellWord } from '../base/input/shell.ts'
 import type { Server } from '../security/servers/server.ts'
 import { age } from '../terminal/times.ts'
 import { daemonName, type Picture } from './picture.ts'

@@ -1,5 +1,5 @@
 /** Parts of the advice that depend on how a server was set up: with a systemd unit, or with `--dir`. */
-import { shellWord } from '../input/shell.ts'
+import { shellWord } from '../base/input/shell.ts'
 import type { Server } from '../security/servers/server.ts'
 import { isDown, type Picture } from './picture.ts'
 

@@ -1,7 +1,7 @@
 /** What agents get for a module that is a folder. */
 import { existsSync, readdirSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
-import { warnOnce } from '../input/warn-once.ts'
+import { warnOnce } from '../base/input/warn-once.ts'
 import {
   type Dependencies,
   installedDependencies,

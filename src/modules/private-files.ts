@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { groupBy } from '../base/group-by.ts'
-import { hasSecretForm, looksSecret } from '../input/looks-secret.ts'
+import { hasSecretForm, looksSecret } from '../base/input/looks-secret.ts'
 import { CODE } from './typescript.ts'
 
 const SECRET_NAME =

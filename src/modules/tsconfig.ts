@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { findTsconfig, parseTsconfig, type TsConfigJsonResolved } from 'get-tsconfig'
-import { warnOnce } from '../input/warn-once.ts'
+import { warnOnce } from '../base/input/warn-once.ts'
 import { findPackage } from './packages.ts'
 
 /** Only those that differ from esbuild's defaults, in a form that is valid in a tsconfig.json. */

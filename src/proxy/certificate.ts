@@ -7,7 +7,7 @@ import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import type { RouteTls } from '../../protocol/routes.ts'
-import { decodeText } from '../input/file-text.ts'
+import { decodeText } from '../base/input/file-text.ts'
 
 export interface Certificate extends NonNullable<RouteTls['certificate']> {
   /** The server's own certificate. */

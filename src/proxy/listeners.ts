@@ -2,8 +2,8 @@
 import type { EventEmitter } from 'node:events'
 import { closeSync } from 'node:fs'
 import { type AddressInfo, Server, type Socket } from 'node:net'
+import { hostPortText } from '../base/input/address.ts'
 import { sleep } from '../base/time.ts'
-import { hostPortText } from '../input/address.ts'
 import type { Clock } from '../runtime/ports.ts'
 
 export interface ListenersOptions {

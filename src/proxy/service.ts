@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
-import { compilePattern, type Pattern } from '../input/regex.ts'
+import { compilePattern, type Pattern } from '../base/input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type PickOptions } from './balancer.ts'
 import type { Certificate } from './certificate.ts'

@@ -1,6 +1,6 @@
 /** Finds the route for a request. Pure. */
 import { type Route, splitRoute } from '../../protocol/routes.ts'
-import { escapeBytes, isBelow, normalizedPath } from '../input/url-path.ts'
+import { escapeBytes, isBelow, normalizedPath } from '../base/input/url-path.ts'
 
 /** The latest routes of all services. */
 export class RouteTable {

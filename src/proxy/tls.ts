@@ -1,6 +1,6 @@
 /** Chooses the certificate for a client on the shared port, and sends HTTP clients there. */
 import type { ServerResponse } from 'node:http'
-import { escapeBytes } from '../input/url-path.ts'
+import { escapeBytes } from '../base/input/url-path.ts'
 import { refuse } from './attempt.ts'
 import { type Certificate, isValidFor } from './certificate.ts'
 import type { Resource } from './headers.ts'

@@ -8,7 +8,7 @@ import {
   Resource,
   type ValueType,
 } from '../../protocol/v1/resources.ts'
-import { parseJsonText } from '../input/json-text.ts'
+import { parseJsonText } from '../base/input/json-text.ts'
 import type { Resources } from './collection.ts'
 import { parseEntries, refuse } from './entries.ts'
 import { type Checked, type Fault, fault, firstFault } from './fault.ts'

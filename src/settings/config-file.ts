@@ -13,8 +13,8 @@ import { join, resolve } from 'node:path'
 import { parse, TomlError } from 'smol-toml'
 import { isObject } from '../../protocol/is-object.ts'
 import { usage } from '../base/command-error.ts'
-import { decodeText } from '../input/file-text.ts'
-import { nearest } from '../input/suggestions.ts'
+import { decodeText } from '../base/input/file-text.ts'
+import { nearest } from '../base/input/suggestions.ts'
 import type { Setting } from './setting-types.ts'
 
 export interface ConfigFile {

@@ -10,7 +10,7 @@
 import type { Static, TObject, TProperties, TSchema } from 'typebox'
 import { checker } from '../../protocol/message.ts'
 import { usage } from '../base/command-error.ts'
-import { parseDuration } from '../input/duration.ts'
+import { parseDuration } from '../base/input/duration.ts'
 import { parseAmount } from '../resources/amount.ts'
 import { type ConfigFile, valueIn } from './config-file.ts'
 import type { Kind, Section, Setting, SettingKeywords, SettingSchema } from './setting-types.ts'

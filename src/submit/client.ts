@@ -16,9 +16,9 @@ import {
   roleOfName,
 } from '../../protocol/work/names.ts'
 import { CommandError, usage } from '../base/command-error.ts'
+import { readList } from '../base/paging.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreCodes } from '../cluster/refusals.ts'
-import { readList } from '../paging/reading.ts'
 import * as option from '../settings/option.ts'
 import { ROLE, ROLE_TAKES } from '../workloads/task-spec.ts'
 

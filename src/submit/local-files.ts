@@ -10,8 +10,8 @@ import {
   packEntries,
 } from '../../protocol/work/task-files.ts'
 import { usage } from '../base/command-error.ts'
+import { warnOnce } from '../base/input/warn-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { warnOnce } from '../input/warn-once.ts'
 import { moduleFiles } from '../modules/files.ts'
 import { folderFiles } from '../modules/folder.ts'
 import type { Source } from '../modules/module-files.ts'

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { usage } from '../base/command-error.ts'
-import { isClusterLogin, looksSecret } from '../input/looks-secret.ts'
+import { isClusterLogin, looksSecret } from '../base/input/looks-secret.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { reservedKey } from '../workloads/fields.ts'
 

@@ -1,7 +1,7 @@
 /** States of tasks in the spelling of users. */
 import { TaskState } from '../../protocol/v1/status.ts'
 import { usage } from '../base/command-error.ts'
-import { didYouMean } from '../input/suggestions.ts'
+import { didYouMean } from '../base/input/suggestions.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The state of a task in its colour. */

@@ -1,8 +1,8 @@
 /** Parses and formats times and durations. */
 
 import { usage } from '../base/command-error.ts'
-import { parseDuration as parse } from '../input/duration.ts'
-import { type Moment, parseMoment } from '../input/moment.ts'
+import { parseDuration as parse } from '../base/input/duration.ts'
+import { type Moment, parseMoment } from '../base/input/moment.ts'
 
 /**
  * Parses `30s`, `1h30m`, `5 minutes`, or a bare number of seconds. Returns milliseconds.

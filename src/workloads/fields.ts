@@ -7,8 +7,8 @@
  * several places.
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { ambiguityOf, parseDuration } from '../input/duration.ts'
-import { nearest } from '../input/suggestions.ts'
+import { ambiguityOf, parseDuration } from '../base/input/duration.ts'
+import { nearest } from '../base/input/suggestions.ts'
 import { parseAmount } from '../resources/index.ts'
 import { counterpartOf } from './counterparts.ts'
 import { isTable, plainValue, typedValue } from './literal.ts'

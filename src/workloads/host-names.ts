@@ -1,6 +1,6 @@
 /** What a container calls itself, and how it resolves other names. The fields mean what they do in Docker. */
 import { HOST_GATEWAY } from '../../protocol/v1/container-names.ts'
-import { isIpAddress } from '../input/ip-address.ts'
+import { isIpAddress } from '../base/input/ip-address.ts'
 import { type Field, list, mapOf, optional, text, type Values, withRule } from './fields.ts'
 
 const DOMAIN = /^(?=.{1,253}$)\w[\w-]*(?:\.\w[\w-]*)*\.?$/

@@ -10,8 +10,8 @@
  */
 import { Cron } from 'croner'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { isTimeOfDay, parseDuration } from '../input/duration.ts'
-import { nearest } from '../input/suggestions.ts'
+import { isTimeOfDay, parseDuration } from '../base/input/duration.ts'
+import { nearest } from '../base/input/suggestions.ts'
 import { type Field, text, withRule } from './fields.ts'
 
 export type ScheduleRule =

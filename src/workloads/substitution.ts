@@ -5,7 +5,7 @@
  */
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { FILES_BYTES_MAX, type PackedEntry } from '../../protocol/work/task-files.ts'
-import { nearest } from '../input/suggestions.ts'
+import { nearest } from '../base/input/suggestions.ts'
 
 const reference = /\$\$\{|\$\{(?:([A-Za-z_]\w*)(?::-((?:(?!\$\{)[^}\n])*))?\})?/g
 

@@ -1,7 +1,7 @@
 /** How clients reach a service. */
-import { isIpAddress } from '../input/ip-address.ts'
-import { compilePattern, programSizeOf } from '../input/regex.ts'
-import { normalizedPath } from '../input/url-path.ts'
+import { isIpAddress } from '../base/input/ip-address.ts'
+import { compilePattern, programSizeOf } from '../base/input/regex.ts'
+import { normalizedPath } from '../base/input/url-path.ts'
 import {
   duration,
   flag,

@@ -3,7 +3,7 @@
  * enters it by itself, so it has only the rights of its user, and runs on agents of any release. With it
  * often come the functions of the submitter's shell, such as `module`. Pure.
  */
-import { singleQuoted } from '../input/shell.ts'
+import { singleQuoted } from '../base/input/shell.ts'
 import type { TaskDocument } from './task-spec.ts'
 
 type Task = Partial<

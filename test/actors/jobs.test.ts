@@ -2,7 +2,7 @@
 import { workloadFamilies } from '../../actors/gateway/metrics/workload-families.ts'
 import type { RunState } from '../../protocol/work/index.ts'
 import { stream } from '../../src/adapters/index.ts'
-import { exposition } from '../../src/metrics/prometheus.ts'
+import { exposition } from '../../src/base/metrics/prometheus.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

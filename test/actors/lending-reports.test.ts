@@ -1,6 +1,6 @@
 /** What operators see of offers that a slow framework has lost. */
 import { clusterFamilies, metricValues } from '../../actors/gateway/metrics/cluster-families.ts'
-import { exposition } from '../../src/metrics/prometheus.ts'
+import { exposition } from '../../src/base/metrics/prometheus.ts'
 import { failureFacts, lendingFacts } from '../../src/terminal/lending.ts'
 import { documents } from '../support/allocation.ts'
 import { launch, masterWorld, task } from '../support/master-world.ts'

@@ -7,8 +7,8 @@ import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
 import type { Route, RouteTls } from '../../protocol/routes.ts'
 import { systemClock } from '../../src/adapters/index.ts'
+import { exposition } from '../../src/base/metrics/prometheus.ts'
 import { freePort } from '../../src/host/up/occupied.ts'
-import { exposition } from '../../src/metrics/prometheus.ts'
 import {
   type Certificate,
   describeCertificate,

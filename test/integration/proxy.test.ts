@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer as createTcpServer } from 'node
 import { proxyFamilies } from '../../actors/proxy/metrics.ts'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { systemClock } from '../../src/adapters/index.ts'
-import { exposition } from '../../src/metrics/prometheus.ts'
+import { exposition } from '../../src/base/metrics/prometheus.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'

@@ -1,4 +1,4 @@
-import { Durations } from '../../src/metrics/percentiles.ts'
+import { Durations } from '../../src/base/metrics/percentiles.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('durations')

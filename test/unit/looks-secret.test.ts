@@ -4,7 +4,7 @@ import {
   maskSecrets,
   mentionsSecret,
   withoutUrlLogin,
-} from '../../src/input/looks-secret.ts'
+} from '../../src/base/input/looks-secret.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('secrets that nobody has declared')

@@ -1,4 +1,4 @@
-import { parseMoment } from '../../src/input/moment.ts'
+import { parseMoment } from '../../src/base/input/moment.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('times in the past')

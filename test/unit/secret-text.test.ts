@@ -1,5 +1,5 @@
 /** What "meseta secret set" stores for its input. */
-import { typedSecret } from '../../src/input/secret-text.ts'
+import { typedSecret } from '../../src/base/input/secret-text.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the value of a secret')

@@ -2,7 +2,7 @@
 import { basename, dirname, posix } from 'node:path'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { fetchedBy, fetchedRecord } from '../../../src/containers/fetcher/index.ts'
-import { readUtf8 } from '../../../src/input/disk-text.ts'
+import { readUtf8 } from '../../../src/runtime/disk-text.ts'
 import { type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
 
 /** A task can replace the record. */

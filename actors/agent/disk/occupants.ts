@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
-import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import {
   type Disk,
   type Identity,

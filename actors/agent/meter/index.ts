@@ -5,7 +5,7 @@
  */
 import type { UsageDay } from '../../../protocol/usage.ts'
 import { enteredAt, isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
-import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import type { Context, Disk, StoreOperation } from '../../../src/runtime/index.ts'
 import { rowsOf } from '../../../src/usage/rows.ts'
 import { putMeter } from '../disk/checkpoints.ts'

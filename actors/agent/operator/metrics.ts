@@ -2,8 +2,8 @@
 
 import type { Metric } from '../../../protocol/v1/state.ts'
 import type { TaskState } from '../../../protocol/v1/status.ts'
-import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
 import { filter, isRevocable, type Resources, scalarMillis } from '../../../src/resources/index.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import type { HostSupport } from '../../containers/index.ts'
 import { garbageCount } from '../disk/due.ts'

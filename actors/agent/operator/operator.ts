@@ -27,8 +27,13 @@ import {
 } from '../../../protocol/volume-copies.ts'
 import { directoryProof } from '../../../src/base/directory-proof.ts'
 import { Slots, wholeShare } from '../../../src/base/fair.ts'
-import { answerList, continueList, encodeAnswer, noLists } from '../../../src/paging/index.ts'
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
+import {
+  answerList,
+  continueList,
+  encodeAnswer,
+  noLists,
+} from '../../../src/runtime/paging/index.ts'
 import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'
 import { seal } from '../../../src/security/secrets/index.ts'
 import { versionInfo } from '../../../src/version.ts'

@@ -11,8 +11,8 @@ import type { Resource } from '../../../protocol/v1/resources.ts'
 import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
-import { decodeText } from '../../../src/input/file-text.ts'
-import { singleQuoted } from '../../../src/input/shell.ts'
+import { decodeText } from '../../../src/base/input/file-text.ts'
+import { singleQuoted } from '../../../src/base/input/shell.ts'
 import { installedCommand } from '../../../src/installed.ts'
 import {
   agentResources,

@@ -6,7 +6,7 @@
  */
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { makeRoom } from '../../../src/containers/images/index.ts'
-import { readUtf8 } from '../../../src/input/disk-text.ts'
+import { readUtf8 } from '../../../src/runtime/disk-text.ts'
 import { type Disk, type Ports, parseIdentity, recordSuffixes } from '../../../src/runtime/index.ts'
 import { namesIn, runFolders } from '../disk/paths.ts'
 

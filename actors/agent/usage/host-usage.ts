@@ -1,6 +1,6 @@
 /** The load of the host according to /proc on Linux. Unknown on other systems. */
 
-import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 
 /** Between two samples. */

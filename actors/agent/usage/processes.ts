@@ -4,7 +4,7 @@
  * the rest of its control group, if it has one.
  */
 
-import { readUtf8OrEmpty } from '../../../src/input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import {
   type Disk,
   type Identity,

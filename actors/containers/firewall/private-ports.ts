@@ -1,5 +1,5 @@
 /** The table of nftables that keeps other machines away from private ports. Pure. */
-import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import type { PrivatePort } from './needs.ts'
 
 export interface Privacy {

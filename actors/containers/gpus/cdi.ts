@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module'
 import Type, { type Static } from 'typebox'
 import Value from 'typebox/value'
-import { readUtf8 } from '../../../src/input/disk-text.ts'
+import { readUtf8 } from '../../../src/runtime/disk-text.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import type { Card } from './support.ts'
 

@@ -3,7 +3,7 @@
  * (https://www.cni.dev/docs/spec).
  */
 import type { ContainerInfo, NetworkInfo } from '../../../protocol/v1/container.ts'
-import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { readText } from '../record.ts'

@@ -6,7 +6,7 @@
 import { basename } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
-import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import {
   documentIn,

@@ -8,7 +8,6 @@ import { type Failure, MesetaError } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import {
   type AclDocument,
@@ -25,6 +24,7 @@ import {
   type SignInEvent,
   writeRefusal,
 } from '../../../src/security/http/index.ts'
+import { readJsonSetting } from '../../../src/settings/json-setting.ts'
 import type { GatewayAccess, GatewayContext } from '../context.ts'
 import { endpointOf, routeOf } from '../http/paths.ts'
 import { Query } from '../http/query.ts'

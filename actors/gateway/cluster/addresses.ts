@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import { GetAgents } from '../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../protocol/v1/index.ts'
-import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import { documentIn } from './answers.ts'
 import type { ReadCache } from './read-cache.ts'
 

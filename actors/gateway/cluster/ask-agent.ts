@@ -1,8 +1,8 @@
 /** Sends operator calls to an agent. Lists are returned whole, however long. */
 import { type AgentCall, agentCalls, isList } from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { readList } from '../../../src/base/paging.ts'
 import type { SessionCall } from '../../../src/client/session.ts'
-import { readList } from '../../../src/paging/reading.ts'
 import { watchSession } from '../agent/sessions.ts'
 import type { GatewayContext } from '../context.ts'
 

@@ -10,7 +10,7 @@ import {
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { readList } from '../../../src/paging/reading.ts'
+import { readList } from '../../../src/base/paging.ts'
 import type { GatewayContext } from '../context.ts'
 import { ignoring } from '../http/responses.ts'
 import { type Document, mapDocuments, mapField } from '../v1/documents.ts'

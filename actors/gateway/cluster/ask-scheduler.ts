@@ -1,7 +1,7 @@
 /** Sends calls to the scheduler of services and jobs. */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { isList } from '../../../protocol/paging.ts'
-import { readList } from '../../../src/paging/reading.ts'
+import { readList } from '../../../src/base/paging.ts'
 import type { GatewayContext } from '../context.ts'
 
 type Dependencies = Pick<GatewayContext, 'cluster' | 'subjects'>

@@ -4,7 +4,7 @@
  * redirected here, that name as `Host`. Scripts and images are the exception: they are requested
  * without `Origin`, and a page can suppress their `Referer` too.
  */
-import { isIpAddress } from '../../../src/input/ip-address.ts'
+import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import { Query } from './query.ts'
 
 export interface OriginCheckOptions {

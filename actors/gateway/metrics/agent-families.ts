@@ -2,7 +2,7 @@
 
 import type { ContainerState } from '../../../protocol/v1/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
-import { byLabel, type Family, type Sample, single } from '../../../src/metrics/prometheus.ts'
+import { byLabel, type Family, type Sample, single } from '../../../src/base/metrics/prometheus.ts'
 import type { MetricValues } from './cluster-families.ts'
 
 const liveStates = ['staging', 'starting', 'running', 'killing'] as const

@@ -5,7 +5,7 @@
 import type { Reply } from '../../../protocol/message.ts'
 import type { GetMetrics } from '../../../protocol/operator/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
-import { byLabel, type Family, type Sample, single } from '../../../src/metrics/prometheus.ts'
+import { byLabel, type Family, type Sample, single } from '../../../src/base/metrics/prometheus.ts'
 import { entryOf } from '../entry-of.ts'
 
 /** Values by their names in GET_METRICS. */

@@ -3,10 +3,15 @@
 import type { Reply } from '../../../protocol/message.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { GetMaster, GetMetrics, type MasterCall } from '../../../protocol/operator/index.ts'
+import { parseDuration } from '../../../src/base/input/duration.ts'
+import {
+  exposition,
+  expositionType,
+  type Family,
+  single,
+} from '../../../src/base/metrics/prometheus.ts'
 import { withTimeout } from '../../../src/base/time.ts'
 import type { Health } from '../../../src/health/index.ts'
-import { parseDuration } from '../../../src/input/duration.ts'
-import { exposition, expositionType, type Family, single } from '../../../src/metrics/prometheus.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import { version } from '../../../src/version.ts'
 import { authorize } from '../access/viewers.ts'

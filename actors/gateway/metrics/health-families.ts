@@ -1,7 +1,7 @@
 /** The judgement of `meseta status`, as series. */
 import { groupBy } from '../../../src/base/group-by.ts'
+import { type Family, single } from '../../../src/base/metrics/prometheus.ts'
 import type { Health } from '../../../src/health/index.ts'
-import { type Family, single } from '../../../src/metrics/prometheus.ts'
 
 export function healthFamilies({ healthy, problems, notices, logs, backups }: Health): Family[] {
   const labelled = [...problems, ...notices].map(({ code, severity, subject = '' }) => {

@@ -2,7 +2,7 @@
 
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { byLabel, type Family } from '../../../src/metrics/prometheus.ts'
+import { byLabel, type Family } from '../../../src/base/metrics/prometheus.ts'
 
 /** A sum or a maximum over the actors of one kind on one node. */
 interface Measure {

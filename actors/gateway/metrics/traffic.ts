@@ -1,7 +1,7 @@
 /** Counts this gateway's own work. */
 
 import { firstOfLargest } from '../../../src/base/fair.ts'
-import { byLabel, type Family, single } from '../../../src/metrics/prometheus.ts'
+import { byLabel, type Family, single } from '../../../src/base/metrics/prometheus.ts'
 import { type HttpListener, httpRefusals } from '../../../src/runtime/ports.ts'
 import { entryOf } from '../entry-of.ts'
 import { ResponseStream } from '../http/response-stream.ts'

@@ -1,6 +1,6 @@
 /** Services and jobs, as their scheduler reports them. */
 import type { JobState, ServiceState } from '../../../protocol/work/index.ts'
-import type { Family, Sample } from '../../../src/metrics/prometheus.ts'
+import type { Family, Sample } from '../../../src/base/metrics/prometheus.ts'
 
 /** Ends of a run. Those that have not happened yet are 0, so that an increase can be seen. */
 const outcomes = ['finished', 'failed', 'missed', 'skipped', 'stopped']

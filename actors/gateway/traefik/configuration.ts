@@ -1,7 +1,7 @@
 /** Converts routes to the dynamic configuration of Traefik 3. Pure. */
 import { type Route, type RouteTarget, splitRoute } from '../../../protocol/routes.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { normalizedPath } from '../../../src/input/url-path.ts'
+import { normalizedPath } from '../../../src/base/input/url-path.ts'
 import { isShared, rankOf } from '../../../src/proxy/table.ts'
 
 type Section = Record<string, object>

@@ -3,7 +3,7 @@
  * agent's.
  */
 
-import { parseDuration } from '../../../src/input/duration.ts'
+import { parseDuration } from '../../../src/base/input/duration.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import { authorize } from '../access/viewers.ts'
 import type { GatewayContext } from '../context.ts'

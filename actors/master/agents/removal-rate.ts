@@ -6,7 +6,7 @@
  */
 
 import { MesetaError } from '../../../protocol/errors.ts'
-import { parseDuration } from '../../../src/input/duration.ts'
+import { parseDuration } from '../../../src/base/input/duration.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
 import type { MasterState, Removal } from '../books/state.ts'

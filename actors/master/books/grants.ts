@@ -1,7 +1,7 @@
 /** The option `exclusive_offers_for`, with which an operator grants exclusive offers. */
 import type { FrameworkOptions } from '../../../protocol/allocator.ts'
 import { MesetaError } from '../../../protocol/errors.ts'
-import { parseDuration } from '../../../src/input/duration.ts'
+import { parseDuration } from '../../../src/base/input/duration.ts'
 import { isInSubtree, roleNameError } from '../../../src/resources/index.ts'
 import type { MasterOptions } from '../options.ts'
 import type { Framework } from './state.ts'

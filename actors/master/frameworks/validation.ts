@@ -2,7 +2,7 @@
 import { clipped, excessText, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type { AttributeConstraint } from '../../../protocol/v1/framework.ts'
 import type { FrameworkInfo, OfferConstraints } from '../../../protocol/v1/index.ts'
-import { compilePattern } from '../../../src/input/regex.ts'
+import { compilePattern } from '../../../src/base/input/regex.ts'
 import { roleNameError } from '../../../src/resources/index.ts'
 
 /** The content of SUBSCRIBE and UPDATE_FRAMEWORK. */

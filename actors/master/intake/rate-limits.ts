@@ -5,8 +5,8 @@
  */
 import { MesetaError } from '../../../protocol/errors.ts'
 import { RateLimits } from '../../../protocol/v1/rate-limits.ts'
-import { readJsonSetting } from '../../../src/input/json-setting.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
+import { readJsonSetting } from '../../../src/settings/json-setting.ts'
 
 /** One rate, and the items that wait for their turn. */
 export interface Limiter<T> {

@@ -5,7 +5,7 @@
  */
 import { UpdateWhitelist } from '../../../protocol/allocator.ts'
 import { err } from '../../../protocol/result.ts'
-import { decodeText } from '../../../src/input/file-text.ts'
+import { decodeText } from '../../../src/base/input/file-text.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { MasterState } from '../books/state.ts'
 

@@ -4,7 +4,7 @@
  * catches those for names that it does not own. Only what a call adds is checked.
  */
 import type { WorkCall } from '../../../protocol/work/index.ts'
-import { normalizedPath } from '../../../src/input/url-path.ts'
+import { normalizedPath } from '../../../src/base/input/url-path.ts'
 import { defaultPorts, portRanges } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'

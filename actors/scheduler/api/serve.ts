@@ -7,7 +7,12 @@ import { err, ok } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
-import { answerList, continueList, noLists, type OpenLists } from '../../../src/paging/index.ts'
+import {
+  answerList,
+  continueList,
+  noLists,
+  type OpenLists,
+} from '../../../src/runtime/paging/index.ts'
 import { type Acls, refusalOfLogin } from '../../../src/security/acl/index.ts'
 import { shareOfLogin } from '../../../src/security/acl/owners.ts'
 import {

@@ -4,8 +4,8 @@ import { NAME_BUCKETS, type NameEntry, validateNamesCall } from '../../../protoc
 import { err } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { bucketOf, digestOf, toggleDigest } from '../../../src/names/digests.ts'
-import { answerList, continueList, entries, noLists } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { answerList, continueList, entries, noLists } from '../../../src/runtime/paging/index.ts'
 import { serve } from '../core/requests.ts'
 
 /** What agents may read together. It leaves most of the scheduler's time, and of its link, to its other work. */

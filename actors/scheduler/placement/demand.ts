@@ -5,8 +5,8 @@
  * and about the agents that a service waits for (spread.ts).
  */
 
+import { literalPattern } from '../../../src/base/input/regex.ts'
 import type { Need } from '../../../src/framework/index.ts'
-import { literalPattern } from '../../../src/input/regex.ts'
 import { teamOf } from '../../../src/security/acl/team-shares.ts'
 import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'

@@ -13,9 +13,9 @@ import {
   machineKey,
 } from '../../../protocol/v1/maintenance.ts'
 import { commandError } from '../../base/command-error.ts'
+import { nearest } from '../../base/input/suggestions.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { namesIn } from '../../cluster/ids.ts'
-import { nearest } from '../../input/suggestions.ts'
 import * as option from '../../settings/option.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'

@@ -4,8 +4,8 @@ import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { isBackup } from '../../backup/file.ts'
 import { leadingNode, restoreRegistry } from '../../backup/registry.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
+import { decodeText } from '../../base/input/file-text.ts'
 import { asNode } from '../../cluster/nodes.ts'
-import { decodeText } from '../../input/file-text.ts'
 import {
   backupText,
   parseBackup,

@@ -2,12 +2,12 @@
 
 import type { Leader } from '../../../protocol/leader.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { hostPortText } from '../../base/input/address.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { judge, type Problem, readFactsIfLed, type ServerHealth } from '../../health/index.ts'
 import { lookFromServer } from '../../host/daemon/health.ts'
 import { Host, hostDirectorySetting } from '../../host/files/host.ts'
 import { dismiss, noteEvenCount } from '../../host/files/membership.ts'
-import { hostPortText } from '../../input/address.ts'
 import { parsePid } from '../../runtime/index.ts'
 import { Authority } from '../../security/broker/authority.ts'
 import { agentName, nodeName, proxyName } from '../../security/servers/server.ts'

@@ -1,6 +1,6 @@
 import { usage } from '../../base/command-error.ts'
-import { parseJsonText } from '../../input/json-text.ts'
-import { readText } from '../../input/read-text.ts'
+import { parseJsonText } from '../../base/input/json-text.ts'
+import { readText } from '../../base/input/read-text.ts'
 import { type AclDocument, type Acls, parseAcls } from '../../security/acl/index.ts'
 
 /**

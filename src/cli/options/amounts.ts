@@ -1,9 +1,9 @@
 /** The amounts of a quota, as options give them. */
 import type { QuotaConfig } from '../../../protocol/v1/quota.ts'
 import { usage } from '../../base/command-error.ts'
+import { nearest } from '../../base/input/suggestions.ts'
 import { agentsOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { nearest } from '../../input/suggestions.ts'
 import {
   formatFault,
   fromMillis,

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CommandUri } from '../../../protocol/v1/command.ts'
 import { sentFileOf } from '../../../protocol/work/files.ts'
-import { withoutUrlLogin } from '../../input/looks-secret.ts'
+import { withoutUrlLogin } from '../../base/input/looks-secret.ts'
 
 /** A file to fetch. */
 export interface Source {

@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto'
 import { basename, isAbsolute, join } from 'node:path'
-import { readUtf8OrEmpty } from '../../input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../runtime/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { contentDigest, isContentDigest } from './digests.ts'
 import { pulledSuffix, sharesOf, userFile, verifiedPrefix, writeText } from './eviction.ts'

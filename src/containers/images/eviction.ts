@@ -5,7 +5,7 @@
 
 import { mkdir, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { readUtf8OrEmpty } from '../../input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../runtime/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { type Entry, Shares, sumOf } from '../shares.ts'
 import { run } from './run.ts'

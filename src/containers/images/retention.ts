@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { basename, dirname, join } from 'node:path'
-import { readUtf8OrEmpty } from '../../input/disk-text.ts'
+import { readUtf8OrEmpty } from '../../runtime/disk-text.ts'
 import type { Disk } from '../../runtime/index.ts'
 import { sumOf } from '../shares.ts'
 import { evictLayers, layersIn, namesIn, usedLayers, writeText } from './eviction.ts'

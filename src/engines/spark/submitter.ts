@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
-import { looksSecret, mentionsSecret } from '../../input/looks-secret.ts'
+import { looksSecret, mentionsSecret } from '../../base/input/looks-secret.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { type Archive, archiveAround } from './archives.ts'
 import {

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { hostPortText } from '../../input/address.ts'
+import { hostPortText } from '../../base/input/address.ts'
 import type { Address } from '../../security/servers/server.ts'
 import type { Call, Trust } from '../ports/https.ts'
 import { notAServer } from '../ports/https-client.ts'

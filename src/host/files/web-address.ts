@@ -1,5 +1,5 @@
 /** Where people find the web UI of a server. */
-import { hostPortText } from '../../input/address.ts'
+import { hostPortText } from '../../base/input/address.ts'
 import { isLoopback } from '../../security/servers/server.ts'
 import type { Host } from './host.ts'
 import { configured } from './programs.ts'

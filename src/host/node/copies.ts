@@ -1,7 +1,7 @@
 /** Keeps a node from starting on a copy of another machine's work directory or login. */
 import { hostname } from 'node:os'
 import { CommandError } from '../../base/command-error.ts'
-import { shellWord } from '../../input/shell.ts'
+import { shellWord } from '../../base/input/shell.ts'
 import type { NodeModule } from '../../runtime/index.ts'
 import { directoryKeys } from '../../settings/path-settings.ts'
 import { isCopy, readRecord, refreshRecord } from '../machine/record.ts'

@@ -4,8 +4,8 @@
  */
 
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
+import { nearest } from '../../base/input/suggestions.ts'
 import { importFile } from '../../bundled.ts'
-import { nearest } from '../../input/suggestions.ts'
 import { installedData, installedFile } from '../../installed.ts'
 import { findModuleFile } from '../../modules/find.ts'
 import { importUserModule } from '../../modules/import.ts'

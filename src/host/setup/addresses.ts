@@ -3,7 +3,7 @@ import { isIP, isIPv6 } from 'node:net'
 import { hostAddressPattern, serverPortMax } from '../../../protocol/servers.ts'
 import { isLinkLocal } from '../../adapters/system/own-addresses.ts'
 import { usage } from '../../base/command-error.ts'
-import { parseHostPort } from '../../input/address.ts'
+import { parseHostPort } from '../../base/input/address.ts'
 import { type Address, defaultPort } from '../../security/servers/server.ts'
 import type { Machine } from '../ports/machine.ts'
 

@@ -8,7 +8,7 @@ import {
 } from '../../../protocol/preemption.ts'
 import { type Admission, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
-import { hostPortText, parseHostPort } from '../../input/address.ts'
+import { hostPortText, parseHostPort } from '../../base/input/address.ts'
 import { settingIn } from '../../security/broker/configuration.ts'
 import {
   adminName,

@@ -2,8 +2,8 @@
 import type { AuditRecord } from '../../../protocol/audit.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
-import { withoutUrlLogin } from '../../input/looks-secret.ts'
-import { shellWord } from '../../input/shell.ts'
+import { withoutUrlLogin } from '../../base/input/looks-secret.ts'
+import { shellWord } from '../../base/input/shell.ts'
 
 /** What the writer of a record knows. */
 export type AuditEntry = Pick<AuditRecord, 'call' | 'of'> & {

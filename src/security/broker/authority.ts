@@ -12,7 +12,7 @@
  */
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
-import { hostPortText } from '../../input/address.ts'
+import { hostPortText } from '../../base/input/address.ts'
 import {
   accountOfRole,
   type Issued,

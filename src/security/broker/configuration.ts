@@ -4,7 +4,7 @@ import { parse, stringify } from 'smol-toml'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
 import { systemFiles } from '../../adapters/storage/sync-files.ts'
-import { decodeText } from '../../input/file-text.ts'
+import { decodeText } from '../../base/input/file-text.ts'
 
 export interface Member {
   /** Name in the credentials, and of the node that uses them. */

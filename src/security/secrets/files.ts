@@ -4,8 +4,8 @@
  * closest file wins.
  */
 import type { Secret } from '../../../protocol/v1/resources.ts'
-import { decodeText } from '../../input/file-text.ts'
-import { parseJsonText } from '../../input/json-text.ts'
+import { decodeText } from '../../base/input/file-text.ts'
+import { parseJsonText } from '../../base/input/json-text.ts'
 import type { Disk } from '../../runtime/ports.ts'
 
 type Reference = NonNullable<Secret['reference']>

@@ -1,5 +1,5 @@
 /** A server: a host with a broker, a master, a scheduler, a gateway and a copy of the authority. */
-import { hostPortText } from '../../input/address.ts'
+import { hostPortText } from '../../base/input/address.ts'
 import type { Role } from '../broker/roles.ts'
 
 export interface Address {

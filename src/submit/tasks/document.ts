@@ -1,5 +1,5 @@
 import { usage } from '../../base/command-error.ts'
-import { literalPattern } from '../../input/regex.ts'
+import { literalPattern } from '../../base/input/regex.ts'
 import { formatValue } from '../../resources/index.ts'
 import * as option from '../../settings/option.ts'
 import type { Values } from '../../settings/settings.ts'

@@ -1,5 +1,5 @@
 import { usage } from '../../base/command-error.ts'
-import { readText } from '../../input/read-text.ts'
+import { readText } from '../../base/input/read-text.ts'
 import * as option from '../../settings/option.ts'
 import type { Values } from '../../settings/settings.ts'
 import { table } from '../../workloads/fields.ts'

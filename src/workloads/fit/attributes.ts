@@ -1,7 +1,7 @@
 /** Matches the attributes of agents against `place` of a document, and against `--attribute`. */
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import { compilePattern, literalPattern, type Pattern } from '../../input/regex.ts'
+import { compilePattern, literalPattern, type Pattern } from '../../base/input/regex.ts'
 import { equalAttributes, formatValue, parseAttributes, parseValue } from '../../resources/index.ts'
 
 type Described = Pick<AgentInfo, 'hostname' | 'attributes' | 'domain'>

@@ -1,6 +1,6 @@
 /** The field `place` of a document: where tasks may run. Pure. */
 
-import type { Pattern } from '../../input/regex.ts'
+import type { Pattern } from '../../base/input/regex.ts'
 import type { Place } from '../spec.ts'
 import { attributePattern } from './attributes.ts'
 

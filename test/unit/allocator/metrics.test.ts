@@ -1,6 +1,6 @@
 /** What an operator can watch of allocation. */
 import { measure } from '../../../actors/allocator/metrics.ts'
-import { Durations } from '../../../src/metrics/percentiles.ts'
+import { Durations } from '../../../src/base/metrics/percentiles.ts'
 import { type Books, books } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'
 

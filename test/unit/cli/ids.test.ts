@@ -1,4 +1,5 @@
 import { CommandError, exitCodeFor } from '../../../src/base/command-error.ts'
+import { nearest } from '../../../src/base/input/suggestions.ts'
 import { agentNamed } from '../../../src/cluster/agents.ts'
 import type { ClusterClient } from '../../../src/cluster/connection.ts'
 import { runningFrameworks } from '../../../src/cluster/frameworks.ts'
@@ -11,7 +12,6 @@ import {
   resolveToEnd,
 } from '../../../src/cluster/ids.ts'
 import { findRunningTask, findTasks, resolveTask } from '../../../src/cluster/tasks.ts'
-import { nearest } from '../../../src/input/suggestions.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('ids')

@@ -1,4 +1,4 @@
-import { parseDuration } from '../../../src/input/duration.ts'
+import { parseDuration } from '../../../src/base/input/duration.ts'
 import { duration, table } from '../../../src/workloads/fields.ts'
 import { readFile } from '../../../src/workloads/files.ts'
 import { parseSchedule } from '../../../src/workloads/schedule-syntax.ts'

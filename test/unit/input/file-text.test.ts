@@ -1,4 +1,4 @@
-import { decodeText } from '../../../src/input/file-text.ts'
+import { decodeText } from '../../../src/base/input/file-text.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('text of files')

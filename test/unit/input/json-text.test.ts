@@ -1,4 +1,4 @@
-import { parseJsonText } from '../../../src/input/json-text.ts'
+import { parseJsonText } from '../../../src/base/input/json-text.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('JSON that people wrote')

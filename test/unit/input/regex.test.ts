@@ -1,6 +1,6 @@
 /** Patterns of untrusted authors: JavaScript's own answers, in bounded time. */
 
-import { compilePattern } from '../../../src/input/regex.ts'
+import { compilePattern } from '../../../src/base/input/regex.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

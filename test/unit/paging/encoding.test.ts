@@ -1,5 +1,10 @@
 import { decode, encode, type Format } from '../../../protocol/codec.ts'
-import { EncodedList, encodePiece, encodeSpliced, sizeOf } from '../../../src/paging/encoding.ts'
+import {
+  EncodedList,
+  encodePiece,
+  encodeSpliced,
+  sizeOf,
+} from '../../../src/runtime/paging/encoding.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

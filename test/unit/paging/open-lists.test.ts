@@ -1,5 +1,5 @@
-import { answerList, continueList, entries, noLists } from '../../../src/paging/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { answerList, continueList, entries, noLists } from '../../../src/runtime/paging/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('open lists')

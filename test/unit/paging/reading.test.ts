@@ -1,4 +1,4 @@
-import { type Paging, readList } from '../../../src/paging/reading.ts'
+import { type Paging, readList } from '../../../src/base/paging.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('reading lists')

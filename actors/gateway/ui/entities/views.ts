@@ -9,7 +9,7 @@ import {
   type Reply,
 } from '../../../../protocol/message.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { shellWord } from '../../../../src/input/shell.ts'
+import { shellWord } from '../../../../src/base/input/shell.ts'
 import { CallError, type Pid, parsePid } from '../../../../src/runtime/index.ts'
 import type { PageLocation } from '../../../../src/ui/address.ts'
 import type {

@@ -1,6 +1,6 @@
 /** The document of a service or job as names and values. */
 
-import { shellWord } from '../../../../src/input/shell.ts'
+import { shellWord } from '../../../../src/base/input/shell.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import { partsOf, type WithParts } from '../../../../src/workloads/parts.ts'
 import { describeStorage, type Storage } from '../../../../src/workloads/storage.ts'

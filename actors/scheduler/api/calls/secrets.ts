@@ -3,7 +3,7 @@
 import { timingSafeEqual } from 'node:crypto'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
 import { SECRET_BYTES_MAX, type SecretState } from '../../../../protocol/work/secrets.ts'
-import { entries } from '../../../../src/paging/index.ts'
+import { entries } from '../../../../src/runtime/paging/index.ts'
 import { encrypt, referenceProblem } from '../../../../src/security/secrets/index.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'

@@ -2,7 +2,7 @@
 import type { WorkCall, WorkHome, WorkStorage } from '../../../../protocol/work/index.ts'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { entries } from '../../../../src/paging/index.ts'
+import { entries } from '../../../../src/runtime/paging/index.ts'
 import { LABEL, LABEL_TAKES } from '../../../../src/workloads/storage.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'

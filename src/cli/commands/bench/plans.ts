@@ -1,11 +1,11 @@
 /** Turns options into the cases to measure. Pure. */
 
 import { usage } from '../../../base/command-error.ts'
+import { parseDuration } from '../../../base/input/duration.ts'
 import type { ActorsCase } from '../../../bench/actors.ts'
 import { type OffersCase, transports } from '../../../bench/frameworks.ts'
 import type { Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
-import { parseDuration } from '../../../input/duration.ts'
 import type { Values } from '../../../settings/settings.ts'
 import {
   actorsSettings,

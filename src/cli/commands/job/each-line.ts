@@ -1,6 +1,6 @@
 import { usage } from '../../../base/command-error.ts'
-import { readText } from '../../../input/read-text.ts'
-import { singleQuoted } from '../../../input/shell.ts'
+import { readText } from '../../../base/input/read-text.ts'
+import { singleQuoted } from '../../../base/input/shell.ts'
 import { COUNT_MAX, type JobDocument } from '../../../workloads/spec.ts'
 
 /** A line becomes a variable of its task. */

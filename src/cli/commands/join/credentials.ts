@@ -4,9 +4,9 @@ import { chownSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:
 import { dirname, join, resolve } from 'node:path'
 import { rewrite, syncToDisk, writeWhole } from '../../../adapters/storage/whole-file.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
+import { shellWord } from '../../../base/input/shell.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { bindToMachine } from '../../../host/machine/record.ts'
-import { shellWord } from '../../../input/shell.ts'
 import {
   configurationOf,
   readConfiguration,

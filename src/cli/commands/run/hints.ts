@@ -1,5 +1,5 @@
 /** Guesses what the user meant when the program was not found. Pure. */
-import { shellWord } from '../../../input/shell.ts'
+import { shellWord } from '../../../base/input/shell.ts'
 
 /** Words that only a shell understands; as programs they would have no effect. */
 const builtIns = new Set(['.', 'alias', 'cd', 'eval', 'exec', 'exit', 'export', 'set', 'source'])

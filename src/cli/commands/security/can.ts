@@ -2,8 +2,8 @@
 
 import { GetAcls } from '../../../../protocol/operator/index.ts'
 import { commandError, exitCodes, usage } from '../../../base/command-error.ts'
+import { didYouMean } from '../../../base/input/suggestions.ts'
 import { type ConnectionOptions, withCluster } from '../../../cluster/connection.ts'
-import { didYouMean } from '../../../input/suggestions.ts'
 import {
   type Acls,
   type Action,

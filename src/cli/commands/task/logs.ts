@@ -1,9 +1,9 @@
 /** `meseta task logs`: prints the output of tasks, and follows it. */
 
 import { usage } from '../../../base/command-error.ts'
+import { isTimeOfDay } from '../../../base/input/duration.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { findTasks } from '../../../cluster/tasks.ts'
-import { isTimeOfDay } from '../../../input/duration.ts'
 import * as option from '../../../settings/option.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { roleSetting } from '../../../submit/client.ts'

@@ -2,9 +2,9 @@
 import { GetRoles, type TeamState } from '../../../../protocol/operator/index.ts'
 import type { Role } from '../../../../protocol/v1/state.ts'
 import { CommandError } from '../../../base/command-error.ts'
+import { didYouMean } from '../../../base/input/suggestions.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { teamsOf } from '../../../cluster/teams.ts'
-import { didYouMean } from '../../../input/suggestions.ts'
 
 export interface TeamRow extends TeamState, Pick<Role, 'quota'> {
   readonly weight: number

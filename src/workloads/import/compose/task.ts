@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { shellWord } from '../../../input/shell.ts'
+import { shellWord } from '../../../base/input/shell.ts'
 import { template } from '../../task-spec.ts'
 import { pathOf, readEnvFile, shownPath } from './disk.ts'
 import type { Project } from './project.ts'

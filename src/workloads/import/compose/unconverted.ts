@@ -1,5 +1,5 @@
 /** Reports each value of a Compose file that the conversion has not read. */
-import { nearest } from '../../../input/suggestions.ts'
+import { nearest } from '../../../base/input/suggestions.ts'
 import type { Project } from './project.ts'
 import type { Value } from './value.ts'
 

@@ -2,7 +2,7 @@
  * Parses durations in every option and file. Other packages skip parts that they do not understand,
  * which turns `1h3om` into an hour. Here the whole text must be valid.
  */
-import { err, ok, type Result } from '../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 
 const DAY_MS = 86_400_000
 

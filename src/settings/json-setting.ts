@@ -1,8 +1,8 @@
 /** A setting that is a JSON document, or the path of a file with one. */
 import { MesetaError } from '../../protocol/errors.ts'
+import { decodeText } from '../base/input/file-text.ts'
+import { parseJsonText } from '../base/input/json-text.ts'
 import type { Disk } from '../runtime/ports.ts'
-import { decodeText } from './file-text.ts'
-import { parseJsonText } from './json-text.ts'
 
 /**
  * The document; undefined if the setting is empty.

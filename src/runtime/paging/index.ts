@@ -9,12 +9,12 @@
  * PAGE_EXPIRED, and the client may start again.
  */
 
-import type { Format } from '../../protocol/codec.ts'
-import { errorReply, type Failure, fail, failure } from '../../protocol/errors.ts'
-import { err, ok, type Result } from '../../protocol/result.ts'
-import { abridged } from '../../protocol/sizes.ts'
-import { firstOfLargest, type Share, Slots, wholeShare } from '../base/fair.ts'
-import { type Context, inSlices } from '../runtime/index.ts'
+import type { Format } from '../../../protocol/codec.ts'
+import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import { abridged } from '../../../protocol/sizes.ts'
+import { firstOfLargest, type Share, Slots, wholeShare } from '../../base/fair.ts'
+import { type Context, inSlices } from '../index.ts'
 import { EncodedList, encodePiece, encodeSpliced, type Piece, sizeOf } from './encoding.ts'
 
 /**

@@ -3,7 +3,7 @@
  * and text, where JavaScript's own engine may take exponential time. Mesos uses RE2 as well.
  */
 import { RE2JS } from 're2js'
-import { err, ok, type Result } from '../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 
 /** Whether the whole text matches. */
 export type Pattern = (text: string) => boolean

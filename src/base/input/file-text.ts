@@ -2,7 +2,7 @@
  * Reads text files from any editor: UTF-8 or UTF-16 in either byte order, with or without a
  * byte-order mark, with any line endings.
  */
-import { err, ok, type Result } from '../../protocol/result.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 
 /**
  * Decodes a file. Afterwards all lines end with `\n`.

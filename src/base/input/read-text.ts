@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { err, type Result } from '../../protocol/result.ts'
+import { err, type Result } from '../../../protocol/result.ts'
 import { decodeText } from './file-text.ts'
 
 /** The text of a file, by its path or its descriptor, or why it cannot be read. */

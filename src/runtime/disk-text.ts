@@ -1,5 +1,5 @@
 /** Text files of the system and of Meseta itself, read through the disk port. */
-import type { Disk } from '../runtime/ports.ts'
+import type { Disk } from './ports.ts'
 
 export async function readUtf8(path: string, disk: Disk): Promise<string> {
   return new TextDecoder().decode(await disk.readFile(path))
