@@ -1,7 +1,7 @@
-/** Keeps the file that tells why a task's health check fails (src/client/check-failure.ts). */
+/** Keeps the file that tells why a task's health check fails (src/sandbox/check-failure.ts). */
 import { posix } from 'node:path'
-import { type CheckFailure, checkFailurePath } from '../../src/client/check-failure.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import { type CheckFailure, checkFailurePath } from '../../src/sandbox/check-failure.ts'
 
 export type Failed = Omit<CheckFailure, 'since'>
 

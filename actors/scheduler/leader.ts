@@ -9,8 +9,8 @@
 
 import { Elected } from '../../protocol/election.ts'
 import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import { schedulerFrameworkName, schedulerLabel } from '../../protocol/work/framework.ts'
 import { roleOfName } from '../../protocol/work/names.ts'
-import { schedulerFrameworkName, schedulerLabel } from '../../src/client/work-scheduler.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
 import {
   type ChildSpec,

@@ -16,11 +16,11 @@ import { tlsOption } from '../adapters/nats/tls-files.ts'
 import { systemClock } from '../adapters/system/system-clock.ts'
 import { systemRandom } from '../adapters/system/system-random.ts'
 import { CommandError, codeOf, commandError, usage } from '../base/command-error.ts'
-import { askList, askOnce, type Carrier } from '../client/operator-calls.ts'
-import { SchedulerCalls } from '../client/scheduler-calls.ts'
+import { askList, askOnce, type Carrier } from '../framework/operator-calls.ts'
 import { type Connection, type Transport, TransportError } from '../runtime/ports.ts'
 import { denied } from '../runtime/remote/refusals.ts'
 import { Requests } from '../runtime/remote/requests.ts'
+import { SchedulerCalls } from './scheduler-calls.ts'
 import { unixUser } from './unix-user.ts'
 
 /** The values of `connectionSettings`. */

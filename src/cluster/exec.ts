@@ -8,10 +8,10 @@ import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError } from '../base/command-error.ts'
 import { withResolvers } from '../base/with-resolvers.ts'
-import { InputSender, withRetry } from '../client/retrying.ts'
-import { type Input, readSession, type SessionCall, writeSession } from '../client/session.ts'
+import { InputSender, withRetry } from '../sandbox/retrying.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
+import { type Input, readSession, type SessionCall, writeSession } from './session.ts'
 import { containerOf } from './tasks.ts'
 
 export interface SessionOptions {

@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { FollowFile, ReadFile } from '../../protocol/operator/index.ts'
 import { CommandError } from '../base/command-error.ts'
-import { type FollowCall, readParts } from '../client/sandbox-file.ts'
+import { type FollowCall, readParts } from '../sandbox/sandbox-file.ts'
 import type { ClusterClient } from './connection.ts'
 
 export interface FollowOptions {

@@ -13,7 +13,7 @@ import {
   splitTaskId,
 } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
-import { containerStatusOf } from '../client/task.ts'
+import { containerStatusOf } from '../sandbox/task.ts'
 import { MAIN_PART } from '../workloads/spec.ts'
 import type { ClusterClient } from './connection.ts'
 import { type Candidate, type Caution, idsIn, notFound, resolveId, resolveToEnd } from './ids.ts'

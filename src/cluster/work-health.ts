@@ -1,6 +1,7 @@
 /** Whether the scheduler answers a command, its services and jobs, and the agents on which it cannot see them. */
 import type { Message, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/paging.ts'
+import { expectsScheduler } from '../../protocol/work/framework.ts'
 import {
   type FailingHost,
   GetJobs,
@@ -10,7 +11,6 @@ import {
 } from '../../protocol/work/index.ts'
 import { CommandError } from '../base/command-error.ts'
 import { readList } from '../base/paging.ts'
-import { expectsScheduler } from '../client/work-scheduler.ts'
 import { type AskMaster, readAgents } from '../health/facts.ts'
 import type { ClusterClient } from './connection.ts'
 import { ignoreRefusal } from './refusals.ts'

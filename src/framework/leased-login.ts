@@ -3,7 +3,6 @@ import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LeaseLogin, leaseMs } from '../../protocol/work/logins.ts'
 import { sleep } from '../base/time.ts'
-import { askOnce, type Carrier } from '../client/operator-calls.ts'
 import {
   CallError,
   type Clock,
@@ -12,6 +11,7 @@ import {
   type Transport,
   TransportError,
 } from '../runtime/index.ts'
+import { askOnce, type Carrier } from './operator-calls.ts'
 
 /** A new leader of the scheduler knows no leases, so this is also how long its start can cut a program off. */
 const RENEW_MS = leaseMs / 10

@@ -8,10 +8,10 @@ import {
   masterCalls,
 } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { askList, askOnce, type Carrier } from '../client/operator-calls.ts'
 import { connectAsker } from './asking.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
 import { CallError } from './driver.ts'
+import { askList, askOnce, type Carrier } from './operator-calls.ts'
 
 /** The answer to a call to a master, by its type. */
 export type MasterAnswer<Type extends MasterCall['type']> = Reply<

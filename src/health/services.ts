@@ -1,6 +1,5 @@
 /** Services and routes that are down for a reason of the cluster's. A program that fails is its owner's matter. */
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
-import { lacksInstances } from '../client/service-state.ts'
 import { restoreProblems } from './backups.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
@@ -8,6 +7,7 @@ import { listed, type Problem, problem } from './problems.ts'
 import { quorumNotices } from './quorums.ts'
 import { replacedNotices } from './replaced-data.ts'
 import { reportedProblems } from './reported.ts'
+import { lacksInstances } from './service-state.ts'
 import { stepsOnAny } from './steps.ts'
 import { tellOperator } from './verdict.ts'
 

@@ -1,9 +1,9 @@
 /** Reads and prints why health checks fail. */
 import { ReadFile } from '../../protocol/operator/index.ts'
-import { type CheckFailure, readCheckFailure } from '../client/check-failure.ts'
-import { idOf, type Sandbox } from '../client/task-files.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
+import { type CheckFailure, readCheckFailure } from '../sandbox/check-failure.ts'
+import { idOf, type Sandbox } from '../sandbox/task-files.ts'
 import { age } from '../terminal/times.ts'
 import type { SuspectTask } from '../workloads/unhealthy-tasks.ts'
 import { lookForSandbox } from './sandboxes.ts'

@@ -4,16 +4,16 @@ import { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { GetRunTasks, type RunState } from '../../protocol/work/index.ts'
 import { causeOf } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { ignoreCodes, ignoreRefusal } from '../cluster/refusals.ts'
+import { followCall } from '../cluster/sandbox.ts'
 import {
   idOf,
   lastLines,
   type RecordedTask,
   type Sandbox,
   searchSandbox,
-} from '../client/task-files.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
-import { ignoreCodes, ignoreRefusal } from '../cluster/refusals.ts'
-import { followCall } from '../cluster/sandbox.ts'
+} from '../sandbox/task-files.ts'
 import { callScheduler } from './client.ts'
 
 /** Asked once for all tasks of a command. */

@@ -11,7 +11,7 @@ import {
   summarize,
   type UsageSummary,
   type Used,
-} from '../client/task-usage.ts'
+} from '../usage/task-usage.ts'
 import { sizeText } from './amounts.ts'
 import type { Listing, OutputFormat } from './listing.ts'
 import { age } from './times.ts'

@@ -1,7 +1,7 @@
 /** Chooses the tasks of a service whose health checks are worth a question to their agents. */
 import type { ServiceFailure, WorkTask } from '../../protocol/work/index.ts'
 import { causeOf } from '../../protocol/work/older-wording.ts'
-import type { RecordedTask } from '../client/task-files.ts'
+import type { RecordedTask } from '../sandbox/task-files.ts'
 import { healthOf } from './module.ts'
 import { partsOf } from './parts.ts'
 import type { ServiceDocument } from './spec.ts'

@@ -1,5 +1,5 @@
 /** The versions of a service and its recent failures, on a whole cluster in memory. */
-import { shownState } from '../../src/client/service-state.ts'
+import { shownState } from '../../src/health/service-state.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 

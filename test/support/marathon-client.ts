@@ -10,7 +10,7 @@ import { failure } from '../../protocol/errors.ts'
 import type { ClusterEvent } from '../../protocol/events.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { stream } from '../../src/adapters/index.ts'
-import { SchedulerCalls } from '../../src/client/scheduler-calls.ts'
+import { SchedulerCalls } from '../../src/cluster/scheduler-calls.ts'
 import type { WorkWorld } from './work-world.ts'
 
 interface Answered {

@@ -22,7 +22,7 @@ import type {
 } from '../../protocol/v1/index.ts'
 import { systemPorts } from '../../src/adapters/index.ts'
 import { stream } from '../../src/adapters/memory/seeded-random.ts'
-import { SchedulerCalls } from '../../src/client/scheduler-calls.ts'
+import { SchedulerCalls } from '../../src/cluster/scheduler-calls.ts'
 import { nodeAnswers } from './pages-node.ts'
 import { workAnswers } from './pages-work.ts'
 

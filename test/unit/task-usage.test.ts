@@ -1,10 +1,10 @@
 /** What ended tasks used, beside what they asked for: the judgement, its words and its stored forms. */
 import { storedUsage, usageFrom } from '../../actors/scheduler/jobs/task-usage.ts'
 import { pack } from '../../protocol/codec.ts'
-import { usageOf } from '../../src/client/task.ts'
-import { summarize } from '../../src/client/task-usage.ts'
 import { parseUsage } from '../../src/runtime/process-record.ts'
+import { usageOf } from '../../src/sandbox/task.ts'
 import { oversizeText, usageColumns, usageFacts } from '../../src/terminal/task-usage.ts'
+import { summarize } from '../../src/usage/task-usage.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('usage of ended tasks')

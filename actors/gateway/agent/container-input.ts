@@ -6,7 +6,7 @@
 import { callLimits, decode } from '../../../protocol/codec.ts'
 import { WriteSession } from '../../../protocol/sessions.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
-import { type Input, type SessionCall, writeSession } from '../../../src/client/session.ts'
+import { type Input, type SessionCall, writeSession } from '../../../src/cluster/session.ts'
 import { readRecords } from '../http/recordio.ts'
 import { CallRefused, checked, empty, invalid, text } from '../http/responses.ts'
 import { fromProtobuf, type Wire, wires } from '../v1/protobuf/index.ts'

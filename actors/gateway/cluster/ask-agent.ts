@@ -2,7 +2,7 @@
 import { type AgentCall, agentCalls, isList } from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { readList } from '../../../src/base/paging.ts'
-import type { SessionCall } from '../../../src/client/session.ts'
+import type { SessionCall } from '../../../src/cluster/session.ts'
 import { watchSession } from '../agent/sessions.ts'
 import type { GatewayContext } from '../context.ts'
 

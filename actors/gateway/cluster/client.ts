@@ -7,7 +7,7 @@
 import { encode } from '../../../protocol/codec.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
+import { SchedulerCalls } from '../../../src/cluster/scheduler-calls.ts'
 import type { ChildSpec, Context, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type Audit, type AuditEntry, auditOfNode } from '../../../src/security/audit/index.ts'

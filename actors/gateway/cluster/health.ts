@@ -1,6 +1,7 @@
 /** The cluster's health, for the overview and the metrics. */
 
 import { GetFrameworks } from '../../../protocol/operator/index.ts'
+import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import {
   type FailingHost,
   GetJobs,
@@ -9,7 +10,6 @@ import {
   type ServiceState,
 } from '../../../protocol/work/index.ts'
 import { withTimeout } from '../../../src/base/time.ts'
-import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
 import {
   type Health,
   judge,

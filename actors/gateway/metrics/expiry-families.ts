@@ -1,7 +1,7 @@
 /** When logins and certificates end. */
 import { certificateEnds } from '../../../src/adapters/nats/expiries.ts'
 import type { Family } from '../../../src/base/metrics/prometheus.ts'
-import { clusterExpiries } from '../../../src/client/node-expiries.ts'
+import { clusterExpiries } from '../../../src/health/node-expiries.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster/client.ts'
 import type { GatewayContext } from '../context.ts'

@@ -1,8 +1,8 @@
 /** Describes events of the cluster in words. */
 
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import { exitStatusOf } from '../../../src/client/task.ts'
 import { isPid, parsePid } from '../../../src/runtime/pid.ts'
+import { exitStatusOf } from '../../../src/sandbox/task.ts'
 import { link } from '../../../src/ui/address.ts'
 import type { EventRow } from '../../../src/ui/view-models/index.ts'
 import type { Contents } from '../mirror/index.ts'

@@ -8,7 +8,7 @@ import type { AgentState, FrameworkState } from '../../../protocol/v1/state.ts'
 import { enteredAt, isTerminal, type TaskState } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { exitStatusOf } from '../../../src/client/task.ts'
+import { exitStatusOf } from '../../../src/sandbox/task.ts'
 import type {
   AgentCondition,
   AgentRow,

@@ -1,6 +1,6 @@
 /** Searches everything that has a name. */
 
-import { availabilityText, shownState } from '../../../src/client/service-state.ts'
+import { availabilityText, shownState } from '../../../src/health/service-state.ts'
 import { link } from '../../../src/ui/address.ts'
 import type { SearchResult } from '../../../src/ui/view-models/index.ts'
 import type { Contents } from '../mirror/index.ts'

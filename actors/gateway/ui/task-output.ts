@@ -8,7 +8,7 @@ import {
   type RecordedTask,
   type Sandbox,
   searchSandbox,
-} from '../../../src/client/task-files.ts'
+} from '../../../src/sandbox/task-files.ts'
 import { link } from '../../../src/ui/address.ts'
 import type { MissingView, SandboxView, TaskView } from '../../../src/ui/view-models/index.ts'
 import { agentCaller } from '../cluster/ask-agent.ts'

@@ -5,7 +5,7 @@
 import type { Failure } from '../../../protocol/errors.ts'
 import { isIdOfTaskLogin, taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
-import { expectsScheduler } from '../../../src/client/work-scheduler.ts'
+import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { store } from '../books/registry.ts'
 import type { MasterState } from '../books/state.ts'

@@ -10,7 +10,7 @@ import type {
 import { causeInText } from '../../../protocol/work/older-wording.ts'
 import { parseRunId, runIdOf } from '../../../protocol/work/run-ids.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { type EndedTask, summarize, type UsageSummary } from '../../../src/client/task-usage.ts'
+import { type EndedTask, summarize, type UsageSummary } from '../../../src/usage/task-usage.ts'
 import { sentAddresses } from '../../../src/workloads/uses.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
 import { preemptionText, type TaskRecord } from '../core/task-records.ts'

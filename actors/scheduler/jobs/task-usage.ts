@@ -1,6 +1,6 @@
 /** What the ended tasks of a run used, in the form in which each element stores it. */
 import type { TaskUsage } from '../../../protocol/v1/status.ts'
-import type { EndedTask } from '../../../src/client/task-usage.ts'
+import type { EndedTask } from '../../../src/usage/task-usage.ts'
 
 /**
  * Whole numbers without names, because an array may have 100,000 of these, and a page of them is

@@ -1,7 +1,7 @@
 /** Wraps a job (reconciler.ts) as a workload. */
 
 import { type TaskStatus, unknownExitMessage } from '../../../protocol/v1/status.ts'
-import { exitStatusOf } from '../../../src/client/task.ts'
+import { exitStatusOf } from '../../../src/sandbox/task.ts'
 import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { dueTimes, readSchedule, type Schedule } from '../../../src/workloads/schedule.ts'
 import type { JobDocument, Template } from '../../../src/workloads/spec.ts'

@@ -2,10 +2,11 @@
  * Frameworks that leave offers unanswered while work waits. The scheduler asks the master for them
  * only when somebody wants to know why the work waits.
  */
+
+import { blocksOthers, heldOffersText, holdersAmong } from '../../../protocol/held-offers.ts'
 import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
-import { blocksOthers, heldOffersText, holdersAmong } from '../../../src/client/held-offers.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { amountsIn, excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'

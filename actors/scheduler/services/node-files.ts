@@ -1,6 +1,6 @@
 /** Reads the files in which the nodes of services with a replicated state report to the scheduler. */
 import { ReadFile } from '../../../protocol/operator/index.ts'
-import { sandboxPath } from '../../../src/client/task.ts'
+import { sandboxPath } from '../../../src/sandbox/task.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import { ask } from '../core/requests.ts'
 import type { Core } from '../core/state.ts'

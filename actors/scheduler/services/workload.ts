@@ -2,7 +2,7 @@
 
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { exitStatusOf } from '../../../src/client/task.ts'
+import { exitStatusOf } from '../../../src/sandbox/task.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'

@@ -1,7 +1,8 @@
 /** Checks whether frameworks answer their offers. */
+
+import { heldOffersText, holdersAmong } from '../../../protocol/held-offers.ts'
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
-import { heldOffersText, holdersAmong } from '../../client/held-offers.ts'
-import { expectsScheduler } from '../../client/work-scheduler.ts'
+import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import { durationText } from '../../terminal/times.ts'
 import type { Finding } from './finding.ts'
 

@@ -1,6 +1,6 @@
 /** Services that lack instances for a known reason. They are warnings, because the cluster works. */
 import type { ServiceState } from '../../../protocol/work/index.ts'
-import { availabilityText, lacksInstances } from '../../client/service-state.ts'
+import { availabilityText, lacksInstances } from '../../health/service-state.ts'
 import type { Finding } from './finding.ts'
 
 const shownMax = 5

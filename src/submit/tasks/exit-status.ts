@@ -1,8 +1,8 @@
 /** The exit code of `meseta run` for the end of a task. */
 
 import { exitCodes } from '../../base/command-error.ts'
-import { exitStatusOf } from '../../client/task.ts'
 import type { TaskProgress } from '../../framework/index.ts'
+import { exitStatusOf } from '../../sandbox/task.ts'
 
 /**
  * 0 if all finished, 5 if the rules refused them, and 1 if one of several failed. A single task

@@ -1,5 +1,5 @@
 /** What an ended task or run used, beside what it asked for. */
-import { describeUsage, oversizeNotes, type UsageSummary } from '../../client/task-usage.ts'
+import { describeUsage, oversizeNotes, type UsageSummary } from '../../usage/task-usage.ts'
 import { Facts } from '../components.tsx'
 import { duration, memory } from '../format.ts'
 

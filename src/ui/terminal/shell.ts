@@ -3,7 +3,7 @@
  * agent ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
  */
 
-import { InputSender, withRetry } from '../../client/retrying.ts'
+import { InputSender, withRetry } from '../../sandbox/retrying.ts'
 import { callShell } from '../calls.ts'
 import type { Container } from '../view-models/index.ts'
 

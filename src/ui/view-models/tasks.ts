@@ -1,5 +1,5 @@
 /** The pages of tasks and their sandboxes. */
-import type { UsageSummary } from '../../client/task-usage.ts'
+import type { UsageSummary } from '../../usage/task-usage.ts'
 import type { Fact } from '../fact.ts'
 import type { Counts, Pagination } from './page-parts.ts'
 

@@ -1,5 +1,5 @@
 /** The content of the pages for services and jobs. */
-import type { UsageSummary } from '../../client/task-usage.ts'
+import type { UsageSummary } from '../../usage/task-usage.ts'
 import type { Fact } from '../fact.ts'
 import type { EndedRow, FailedCheckRow, ServiceHistory } from './service-history.ts'
 

@@ -1,8 +1,8 @@
 /** The file that tells why a health check fails, and who reads it. */
 import { CheckFailureFile } from '../../../actors/executor/check-failure.ts'
 import type { ServiceFailure, WorkTask } from '../../../protocol/work/index.ts'
-import { checkFailurePath, readCheckFailure } from '../../../src/client/check-failure.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { checkFailurePath, readCheckFailure } from '../../../src/sandbox/check-failure.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { suspectTasks } from '../../../src/workloads/unhealthy-tasks.ts'
 import { assert, suite } from '../../support/suite.ts'

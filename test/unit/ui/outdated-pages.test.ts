@@ -3,7 +3,7 @@ import { Mirror } from '../../../actors/gateway/mirror/index.ts'
 import { History } from '../../../actors/gateway/ui/history.ts'
 import { ViewCache } from '../../../actors/gateway/ui/view-cache.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
+import { SchedulerCalls } from '../../../src/cluster/scheduler-calls.ts'
 import { world } from '../../../src/testing/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -17,10 +17,10 @@ import type { TaskInfo } from '../../../../protocol/v1/task.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { hasRoom } from '../../../../src/base/fair.ts'
 import { backoff } from '../../../../src/base/time.ts'
-import { exitStatusOf } from '../../../../src/client/task.ts'
 import { withoutInput } from '../../../../src/containers/exec/input.ts'
 import { isPersistentVolume } from '../../../../src/resources/index.ts'
 import { type Context, type ProcessSignal, processSignals } from '../../../../src/runtime/index.ts'
+import { exitStatusOf } from '../../../../src/sandbox/task.ts'
 import { shareOf } from '../../../../src/security/acl/owners.ts'
 import {
   containerProblem,

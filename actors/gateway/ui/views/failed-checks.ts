@@ -1,8 +1,8 @@
 /** Why the health checks of a service fail, for those who may read the output of its tasks. */
 
 import { ReadFile } from '../../../../protocol/operator/index.ts'
-import { readCheckFailure } from '../../../../src/client/check-failure.ts'
-import { idOf } from '../../../../src/client/task-files.ts'
+import { readCheckFailure } from '../../../../src/sandbox/check-failure.ts'
+import { idOf } from '../../../../src/sandbox/task-files.ts'
 import type { FailedCheckRow } from '../../../../src/ui/view-models/index.ts'
 import type { SuspectTask } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { agentCaller } from '../../cluster/ask-agent.ts'

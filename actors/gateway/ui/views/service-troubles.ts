@@ -1,7 +1,7 @@
 /** Which services need a person now. The pages show these in red, and not failures that are over. */
 import { GetServices, type ServiceState } from '../../../../protocol/work/index.ts'
 import type { ReasonCode } from '../../../../protocol/work/reasons.ts'
-import { lacksInstances, shownState } from '../../../../src/client/service-state.ts'
+import { lacksInstances, shownState } from '../../../../src/health/service-state.ts'
 import type { TroubledServices } from '../../../../src/ui/view-models/index.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import type { GatewayContext } from '../../context.ts'

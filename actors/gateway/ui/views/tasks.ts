@@ -9,7 +9,7 @@ import {
   exitStatusOf,
   sandboxPath,
   usageOf,
-} from '../../../../src/client/task.ts'
+} from '../../../../src/sandbox/task.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
   MissingView,

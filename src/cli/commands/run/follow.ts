@@ -12,7 +12,6 @@ import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { onStopSignals } from '../../../base/signals.ts'
 import { withResolvers } from '../../../base/with-resolvers.ts'
-import { exitStatusOf } from '../../../client/task.ts'
 import { commandTransport } from '../../../cluster/connection.ts'
 import { unixUser } from '../../../cluster/unix-user.ts'
 import {
@@ -21,6 +20,7 @@ import {
   type TaskProgress,
   TaskRun,
 } from '../../../framework/index.ts'
+import { exitStatusOf } from '../../../sandbox/task.ts'
 import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { frameworkError, frameworkOf, tornDown } from '../../../submit/tasks/framework.ts'
 import { explainWaiting, usableOffers } from '../../../submit/tasks/waiting.ts'

@@ -1,7 +1,8 @@
 /** Prints what the tasks of `meseta run` write, and passes standard input on. */
-import { sandboxPath } from '../../../client/task.ts'
+
 import { inputOf, type Typing, typeInto } from '../../../cluster/exec.ts'
 import type { TaskProgress } from '../../../framework/index.ts'
+import { sandboxPath } from '../../../sandbox/task.ts'
 import { printStreams } from '../../../submit/task-output.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'

@@ -1,8 +1,8 @@
 /** The progress of `meseta run`: a live line on a terminal, plain lines in a pipe. */
 
 import { groupBy } from '../../../base/group-by.ts'
-import { exitStatusOf } from '../../../client/task.ts'
 import type { TaskProgress } from '../../../framework/index.ts'
+import { exitStatusOf } from '../../../sandbox/task.ts'
 import { LiveLines } from '../../../terminal/live.ts'
 import { paintState } from '../../../terminal/states.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'

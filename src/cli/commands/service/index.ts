@@ -2,9 +2,9 @@
 
 import { RemoveService, ScaleService, type ServiceState } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
-import { shownState } from '../../../client/service-state.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
+import { shownState } from '../../../health/service-state.ts'
 import * as option from '../../../settings/option.ts'
 import {
   connectionSettings,

@@ -3,11 +3,11 @@
 import { GetMaster, GetState, type MasterState } from '../../../../protocol/operator/index.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
-import { lacksInstances } from '../../../client/service-state.ts'
 import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
 import { readWork, type Work } from '../../../cluster/work-health.ts'
 import { backupFacts } from '../../../health/backups.ts'
 import { judge, readFacts } from '../../../health/index.ts'
+import { lacksInstances } from '../../../health/service-state.ts'
 import {
   connectionSettings,
   outputSettings,

@@ -5,7 +5,6 @@
 
 import type { MasterAgents } from '../../../../protocol/operator/index.ts'
 import { withResolvers } from '../../../base/with-resolvers.ts'
-import { exitStatusOf } from '../../../client/task.ts'
 import {
   connectScheduler,
   type TaskProgress,
@@ -14,6 +13,7 @@ import {
 } from '../../../framework/index.ts'
 import { quantitiesOf, resources } from '../../../resources/index.ts'
 import type { Ports } from '../../../runtime/index.ts'
+import { exitStatusOf } from '../../../sandbox/task.ts'
 import { exitCodeOf } from '../../../submit/tasks/exit-status.ts'
 import { callerName } from '../../../submit/tasks/framework.ts'
 import { renderTable } from '../../../terminal/listing.ts'

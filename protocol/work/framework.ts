@@ -1,5 +1,5 @@
 /** The scheduler of services and jobs, as the master sees it. */
-import type { FrameworkInfo } from '../../protocol/v1/index.ts'
+import type { FrameworkInfo } from '../v1/index.ts'
 
 /** The default of the scheduler's `--framework-name`. */
 export const schedulerFrameworkName = 'services'

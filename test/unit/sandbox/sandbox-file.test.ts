@@ -1,4 +1,4 @@
-import { type FollowCall, offsetOfLast, readParts } from '../../../src/client/sandbox-file.ts'
+import { type FollowCall, offsetOfLast, readParts } from '../../../src/sandbox/sandbox-file.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('files of sandboxes, as clients read them')

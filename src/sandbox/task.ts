@@ -1,7 +1,7 @@
 /** The facts of a task that follow from its statuses. */
 import { exitStatusLabel, isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { Task } from '../../protocol/v1/task.ts'
-import { summarize, type UsageSummary } from './task-usage.ts'
+import { summarize, type UsageSummary } from '../usage/task-usage.ts'
 
 /** The path of a task's sandbox on its agent. A task of a group has one inside its executor's. */
 export function sandboxPath(

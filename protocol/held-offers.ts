@@ -1,5 +1,5 @@
 /** Frameworks that leave offers unanswered. */
-import type { FrameworkState } from '../../protocol/v1/index.ts'
+import type { FrameworkState } from './v1/index.ts'
 
 /** Most offers first. */
 export function holdersAmong(frameworks: readonly FrameworkState[]): FrameworkState[] {

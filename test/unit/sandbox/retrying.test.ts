@@ -1,4 +1,4 @@
-import { InputSender } from '../../../src/client/retrying.ts'
+import { InputSender } from '../../../src/sandbox/retrying.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('input of sessions')

@@ -1,5 +1,5 @@
 import { encode } from '../../../protocol/codec.ts'
-import { askOnce, type Carrier } from '../../../src/client/operator-calls.ts'
+import { askOnce, type Carrier } from '../../../src/framework/operator-calls.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('operator calls of clients')

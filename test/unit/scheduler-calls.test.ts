@@ -1,6 +1,6 @@
-import { stream, virtualClock } from '../../../src/adapters/index.ts'
-import { SchedulerCalls } from '../../../src/client/scheduler-calls.ts'
-import { assert, suite } from '../../support/suite.ts'
+import { stream, virtualClock } from '../../src/adapters/index.ts'
+import { SchedulerCalls } from '../../src/cluster/scheduler-calls.ts'
+import { assert, suite } from '../support/suite.ts'
 
 const test = suite('calls to the scheduler')
 
