@@ -1,7 +1,7 @@
 /** Runs many seeds on several processes. Each runs one seed, then gets the next. They share nothing. */
 import { interruptedCode } from './interruption.ts'
 import { Progress } from './progress.ts'
-import { codeOf, renderFailure, Summary } from './report.ts'
+import { codeOf, renderFailure, replayCommand, Summary } from './report.ts'
 import { type Ask, Interrupted, withRunner, withSimulator } from './runners.ts'
 import { seedOf } from './worlds.ts'
 
@@ -37,11 +37,11 @@ const severity = [3, 1, 2, 0]
 
 /**
  * Runs seeds and reports each failure on stderr. `code` is that of the worst one, as listed in
- * `main.ts`, or that of an interruption.
+ * `main.ts`, or that of an interruption. `nextSeed` is the number of the first seed not begun.
  */
 export async function campaign(
   options: CampaignOptions,
-): Promise<{ readonly summary: Summary; readonly code: number }> {
+): Promise<{ readonly summary: Summary; readonly nextSeed: number; readonly code: number }> {
   const { world, from, minutes, hours, until, jobs, signal, progress = new Progress() } = options
   const isOpen = minutes !== undefined || hours !== undefined
   const end = from + (options.seeds ?? (isOpen ? Number.POSITIVE_INFINITY : 100))
@@ -73,7 +73,10 @@ export async function campaign(
       if (!isTwice) continue
       const other = await withRunner(program, signal, (again) => again({ seed, until }))
       if (other.outcome.hash === outcome.hash) summary.repeated++
-      else failed(3, `seed ${seed} gives ${outcome.hash} here and ${other.outcome.hash} elsewhere`)
+      else {
+        const hashes = `${outcome.hash} here and ${other.outcome.hash} elsewhere`
+        failed(3, `seed ${seed} gives ${hashes}\nreplay: ${replayCommand({ seed })}`)
+      }
     }
   }
   const work = (program: string) =>
@@ -85,5 +88,5 @@ export async function campaign(
     Promise.all(Array.from({ length: Math.min(jobs, end - from) }, () => work(program))),
   )
   progress.clear()
-  return { summary, code: summary.isInterrupted ? interruptedCode : code }
+  return { summary, nextSeed: next, code: summary.isInterrupted ? interruptedCode : code }
 }

@@ -31,12 +31,13 @@ async function main(): Promise<number> {
   }
   if (options.mutants) return huntChosen(options)
   if ((options.seed ?? options.plan) !== undefined) return runOne(options)
-  const { summary, code } = await campaign({
+  const { summary, nextSeed, code } = await campaign({
     ...options,
     world: options.world ?? 'cluster',
     signal,
   })
-  console.log(options.json ? JSON.stringify(summary) : renderSummary(summary))
+  const seeds = `seeds ${options.from} to ${nextSeed - 1}; to go on, add --from ${nextSeed}`
+  console.log(options.json ? JSON.stringify(summary) : `${seeds}\n${renderSummary(summary)}`)
   return code
 }
 

@@ -5,6 +5,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readPlan } from './kept-plans.ts'
 
 /** The original text in one place of the product, and its replacement. */
 export interface Change {
@@ -23,7 +24,10 @@ export interface Mutant extends Change {
   readonly rule?: string
   /** The kept plan that was reduced with this mutant planted. */
   readonly plan?: string
-  /** The seed that showed it last. The hunt tries it first, and then others of its world. */
+  /**
+   * The seed that shows it, with its plan if it has one. Default: the plan's seed, or 1. If it no
+   * longer does, the hunt tries others of its world.
+   */
   readonly seed?: string
 }
 
@@ -46,7 +50,10 @@ export type ListedMutant = Mutant & { readonly seed: string }
 
 export function readMutants(): readonly ListedMutant[] {
   return lists.flatMap(({ path, prefix }) =>
-    readList(path).map((mutant) => ({ ...mutant, seed: prefix + (mutant.seed ?? 1) })),
+    readList(path).map((mutant) => {
+      const { plan, seed = plan === undefined ? '1' : readPlan(plan).seed } = mutant
+      return { ...mutant, seed: prefix + seed }
+    }),
   )
 }
 

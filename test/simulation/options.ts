@@ -8,7 +8,7 @@ export const usage = `npm run simulate -- [options]
 Many seeds
   --world WORLD        the kind of world (default cluster)
   --seeds N            the number of seeds (default 100)
-  --minutes N          run for this long instead
+  --minutes N          start seeds for this long instead
   --hours N            run for this many simulated hours instead
   --from N             the number of the first seed (default 1)
   --jobs N             the number of processes (default: one for each core)
@@ -23,9 +23,10 @@ One run
   --mutant NAME        with this bug planted
 
 Planted bugs
-  --mutants [NAME...]  plant each bug in turn, and look for it in up to --seeds seeds (default 500);
-                       with --world, only the bugs of that world's simulator
-  --record             store the seeds that show them
+  --mutants [NAME...]  plant each bug in turn, and replay its recorded seed; with --world, only the
+                       bugs of that world's simulator. Search for each that does not show in up
+                       to --seeds seeds (default 500), until --minutes have passed in all
+  --record             store the seeds that a search finds
 
 Worlds: ${worlds.join(', ')}`
 

@@ -7,6 +7,9 @@ export interface RunOptions {
   readonly print?: ((line: string) => void) | undefined
 }
 
+/** The rule of every world that no `invariant` of the product fails. */
+export const assertionRule = 'assertion'
+
 export interface Failure {
   /** Name of the violated rule, or `L` and what did not happen. */
   readonly rule: string

@@ -93,25 +93,29 @@ function round(value: number): string {
 }
 
 /** The options that repeat a run. */
-interface Replay {
+export interface Replay {
   readonly seed: string
   readonly plan?: string | undefined
   readonly mutant?: string | undefined
 }
 
+export function replayCommand({ seed, plan, mutant }: Replay): string {
+  const options = [`--seed ${seed}`, plan && `--plan ${plan}`, mutant && `--mutant '${mutant}'`]
+  return `npm run simulate -- ${options.filter(Boolean).join(' ')}`
+}
+
 /** The end of the trace, the rule, the reason, and how to repeat the run. */
-export function renderFailure({ seed, plan, mutant }: Replay, outcome: Outcome): string {
+export function renderFailure(replay: Replay, outcome: Outcome): string {
   const { failure, others = [], lines, hash } = outcome
   if (failure === undefined) throw new Error('the run did not fail')
   const broken = [failure, ...others].slice(0, failuresMax).map(({ rule, reason, atMs, phase }) => {
     return `rule ${rule} is broken in the ${phase} at ${(atMs / 1000).toFixed(3)} s: ${reason}`
   })
-  const options = [`--seed ${seed}`, plan && `--plan ${plan}`, mutant && `--mutant '${mutant}'`]
   return [
     ...lines.map((line) => `  ${line.slice(0, 240)}`),
     ...broken,
-    `seed ${seed}, trace hash ${hash}, Node ${process.version}`,
-    `replay: npm run simulate -- ${options.filter(Boolean).join(' ')}`,
+    `seed ${replay.seed}, trace hash ${hash}, Node ${process.version}`,
+    `replay: ${replayCommand(replay)}`,
   ].join('\n')
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { bundle } from '../support/bundle.ts'
 import { interruptions } from './interruption.ts'
 import { type Mutant, plant } from './mutants.ts'
+import { replayCommand } from './report.ts'
 import type { Answer, Order } from './runner.ts'
 import { simulatorOf } from './worlds.ts'
 
@@ -58,12 +59,17 @@ export async function withRunner<T>(
 
 function ask(child: ChildProcess, order: Order, signal?: AbortSignal): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const hang = setTimeout(() => reject(new Error(`seed ${order.seed} hangs`)), hangMs)
+    const fail = (what: string) => {
+      const replay =
+        order.plan === undefined ? `\nreplay: ${replayCommand({ seed: order.seed })}` : ''
+      reject(new Error(`the process of seed ${order.seed} ${what}${replay}`))
+    }
+    const hang = setTimeout(fail, hangMs, 'hangs')
     const ended = (code: number | null, by: NodeJS.Signals | null) => {
       clearTimeout(hang)
       // Ctrl-C ends a process that is still loading.
       if (signal?.aborted || interruptions.some((each) => each === by)) reject(new Interrupted())
-      else reject(new Error(`the process of seed ${order.seed} ended with ${by ?? code}`))
+      else fail(`ended with ${by ?? code}`)
     }
     child.once('exit', ended)
     child.once('message', (answer) => {

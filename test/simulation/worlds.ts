@@ -39,6 +39,11 @@ export function seedOf(world: string, number: number | string): string {
   return world === 'cluster' ? String(number) : `${world}:${number}`
 }
 
+/** The inverse of `seedOf`. */
+export function numberOf(seed: string): string {
+  return seed.slice(seed.lastIndexOf(':') + 1)
+}
+
 export function worldOf(seed: string): string {
   return seed.includes(':') ? seed.slice(0, seed.lastIndexOf(':')) : 'cluster'
 }
