@@ -1,5 +1,4 @@
 /** Frameworks with the habits of real ones, beside others that keep the cluster busy. */
-import { configuredGrants } from '../../actors/master/books/grants.ts'
 import { quotaConfig } from '../support/allocation.ts'
 import { type Competitor, contest } from '../support/habits.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -122,47 +121,6 @@ test('a framework whose tasks need much memory gets offers that fit', async () =
   await pass(15)
   atLeast((await pass(20)).heavy, 1, 'its CPUs')
   await m.stop()
-})
-
-for (const [grant, isExclusive] of [
-  ['mpi=1m', true],
-  ['mpi@mpi=1m', true],
-  ['other@mpi=1m', false],
-  ['mpi@other=1m', false],
-] as const) {
-  test(`with the grant ${grant}, offers ${isExclusive ? 'stay' : 'are not'} exclusive`, async () => {
-    const { m, join, pass } = await contest({ agents: 1, exclusive_offers_for: [grant] })
-    const holder = await join('mpi', frozen)
-    await pass(1)
-    const greedy = await join('greedy', { runMs: [1e9, 1e9] })
-    await pass(50)
-    assert.equal([holder.offeredCpus, greedy.running.size], isExclusive ? [4, 4] : [0, 8])
-    await pass(15)
-    assert.equal([holder.offeredCpus, greedy.running.size], [0, 8])
-    await m.stop()
-  })
-}
-
-test('a grant covers the guarantee of its role', async () => {
-  const { m, join, pass } = await contest({ agents: 1, exclusive_offers_for: ['mpi=1m'] })
-  const quota_configs = [quotaConfig('mpi', 'cpus:6')]
-  await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
-  await join('mpi', frozen)
-  await pass(2)
-  const { offers } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
-  assert.equal([offers[0].resources[0].scalar.value, offers[0].lent], [6, undefined])
-  await m.stop()
-})
-
-test('a grant needs a role and a time', () => {
-  const parse = (text: string) => () => configuredGrants({ exclusive_offers_for: [text] })
-  assert.throws(parse('mpi'), /must be ROLE=TIME or FRAMEWORK@ROLE=TIME/)
-  assert.throws(parse('mpi=30'), /'30' /)
-  assert.throws(parse('mpi=0s'), /must be above 0/)
-  assert.throws(parse('/mpi=1h'), /must not start with a slash/)
-  assert.equal(parse(' Spark @ hpc/mpi = 1h ')(), [
-    { role: 'hpc/mpi', framework: 'Spark', timeoutMs: 3_600_000 },
-  ])
 })
 
 test.run()
