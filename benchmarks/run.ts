@@ -1,12 +1,11 @@
 /**
  * Runs benchmarks, each in a fresh process on compiled code, and summarises the results.
  *
- * npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]
- *   [--agents N] [--transport LIST] [--mesos PROGRAM] [--changed PERCENT]
+ * npm run bench -- [names] [--quick] [--json FILE] [options of a benchmark]
  *
  * Without names all are run, except `sharing`. `--quick` only checks that they work; its figures mean
  * little. `--json` writes all figures to one file, with the commit and the machine. The other options
- * go to the one named benchmark that has them.
+ * go to the one named benchmark that has them: see docs/internals/benchmarks.md.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -50,15 +49,22 @@ const benchmarks = [
 ]
 /** It installs engines and takes long, so it runs only if it is named. */
 const onRequest = 'sharing'
-/** The options that are passed on, and the benchmarks that have them. */
-const ownOptions: Readonly<Record<string, readonly string[]>> = {
-  chart: ['gateway', 'sharing'],
-  small: ['sharing'],
-  repeats: ['gateway', 'sharing'],
-  agents: ['gateway', 'sdk', 'sizes'],
-  transport: ['gateway'],
-  mesos: ['gateway'],
-  changed: ['sdk'],
+/** The options that are passed on: the name of the value, if there is one, and the benchmarks that have them. */
+const ownOptions: Readonly<Record<string, { value?: string; names: readonly string[] }>> = {
+  agents: { value: 'N', names: ['offers', 'gateway', 'sdk', 'sizes', 'scale', 'memory', 'pages'] },
+  busy: { value: 'N', names: ['failover'] },
+  changed: { value: 'PERCENT', names: ['sdk'] },
+  chart: { value: 'FILE', names: ['gateway', 'sharing'] },
+  frameworks: { value: 'N', names: ['offers'] },
+  'in-flight': { value: 'N', names: ['log'] },
+  'interval-ms': { value: 'N', names: ['offers'] },
+  mesos: { value: 'PROGRAM', names: ['gateway'] },
+  only: { value: 'PART', names: ['entities', 'entity-reads'] },
+  part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
+  profile: { value: 'DIR', names: ['offers', 'launch', 'gateway', 'proxy', 'arrays', 'entities'] },
+  repeats: { value: 'N', names: ['gateway', 'sharing'] },
+  small: { names: ['sharing'] },
+  transport: { value: 'LIST', names: ['gateway'] },
 }
 /** Quick runs, whose figures mean nothing, share the machine. */
 const jobs = { quick: 3, full: 1 }
@@ -81,15 +87,15 @@ const { values: flags, positionals } = usable(() =>
   parseArgs({
     allowPositionals: true,
     options: {
+      ...Object.fromEntries(
+        Object.entries(ownOptions).map(([option, { value }]) => [
+          option,
+          { type: value === undefined ? 'boolean' : 'string' } as const,
+        ]),
+      ),
       quick: { type: 'boolean', default: false },
       json: { type: 'string' },
-      chart: { type: 'string' },
-      small: { type: 'boolean' },
       repeats: { type: 'string' },
-      agents: { type: 'string' },
-      transport: { type: 'string' },
-      mesos: { type: 'string' },
-      changed: { type: 'string' },
     },
   }),
 )
@@ -97,7 +103,7 @@ const { values: flags, positionals } = usable(() =>
 process.exitCode = await main()
 
 async function main(): Promise<number> {
-  for (const [option, names] of Object.entries(ownOptions)) {
+  for (const [option, { names }] of Object.entries(ownOptions)) {
     if (!(option in flags) || positionals.filter((name) => names.includes(name)).length === 1)
       continue
     process.stderr.write(`--${option} needs the name of one benchmark: ${names.join(' or ')}\n`)
@@ -136,9 +142,12 @@ function usable<T>(parse: () => T): T {
   try {
     return parse()
   } catch (error) {
-    const usage =
-      'npm run bench -- [names] [--quick] [--json FILE] [--chart FILE] [--small] [--repeats N]\n  [--agents N] [--transport LIST] [--mesos PROGRAM] [--changed PERCENT]'
-    process.stderr.write(`${(error as Error).message}\n${usage}\n`)
+    const usage = 'npm run bench -- [names] [--quick] [--json FILE] [options of a benchmark]'
+    const options = Object.entries(ownOptions).map(
+      ([option, { value = '', names }]) =>
+        `  ${`--${option} ${value}`.padEnd(20)}${names.join(', ')}\n`,
+    )
+    process.stderr.write(`${(error as Error).message}\n${usage}\n${options.join('')}`)
     process.exit(2)
   }
 }
@@ -151,7 +160,7 @@ async function runOne(name: string): Promise<Outcome> {
   if (flags.quick) args.push('--quick')
   if (wantsJson) args.push('--json')
   for (const [option, value] of Object.entries(flags))
-    if (ownOptions[option]?.includes(name))
+    if (ownOptions[option]?.names.includes(name))
       args.push(value === true ? `--${option}` : `--${option}=${value}`)
   const begin = performance.now()
   const child = spawn(process.execPath, args, {
