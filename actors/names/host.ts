@@ -1,8 +1,9 @@
 /** What an agent does on its host for names: it stores the table, and keeps the resolver running. */
+
 import { basename, dirname, resolve } from 'node:path'
 import type { NameTable } from '../../protocol/names.ts'
 import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
-import { sleep } from '../../src/base/time.ts'
+import { poll } from '../../src/base/time.ts'
 import {
   documentOf,
   isUsed,
@@ -71,9 +72,7 @@ export class NamesHost {
     const status = await this.#running()
     if (status === undefined || (await isUsed(this.#job.directory, disk))) return
     processes.kill(status.pid, 'SIGTERM', false)
-    const deadline = clock.monotonic() + STOP_MS
-    while ((await this.#running()) !== undefined && clock.monotonic() < deadline)
-      await sleep(clock, POLL_MS)
+    await poll(clock, { everyMs: POLL_MS, forMs: STOP_MS }, async () => !(await this.#running()))
   }
 
   async #running(): Promise<ResolverStatus | undefined> {

@@ -1,10 +1,12 @@
 /** Opens a backup, and restores the cluster's own parts. Guide: docs/operate/backup.md. */
+
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoreRecord } from '../../protocol/restore.ts'
 import { nodeNameOf } from '../../protocol/work/names.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { decodeText } from '../base/input/file-text.ts'
+import { poll, realTime } from '../base/time.ts'
 import { type ConnectionOptions, withCluster } from '../cluster/connection.ts'
 import { notFound } from '../cluster/ids.ts'
 import { asNode, nodesOf } from '../cluster/nodes.ts'
@@ -264,13 +266,13 @@ export function serviceOf(
 }
 
 async function adoption(access: Omit<Cluster, 'nodes'>): Promise<RestoreRecord> {
-  for (const untilMs = performance.now() + adoptionMs; performance.now() < untilMs; ) {
+  const adopted = await poll(realTime, { everyMs: lookMs, forMs: adoptionMs }, async () => {
     const record = await lastRestore(access).catch((error) => {
       if (!(error instanceof CommandError)) throw error
     })
-    if (record?.phase === 'done') return record
-    await pause(lookMs)
-  }
+    return record?.phase === 'done' && record
+  })
+  if (adopted) return adopted
   throw new CommandError(
     'TIMEOUT',
     'the backup is restored, but the scheduler has not adopted the running tasks yet',

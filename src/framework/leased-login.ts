@@ -1,8 +1,9 @@
 /** Keeps a login that the scheduler leases to the program's own. */
+
 import type { Reply } from '../../protocol/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LeaseLogin, leaseMs } from '../../protocol/work/logins.ts'
-import { sleep } from '../base/time.ts'
+import { retry } from '../base/time.ts'
 import {
   CallError,
   type Clock,
@@ -70,21 +71,7 @@ function isFailover(error: unknown): boolean {
   return code === 'TIMEOUT' || code === 'NO_RESPONDERS' || isStarting
 }
 
-/** Repeats an attempt after the errors that `mayPass`, and rejects with the last one after `limitMs`. */
-async function repeat<T>(
-  clock: Clock,
-  limitMs: number,
-  mayPass: (error: unknown) => boolean,
-  attempt: () => Promise<T>,
-): Promise<T> {
-  for (const untilMs = clock.monotonic() + limitMs; ; await sleep(clock, PAUSE_MS)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!mayPass(error) || clock.monotonic() >= untilMs) throw error
-    }
-  }
-}
+const throughFailover = { everyMs: PAUSE_MS, forMs: FAILOVER_MS }
 
 export interface LeasedLogin {
   /** The full name. */
@@ -114,7 +101,7 @@ export async function leaseLogin(
   }
   // The attempts grow longer, because only a scheduler with slow brokers needs all of its time.
   let attempts = 0
-  const first = await repeat(clock, FAILOVER_MS, isFailover, () =>
+  const first = await retry(clock, { ...throughFailover, mayPass: isFailover }, () =>
     lease(false, ++attempts > 2 ? leaseTimeoutMs : attempts * ATTEMPT_MS),
   )
   let text = first.credentials
@@ -124,7 +111,9 @@ export async function leaseLogin(
   const isRefused = (error: unknown) =>
     error instanceof TransportError && error.code === 'CONNECT_FAILED'
   const connect: Transport['connect'] = (options) =>
-    repeat(clock, FAILOVER_MS, isRefused, () => transport.connect({ ...options, credentials }))
+    retry(clock, { ...throughFailover, mayPass: isRefused }, () =>
+      transport.connect({ ...options, credentials }),
+    )
   return {
     service: first.name,
     transport: { connect },

@@ -1,4 +1,5 @@
 /** Retries of calls to agents, which may be restarting. Browsers use this file, too. */
+import { realTime, retry } from '../base/time.ts'
 
 /**
  * How long to retry an agent that does not answer. After this time it would end the session of its
@@ -11,20 +12,12 @@ const pauseMs = 250
 const away = ['', 'NO_RESPONDERS', 'TIMEOUT']
 
 /** Repeats an attempt while nobody answers. Rejects with its last error, which has a `code`. */
-export async function withRetry<T>(
+export function withRetry<T>(
   attempt: () => Promise<T>,
   codes: readonly string[] = away,
 ): Promise<T> {
-  const endMs = performance.now() + retryTimeoutMs
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      const { code } = error as { readonly code?: unknown }
-      if (!codes.includes(code as string) || performance.now() > endMs) throw error
-    }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs))
-  }
+  const mayPass = (error: unknown) => codes.includes((error as { code: string }).code)
+  return retry(realTime, { everyMs: pauseMs, forMs: retryTimeoutMs, mayPass }, attempt)
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Removes services, jobs and secrets, waits until the instances have ended, and deletes their data. */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { GetTasks } from '../../protocol/operator/index.ts'
 import { RemoveJob, RemoveService } from '../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import { codeOf } from '../base/command-error.ts'
+import { poll, realTime } from '../base/time.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { Removal } from '../workloads/import/compose/application/removal.ts'
@@ -88,14 +89,14 @@ async function awaitEnd(
   grace: number,
   terminal: Terminal,
 ) {
-  const endMs = performance.now() + (grace + PATIENCE) * 1000
-  for (; ids.length > 0; await pause(LOOK_MS)) {
+  if (ids.length === 0) return
+  const until = (running: readonly string[]) => running.length === 0
+  const schedule = { everyMs: LOOK_MS, forMs: (grace + PATIENCE) * 1000, until }
+  const running = await poll(realTime, schedule, async () => {
     const { tasks } = (await client.master(GetTasks)).get_tasks
-    const running = tasks.map(({ task_id }) => task_id.value).filter((id) => ids.includes(id))
-    if (running.length === 0) return
-    if (performance.now() > endMs)
-      return terminal.note(`warning: still running: ${running.join(', ')}`)
-  }
+    return tasks.map(({ task_id }) => task_id.value).filter((id) => ids.includes(id))
+  })
+  if (running.length > 0) terminal.note(`warning: still running: ${running.join(', ')}`)
 }
 
 export function removalOfDocuments({ service, job }: WorkloadDocuments): Removal {

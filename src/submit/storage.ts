@@ -1,7 +1,6 @@
 /** Lists named storage, says where data is, and deletes it with its reservations. */
 
 import { posix } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import {
   DestroyVolumes,
   GetAgents,
@@ -29,6 +28,7 @@ import {
 } from '../../protocol/work/names.ts'
 import { isUnknownCall } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
+import { poll, realTime } from '../base/time.ts'
 import { agentsOf, idOf } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
@@ -158,14 +158,15 @@ async function awaitRelease(
 ): Promise<void> {
   const endMs = performance.now() + RELEASE_MS
   for (const location of locations) {
-    for (; ; await pause(LOOK_MS)) {
+    const schedule = { everyMs: LOOK_MS, forMs: endMs - performance.now() }
+    const isReleased = await poll(realTime, schedule, async () => {
       const agent = agentWith(await agentsOf(client), location)
-      if (!agent?.allocated_resources?.some((each) => isOf(location, each))) break
-      if (!(await isListening(client, idOf(agent)))) break
-      if (performance.now() < endMs) continue
-      const problem = `a task on ${location.hostname} still has the data of ${what}, so nothing was deleted`
-      throw new CommandError('CONFLICT', problem, 'Repeat the command when that task has ended.')
-    }
+      if (!agent?.allocated_resources?.some((each) => isOf(location, each))) return true
+      return !(await isListening(client, idOf(agent)))
+    })
+    if (isReleased) continue
+    const problem = `a task on ${location.hostname} still has the data of ${what}, so nothing was deleted`
+    throw new CommandError('CONFLICT', problem, 'Repeat the command when that task has ended.')
   }
 }
 

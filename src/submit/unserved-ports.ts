@@ -1,4 +1,5 @@
 /** Tells after a change whether its routes have a proxy, and whether that could open their ports. */
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -6,6 +7,7 @@ import { GetFlags } from '../../protocol/operator/index.ts'
 import { unservedText } from '../../protocol/routes.ts'
 import { GetRoutes, GetServices, type WorkChange } from '../../protocol/work/index.ts'
 import { shortName } from '../../protocol/work/names.ts'
+import { poll, realTime } from '../base/time.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -37,9 +39,12 @@ export async function warnOfUnservedPorts(
   const isRerouted = ({ change, fields }: WorkChange) =>
     change === 'create' || fields.includes('route') || fields.includes('routes')
   if (own.some(isRerouted)) {
-    const endMs = performance.now() + ((await isLocalUp(client)) ? START_MS : WAIT_MS)
-    while ((await readRoutes(client))?.proxies === 0 && performance.now() < endMs)
-      await pause(LOOK_MS)
+    const forMs = (await isLocalUp(client)) ? START_MS : WAIT_MS
+    await poll(
+      realTime,
+      { everyMs: LOOK_MS, forMs },
+      async () => (await readRoutes(client))?.proxies !== 0,
+    )
     await pause(REPORT_MS)
   }
   const { proxies, unserved = [] } = (await readRoutes(client)) ?? {}

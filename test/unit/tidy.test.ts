@@ -122,7 +122,7 @@ test('actors and the runtime reach the world through ports only', () => {
     ({ path }) => path !== 'src/runtime/ports.ts',
   )
   const forbidden =
-    /\bDate\.now\(|\bnew Date\(\)|\bMath\.random\(|(?<![.\w])set(?:Timeout|Interval|Immediate)\(|\bperformance\.now\(|\bprocess\.(?:env|hrtime|nextTick)\b|from ['"](?:node:)?(?:fs|fs\/promises|net|http|child_process|dgram|os|worker_threads|timers)['"]/
+    /\bDate\.now\(|\bnew Date\(\)|\bMath\.random\(|(?<![.\w])set(?:Timeout|Interval|Immediate)\(|\bperformance\.now\(|\brealTime\b|\bprocess\.(?:env|hrtime|nextTick)\b|from ['"](?:node:)?(?:fs|fs\/promises|net|http|child_process|dgram|os|worker_threads|timers)['"]/
   assert.equal(offenders(files, forbidden), [])
 })
 

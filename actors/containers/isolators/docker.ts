@@ -4,6 +4,7 @@
  */
 
 import { err, ok } from '../../../protocol/result.ts'
+import { poll } from '../../../src/base/time.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
 import { groupUsage } from '../group-usage.ts'
 import { cgroupsOf } from '../host/cgroup-tree.ts'
@@ -13,7 +14,7 @@ import { callDocker, dockerState, reasonIn } from '../launchers/docker.ts'
 import { createOptions, dockerNameOf } from '../launchers/docker-options.ts'
 import { type ContainerPaths, setupPath } from '../paths.ts'
 import { destroyProgram, forgetProgram, recordOf } from '../programs.ts'
-import { findProcess, pause } from '../record.ts'
+import { findProcess } from '../record.ts'
 
 /** The logins that the task has fetched into its sandbox, else the agent's. */
 async function loginsFor(
@@ -93,21 +94,21 @@ export const docker: Isolator<DockerConfig> = {
   async destroy(config, run, ports) {
     await destroyProgram('docker', run, ports)
     await awaitCreation(run, ports)
-    const { clock } = ports
-    const deadline = clock.monotonic() + removalMaxMs
     const hasEnded = (await dockerState(run, ports))?.State.Pid === 0
     const call = async (...args: readonly string[]) => {
       await forgetProgram('docker', run, ports)
       return callDocker('docker', config, [...args, dockerNameOf(run)], { run, ports })
     }
-    for (;;) {
+    const schedule = { everyMs: removalPauseMs, forMs: removalMaxMs }
+    let problem = ''
+    const isRemoved = await poll(ports.clock, schedule, async () => {
       // Podman would forget a container that is being stopped, and leave its processes.
       if (!hasEnded) await call('kill')
       const { status, output } = await call('rm', '--force', '--volumes')
-      if (status === 0 || /no such container/i.test(output)) return
-      if (clock.monotonic() > deadline) throw new Error(reasonIn(output))
-      await pause(ports, removalPauseMs)
-    }
+      problem = output
+      return status === 0 || /no such container/i.test(output)
+    })
+    if (!isRemoved) throw new Error(reasonIn(problem))
   },
 }
 

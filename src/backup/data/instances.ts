@@ -2,9 +2,11 @@
  * Waits for the instances of a service during a restore. A health check may need the very data that is
  * missing, or data that the backup lacks, so no restore depends on one.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { WorkTask } from '../../../protocol/work/index.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { poll, realTime } from '../../base/time.ts'
 import { describeService, listInstances } from '../../submit/client.ts'
 import type { Restorer } from './open-restore.ts'
 
@@ -61,15 +63,20 @@ export async function awaitInstances(
 /** @throws CommandError if instances that have worked before keep failing on their new files */
 export async function watchTrial(restorer: Restorer, indexes: Indexes): Promise<void> {
   const { client, service, signal, note } = restorer
-  for (const endMs = performance.now() + trialMs; ; await pause(lookMs, undefined, { signal })) {
-    const instances = await listInstances(client, service)
-    if (allAre(instances, indexes, ['available'])) return
+  const schedule = {
+    everyMs: lookMs,
+    forMs: trialMs,
+    signal,
+    until: (why?: string) => why === undefined,
+  }
+  const obstacle = await poll(realTime, schedule, async () => {
+    if (allAre(await listInstances(client, service), indexes, ['available'])) return undefined
     const { reason, isFailing } = await explain(restorer, indexes)
     if (isFailing)
       throw new CommandError('NOT_RUNNING', `it does not start on the restored files: ${reason}`)
-    if (performance.now() > endMs)
-      return note(`warning: ${service} is not available yet: ${reason}`)
-  }
+    return reason
+  })
+  if (obstacle !== undefined) note(`warning: ${service} is not available yet: ${obstacle}`)
 }
 
 /** The new data stays, because a health check may ask for something that the backup lacks. */
@@ -81,16 +88,17 @@ export async function warnIfUnhealthy(
   const { client, service, signal, note } = restorer
   // Until the next check, its result is about the former data.
   await pause(Math.min(intervalMs + 1000, trialMs), undefined, { signal }).catch(() => {})
-  for (const endMs = performance.now() + trialMs; !signal.aborted; await pause(lookMs)) {
+  const isSettled = await poll(realTime, { everyMs: lookMs, forMs: trialMs }, async () => {
+    if (signal.aborted) return true
     const ours = (await listInstances(client, service)).filter((each) =>
       indexes.some((index) => each.index === (index ?? each.index)),
     )
-    if (ours.length > 0 && ours.every(({ healthy }) => healthy)) return
-    if (performance.now() < endMs) continue
-    return note(
+    return ours.length > 0 && ours.every(({ healthy }) => healthy)
+  })
+  if (!isSettled)
+    note(
       `warning: ${service} has the restored data, but does not pass its health check, so it gets no traffic. "meseta service info ${service}" says why`,
     )
-  }
 }
 
 async function explain({ client, service }: Restorer, indexes: Indexes) {

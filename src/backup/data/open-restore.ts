@@ -1,9 +1,10 @@
 /** The caller's side of a restore that can fail without harm (protocol/work/restores.ts). */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import type { Payload } from '../../../protocol/message.ts'
 import { ContinueRestore, StartRestore, type WorkRestore } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
+import { poll, realTime, retry } from '../../base/time.ts'
 import { callScheduler } from '../../submit/client.ts'
 import type { Subject } from './part.ts'
 
@@ -34,19 +35,22 @@ export class OpenRestore {
   /** Undefined if the scheduler is of an older release. */
   static async start(restorer: Restorer, request: Request): Promise<OpenRestore | undefined> {
     const { client, service: name, signal, note } = restorer
-    const endMs = performance.now() + conflictMs
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const answer = await callScheduler(client, StartRestore, {
-          start_restore: { name, ...request },
-        })
-        return new OpenRestore(restorer, answer.start_restore.restore.id)
-      } catch (error) {
-        if (isUnknownCall(error as CommandError)) return undefined
-        if (codeOf(error) !== 'CONFLICT' || performance.now() > endMs) throw error
-        if (attempt === 1) note(`waiting: ${(error as Error).message}`)
-      }
-      await pause(heartbeatMs, undefined, { signal })
+    let conflicts = 0
+    const mayPass = (error: unknown) => {
+      if (codeOf(error) !== 'CONFLICT') return false
+      if (++conflicts === 1) note(`waiting: ${(error as Error).message}`)
+      return true
+    }
+    try {
+      const answer = await retry(
+        realTime,
+        { everyMs: heartbeatMs, forMs: conflictMs, signal, mayPass },
+        () => callScheduler(client, StartRestore, { start_restore: { name, ...request } }),
+      )
+      return new OpenRestore(restorer, answer.start_restore.restore.id)
+    } catch (error) {
+      if (isUnknownCall(error as CommandError)) return undefined
+      throw error
     }
   }
 
@@ -69,11 +73,12 @@ export class OpenRestore {
   }
 
   /** Resolves when the instances may start on the new contents of their volumes. */
-  async switch(): Promise<WorkRestore> {
-    for (const { signal } = this.#restorer; ; await pause(lookMs, undefined, { signal })) {
-      const restore = await this.#advance({ step: 'switch' })
-      if (restore.phase === 'switched') return restore
-    }
+  switch(): Promise<WorkRestore> {
+    const { signal } = this.#restorer
+    const until = ({ phase }: WorkRestore) => phase === 'switched'
+    return poll(realTime, { everyMs: lookMs, signal, until }, () =>
+      this.#advance({ step: 'switch' }),
+    )
   }
 
   /** From now on, a revert gives up what the instances have written. */
@@ -103,28 +108,20 @@ export class OpenRestore {
       this.#repeat({ step: 'revert' }).catch(() => Promise.reject(fail(message, later)))
     let restore = await ask()
     if (restore.phase === 'committed') return
-    if (restore.phase === 'reverting') note(`bringing back the former data of ${service}`)
-    for (
-      const endMs = performance.now() + conflictMs;
-      restore.phase === 'reverting';
-      restore = await ask()
-    ) {
-      if (performance.now() > endMs) throw fail(message, later)
-      await pause(lookMs)
+    if (restore.phase === 'reverting') {
+      note(`bringing back the former data of ${service}`)
+      const until = ({ phase }: WorkRestore) => phase !== 'reverting'
+      restore = await poll(realTime, { everyMs: lookMs, forMs: conflictMs, until }, ask)
+      if (!until(restore)) throw fail(message, later)
     }
     if (restore.in_place) throw fail(message, `${service} may have partial data.`)
     throw fail(message, `${service} keeps the data that it had.`)
   }
 
-  async #repeat(step: Step): Promise<WorkRestore> {
-    for (const endMs = performance.now() + silenceMs; ; await pause(lookMs)) {
-      try {
-        return await this.#send(step)
-      } catch (error) {
-        const isPassing = ['TIMEOUT', 'NO_SCHEDULER', 'NO_LEADER'].includes(codeOf(error))
-        if (!isPassing || performance.now() > endMs) throw error
-      }
-    }
+  #repeat(step: Step): Promise<WorkRestore> {
+    const mayPass = (error: unknown) =>
+      ['TIMEOUT', 'NO_SCHEDULER', 'NO_LEADER'].includes(codeOf(error))
+    return retry(realTime, { everyMs: lookMs, forMs: silenceMs, mayPass }, () => this.#send(step))
   }
 
   async #send(step: Step): Promise<WorkRestore> {

@@ -4,9 +4,10 @@
  * A service that has lost its state or its database starts on empty volumes. Those look like data that
  * exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
  */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
+import { realTime, retry } from '../../base/time.ts'
 import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { describeService, listInstances, unlessMissing } from '../../submit/client.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
@@ -187,20 +188,8 @@ async function nameReplaced({ client, service, note }: Step): Promise<void> {
 
 async function forgetLostVolumes(subject: Subject, force: boolean): Promise<void> {
   const { signal } = subject
-  for (const { forget } of (await survey(subject, force)).lost) {
-    for (
-      const untilMs = performance.now() + startMs;
-      ;
-      await pause(lookMs, undefined, { signal })
-    ) {
-      try {
-        await forget()
-        break
-      } catch (error) {
-        // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
-        const isPassing = ['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))
-        if (!isPassing || performance.now() > untilMs) throw error
-      }
-    }
-  }
+  // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
+  const mayPass = (error: unknown) => ['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))
+  for (const { forget } of (await survey(subject, force)).lost)
+    await retry(realTime, { everyMs: lookMs, forMs: startMs, signal, mayPass }, forget)
 }

@@ -1,5 +1,5 @@
 /** Saves, restores and moves the storage of an instance, with the scheduler (protocol/work/transfers.ts). */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import type { Payload, Reply } from '../../../protocol/message.ts'
 import {
   ContinueTransfer,
@@ -11,6 +11,7 @@ import { inRole } from '../../../protocol/work/names.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { defined } from '../../base/defined.ts'
+import { realTime, retry } from '../../base/time.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { type Item, itemsOf, nextPiece } from '../../containers/volumes/items.ts'
 import { callScheduler, roleOf } from '../../submit/client.ts'
@@ -228,20 +229,17 @@ async function begin(
     ...start,
     ...defined({ name, index, named_storage, to, unattended, restore }),
   }
-  for (const endMs = performance.now() + conflictMs; ; await pause(500)) {
-    try {
-      return (await callScheduler(client, StartTransfer, { start_transfer })).start_transfer
-        .transfer
-    } catch (error) {
-      if (isUnknownCall(error as CommandError))
-        throw new CommandError(
-          'UNSUPPORTED_CALL',
-          'the scheduler runs an older release',
-          'Upgrade it.',
-        )
-      if (codeOf(error) !== 'CONFLICT' || performance.now() > endMs) throw error
-    }
-    await progress('waiting', 0, 0)
+  let attempts = 0
+  const mayPass = (error: unknown) => codeOf(error) === 'CONFLICT'
+  try {
+    const answer = await retry(realTime, { everyMs: 500, forMs: conflictMs, mayPass }, async () => {
+      if (++attempts > 1) await progress('waiting', 0, 0)
+      return callScheduler(client, StartTransfer, { start_transfer })
+    })
+    return answer.start_transfer.transfer
+  } catch (error) {
+    if (!isUnknownCall(error as CommandError)) throw error
+    throw new CommandError('UNSUPPORTED_CALL', 'the scheduler runs an older release', 'Upgrade it.')
   }
 }
 
@@ -255,21 +253,23 @@ async function continueTransfer(
     roleOf(client),
   )
   const unknown = `"meseta ${isNamed ? 'storage ls' : `service storage ${name}`}" shows where the data is.`
-  for (const endMs = performance.now() + SILENCE_MS; performance.now() < endMs; await pause(200)) {
-    try {
-      const answer = await client.request(client.subjects.workCall, call, REQUEST_MS)
-      return (answer as Reply<typeof ContinueTransfer>).continue_transfer
-    } catch (error) {
-      if (codeOf(error) === 'NOT_FOUND')
-        throw new CommandError(
-          'INTERRUPTED',
-          'another scheduler has taken over',
-          `${unknown} Repeat the command.`,
-        )
-      if (!['TIMEOUT', 'NO_RESPONDERS', 'NO_LEADER'].includes(codeOf(error))) throw error
-    }
+  const mayPass = (error: unknown) =>
+    ['TIMEOUT', 'NO_RESPONDERS', 'NO_LEADER'].includes(codeOf(error))
+  try {
+    const answer = await retry(realTime, { everyMs: 200, forMs: SILENCE_MS, mayPass }, () =>
+      client.request(client.subjects.workCall, call, REQUEST_MS),
+    )
+    return (answer as Reply<typeof ContinueTransfer>).continue_transfer
+  } catch (error) {
+    if (mayPass(error))
+      throw new CommandError('NO_SCHEDULER', 'no scheduler answers', `When one does, ${unknown}`)
+    if (codeOf(error) !== 'NOT_FOUND') throw error
+    throw new CommandError(
+      'INTERRUPTED',
+      'another scheduler has taken over',
+      `${unknown} Repeat the command.`,
+    )
   }
-  throw new CommandError('NO_SCHEDULER', 'no scheduler answers', `When one does, ${unknown}`)
 }
 
 const verbs: Partial<Record<Start['kind'], string>> = {

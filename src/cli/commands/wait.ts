@@ -1,7 +1,8 @@
 /** `meseta wait`: for scripts that restart nodes one by one. */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { codeOf, exitCodes } from '../../base/command-error.ts'
+import { poll, realTime } from '../../base/time.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { nodesOf } from '../../cluster/nodes.ts'
 import { ignoreCodes } from '../../cluster/refusals.ts'
@@ -35,31 +36,22 @@ export const waitCommand = command({
   },
   async run({ options, operands, terminal }) {
     const endMs = performance.now() + options.timeout_ms
-    for (;;) {
-      const missing = await withCluster(options, (client) =>
-        waitUntil(endMs, () => whatIsMissing(client, operands)),
-      ).catch(unreachable)
-      if (missing === undefined) return exitCodes.ok
-      if (performance.now() + lookEveryMs >= endMs) {
-        terminal.note(`not ready after ${durationText(options.timeout_ms)}: ${missing}`)
-        return exitCodes.timeout
-      }
-      await pause(lookEveryMs)
-    }
+    // No look begins after the time-out.
+    const schedule = () => ({
+      everyMs: lookEveryMs,
+      forMs: endMs - lookEveryMs - performance.now(),
+      until: (missing?: string) => missing === undefined,
+    })
+    const missing = await poll(realTime, schedule(), () =>
+      withCluster(options, (client) =>
+        poll(realTime, schedule(), () => whatIsMissing(client, operands)),
+      ).catch(unreachable),
+    )
+    if (missing === undefined) return exitCodes.ok
+    terminal.note(`not ready after ${durationText(options.timeout_ms)}: ${missing}`)
+    return exitCodes.timeout
   },
 })
-
-/** Resolves with what is still missing at the end. */
-async function waitUntil(
-  endMs: number,
-  look: () => Promise<string | undefined>,
-): Promise<string | undefined> {
-  for (;;) {
-    const missing = await look()
-    if (missing === undefined || performance.now() + lookEveryMs >= endMs) return missing
-    await pause(lookEveryMs)
-  }
-}
 
 /** The broker may be starting, too. */
 function unreachable(error: unknown): string {

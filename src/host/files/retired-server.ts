@@ -1,4 +1,5 @@
 /** How the host of a server that a restore has replaced turns to its successors. */
+
 import { join } from 'node:path'
 import {
   type Generation,
@@ -7,7 +8,7 @@ import {
   type ServerList,
 } from '../../../protocol/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { sleep } from '../../base/time.ts'
+import { poll } from '../../base/time.ts'
 import { successorIn } from '../../security/servers/generations.ts'
 import type { Address } from '../../security/servers/server.ts'
 import {
@@ -70,15 +71,11 @@ export async function retireIfReplaced(host: Host, servers: readonly Address[]):
   if (successor !== undefined) saveSuccessor(host, host.path('server'), successor.notice)
   if (!mustRetire(host)) return
   if ((await askDaemon(host, 'reload')) === undefined) return finishRetirement(host)
-  for (
-    const endMs = host.ports.clock.monotonic() + retireTimeoutMs;
-    mustRetire(host);
-    await sleep(host.ports.clock, lookEveryMs)
-  )
-    if (host.ports.clock.monotonic() > endMs)
-      throw new CommandError(
-        'CONFLICT',
-        'a restore has replaced the server of this host, but its daemon still runs it',
-        'Stop the daemon, and repeat the command.',
-      )
+  const schedule = { everyMs: lookEveryMs, forMs: retireTimeoutMs }
+  if (!(await poll(host.ports.clock, schedule, () => !mustRetire(host))))
+    throw new CommandError(
+      'CONFLICT',
+      'a restore has replaced the server of this host, but its daemon still runs it',
+      'Stop the daemon, and repeat the command.',
+    )
 }

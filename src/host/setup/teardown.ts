@@ -2,11 +2,12 @@
  * Ends all that a host runs on its machine, and takes back what it has changed in the kernel. That needs
  * no cluster, and deletes no data. Each step can be repeated.
  */
+
 import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync, rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import { poll, realTime } from '../../base/time.ts'
 import { documentOf, namesFiles, type ResolverStatus } from '../../names/directory.ts'
 import { Resolver } from '../../names/resolver.ts'
 import { type Host, isRoot, systemHostDirectory } from '../files/host.ts'
@@ -58,9 +59,8 @@ async function endResolver(directory: string, note: Note): Promise<void> {
   const files = namesFiles(directory)
   if (!existsSync(files.lock)) return
   rmSync(files.table, { force: true })
-  const endMs = performance.now() + resolverEndMs
   const runs = () => spawnSync('flock', ['--nonblock', files.lock, 'true']).status === 1
-  while (runs() && performance.now() < endMs) await pause(100)
+  await poll(realTime, { everyMs: 100, forMs: resolverEndMs }, () => !runs())
   const status = await documentOf<ResolverStatus>(files.status, { readFile })
   // A copied directory has the status of the original, whose rules must stay.
   if (status?.job.directory !== directory) return

@@ -1,8 +1,8 @@
 /** Waits until a cluster that was just started is usable. */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { GetAgents, type MasterAgents } from '../../../protocol/operator/index.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { poll, realTime } from '../../base/time.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 
 const readyTimeoutMs = 60_000
@@ -19,23 +19,21 @@ export async function awaitAgents(
   logs: string,
   cancelled: () => boolean,
 ): Promise<MasterAgents> {
-  const deadline = performance.now() + readyTimeoutMs
-  for (;;) {
-    const listed = await activeAgents(client)
-    if (listed !== undefined && listed.agents.length >= count) return listed
-    if (cancelled() || performance.now() > deadline) {
-      const found =
-        listed === undefined
-          ? 'there is no leader'
-          : `${listed.agents.length} of ${count} agents are active`
-      throw new CommandError(
-        'START_FAILED',
-        `${found} after ${readyTimeoutMs / 1000} s`,
-        `See the logs in ${logs}.`,
-      )
-    }
-    await pause(lookAgainMs)
-  }
+  const isReady = (listed?: MasterAgents) => listed !== undefined && listed.agents.length >= count
+  const until = (listed?: MasterAgents) => isReady(listed) || cancelled()
+  const listed = await poll(realTime, { everyMs: lookAgainMs, forMs: readyTimeoutMs, until }, () =>
+    activeAgents(client),
+  )
+  if (listed !== undefined && isReady(listed)) return listed
+  const found =
+    listed === undefined
+      ? 'there is no leader'
+      : `${listed.agents.length} of ${count} agents are active`
+  throw new CommandError(
+    'START_FAILED',
+    `${found} after ${readyTimeoutMs / 1000} s`,
+    `See the logs in ${logs}.`,
+  )
 }
 
 async function activeAgents(client: ClusterClient): Promise<MasterAgents | undefined> {

@@ -1,7 +1,8 @@
 /** One task of a benchmark on a cluster. The first runs the broker, and the last leads all others. */
+
 import { isIP } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { exitCodes, usage } from '../../../base/command-error.ts'
+import { realTime, retry } from '../../../base/time.ts'
 import { connectBare, type NatsConnection } from '../../../bench/bare-nats.ts'
 import { BenchError } from '../../../bench/failure.ts'
 import { type BenchHost, localHost, remoteHost, serveHost } from '../../../bench/hosts.ts'
@@ -56,7 +57,7 @@ export async function worker({ terminal }: Invocation<object>): Outcome {
       await runOn({ url, nats, hosts }, processes, { signal }, async (testbed) => {
         if (index !== tasks.here) return serveHost(nats, index, here)
         for (const [at, other] of others.entries())
-          await retry(`the task on ${names[at]}`, signal, other.usage)
+          await reach(`the task on ${names[at]}`, signal, other.usage)
         await lead(testbed, plan, terminal)
         // The broker's task is the last to go, and may take its answer with it.
         for (const other of others.toReversed()) await other.end().catch(() => {})
@@ -76,20 +77,15 @@ function interfaceFor(address: string): string {
 }
 
 function join(url: string, signal: AbortSignal): Promise<NatsConnection> {
-  return retry(`the benchmark's broker at ${new URL(url).host}`, signal, () => connectBare(url))
+  return reach(`the benchmark's broker at ${new URL(url).host}`, signal, () => connectBare(url))
 }
 
-async function retry<T>(what: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-  const untilMs = performance.now() + joinMs
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > untilMs)
-        throw new BenchError(`could not reach ${what}: ${(error as Error).message}`)
-      await sleep(retryMs, undefined, { signal })
-    }
-  }
+function reach<T>(what: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  const schedule = { everyMs: retryMs, forMs: joinMs, signal, mayPass: () => true }
+  return retry(realTime, schedule, attempt).catch((error: Error) => {
+    signal.throwIfAborted()
+    throw new BenchError(`could not reach ${what}: ${error.message}`)
+  })
 }
 
 function lead(testbed: Testbed, plan: Plan, terminal: Terminal): Promise<void> {
