@@ -4,13 +4,14 @@
  *
  * Prints one line for each file, the whole output of failed files, and at the end exactly one line
  * `N passed, N failed, N skipped` with the number of tests. A file that crashes, hangs or reports
- * nothing counts as at least one failed test. No file runs twice.
+ * nothing counts as at least one failed test. No file runs twice, and no process outlives the run.
  */
 import { spawnSync } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { cachedBroker } from '../src/adapters/nats/broker-cache.mjs'
+import { interruption } from './runner/reaper.ts'
 import { describeFile, describeRun, type FileResult } from './runner/results.ts'
 import { type Job, planJobs, runJobs } from './runner/schedule.ts'
 import { findTests, project, releaseTests, selectTests } from './runner/selection.ts'
@@ -40,10 +41,9 @@ Runs the test files whose paths contain a pattern. Without one, runs all but *-l
   --timeout SECONDS  limit for a process on an idle machine (MESETA_TEST_TIMEOUT; default: 1200)
   --in DIRECTORY     look for tests there (default: test)
 
-Exit codes: 0 all passed, 1 a test failed or none ran, 2 bad usage.`
+Exit codes: 0 all passed, 1 a test failed or none ran, 2 bad usage, 130 interrupted.`
 
-process.on('SIGINT', () => process.exit(130))
-process.on('SIGTERM', () => process.exit(143))
+const signal = interruption()
 
 const { folder, suite, files, slots, timeoutMs, isolate, record } = readArguments()
 const timesPath = resolve(project, folder, 'times.txt')
@@ -51,8 +51,10 @@ const forRelease = releaseTests(folder)
 const results: FileResult[] = []
 const measured = new Map<string, Cost>()
 
+if (spawnSync('perl', ['-e', '']).error) refuse('the tests need Perl. Type: sudo apt install perl')
 if (resolve(project, folder).startsWith(import.meta.dirname)) compile()
 await runJobs(planJobs(files, readTimes(timesPath), isolate), slots, runJob)
+if (signal.aborted) process.exit(signal.reason)
 if (record) recordTimes(timesPath, measured, findTests(folder))
 print(describeRun(results.sort((a, b) => (a.path < b.path ? -1 : 1))))
 const hasFailed = results.some(({ failures }) => failures.length > 0)
@@ -62,11 +64,12 @@ process.exitCode = hasFailed || results.every(({ passed }) => passed === 0) ? 1 
 async function runJob(job: Job): Promise<void> {
   const isPartial = suite === 'ci' && job.files.some((file) => forRelease.get(file) === 'partly')
   const remaining = [...job.files]
-  while (remaining.length > 0) {
+  while (remaining.length > 0 && !signal.aborted) {
     const paths = remaining.map((file) => join(folder, file))
-    for (const result of await runInProcess(paths, { timeoutMs, isPartial })) {
+    for (const result of await runInProcess(paths, { timeoutMs, isPartial, signal })) {
+      if (signal.aborted) return
       const file = remaining.shift()!
-      const isComplete = result.failures.length === 0 && result.skipped === 0
+      const isComplete = result.failures.length === 0 && result.skips.length === 0
       if (result.cost && isComplete) measured.set(file, result.cost)
       results.push(result)
       print(describeFile(result))

@@ -2,11 +2,12 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('alert rules')
-const withPromtool = spawnSync('promtool', ['--version']).status === 0 ? test : test.skip
+const withPromtool = test.skipIf(programProblem('promtool'))
 const rules = resolve(import.meta.dirname, '..', '..', 'docs', 'metrics', 'alerts.yaml')
 
 /** One sample a minute, in promtool's notation: `1x9` is ten times 1, and `0+5x2` is 0 5 10. */

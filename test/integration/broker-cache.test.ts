@@ -7,12 +7,12 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { cachedBroker, downloadBroker, fromRelease } from '../../src/adapters/nats/broker-cache.mjs'
 import { pathWithOwnNode } from '../../src/host/up/own-node.ts'
-import { find } from '../../src/packages/installers.mjs'
+import { programProblem } from '../support/needs.ts'
 import { project } from '../support/project.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite("the programs on a user's machine")
-const withCurl = find('curl') ? test : test.skip
+const withCurl = test.skipIf(programProblem('curl'))
 const absent = { name: 'nowhere', proof: '', get: () => Promise.reject(new Error('it has none')) }
 
 /** Resolves with all that the download said, and whether its program has run. */

@@ -5,14 +5,15 @@ import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem, programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('container networks')
 const slow = { timeoutMs: 180_000 }
-const withNetworks = hasImages && existsSync('/usr/lib/cni/bridge') ? test : test.skip
+const withNetworks = test.skipIf(imagesProblem() ?? programProblem('/usr/lib/cni/bridge'))
 
 const configs = temporaryDirectory('networks')
 const leases = join(configs, 'leases')

@@ -12,13 +12,14 @@ import { removeToken, tokenFileOf } from '../../src/security/http/token-file.ts'
 import { type Draft, revise } from '../../src/security/servers/shared-authority.ts'
 import { mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { meseta } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('full disk')
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 400_000 }
 
 /** Mounts a small disk, until this process ends. */

@@ -7,12 +7,13 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemClock, systemPorts } from '../../src/adapters/index.ts'
 import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const all = suite('gpus')
-const test = hasImages ? all : all.skip
+const test = all.skipIf(imagesProblem())
 
 const labs: ContainerLab[] = []
 async function start(options: Parameters<typeof ContainerLab.start>[0] = {}) {

@@ -7,11 +7,12 @@ import { lastingFailures } from '../../actors/daemon/host/checks.ts'
 import { HostChecks } from '../../src/host/checks/checks.ts'
 import { askResolverFrom, knockFrom } from '../../src/host/checks/probes.ts'
 import { Host } from '../../src/host/files/host.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('probes of a host')
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 test('the checks of a host find a proxy that hangs up', async () => {
   const host = new Host(temporaryDirectory('host'), {})

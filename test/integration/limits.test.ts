@@ -12,6 +12,7 @@ import { basename, dirname, join } from 'node:path'
 import { ownCgroups } from '../../src/runtime/index.ts'
 import { ContainerLab } from '../support/container-lab.ts'
 import { isBetween, load, peakMb } from '../support/load.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
@@ -21,8 +22,7 @@ const slow = { timeoutMs: 120_000 }
 const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '')
 const groups = ownCgroups(read('/proc/self/mountinfo'), read('/proc/self/cgroup'))
 const own = groups.get('memory') ?? groups.get('')
-/** They need root, or a part of the tree that was given away. */
-const limited = isWritable(own) ? test : test.skip
+const limited = test.skipIf(!isWritable(own) && 'this needs root, or a delegated control group')
 
 function isWritable(folder: string | undefined): boolean {
   try {
@@ -299,7 +299,9 @@ limited('statistics never go back, and agree with the kernel', slow, async () =>
   await until(agrees, { what: 'the same memory, and both processes' })
 })
 
-const asRoot = process.getuid?.() === 0 ? limited : test.skip
+const asRoot = test.skipIf(
+  rootProblem() ?? (!isWritable(own) && 'this needs root, or a delegated control group'),
+)
 asRoot(
   'limited tasks are in a delegated group, and their agent can start again',
   slow,

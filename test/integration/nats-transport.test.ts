@@ -7,6 +7,7 @@ import { ProtocolHandler } from 'nats/lib/nats-base-client/internal_mod.js'
 import { type NatsTransportOptions, natsTransport } from '../../src/adapters/nats/nats.ts'
 import { type NatsServerOptions, startNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import { type ConnectionStatus, type Delivery, TransportError } from '../../src/runtime/ports.ts'
+import { linuxProblem } from '../support/needs.ts'
 import { isRunning, pause } from '../support/process.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -438,7 +439,7 @@ test('close does not wait for ever for a silent broker', async () => {
 })
 
 // Elsewhere there is no way to bind a process to its parent.
-const onLinux = process.platform === 'linux' ? test : test.skip
+const onLinux = test.skipIf(linuxProblem())
 onLinux('a server does not outlive the process that started it', async () => {
   const module = join(import.meta.dirname, '../../src/adapters/nats/nats-server.ts')
   const script = `

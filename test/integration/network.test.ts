@@ -8,8 +8,7 @@ import { assert, suite } from '../support/suite.ts'
 
 const suiteOf = suite('networks of their own')
 const problem = networkProblem()
-const test = problem === undefined ? suiteOf : suiteOf.skip
-if (problem !== undefined) process.stdout.write(`no networks of their own here: ${problem}\n`)
+const test = suiteOf.skipIf(problem && `this needs network namespaces: ${problem}`)
 
 const program = fileURLToPath(new URL('../support/network-trial.ts', import.meta.url))
 

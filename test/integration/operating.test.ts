@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { findNatsServer } from '../../src/adapters/nats/nats-server.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
+import { linuxProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -62,7 +63,7 @@ test.after(async () => {
 })
 
 // Elsewhere loopback has one address only.
-const onLinux = process.platform === 'linux' ? test : test.skip
+const onLinux = test.skipIf(linuxProblem())
 
 onLinux('the servers form one cluster, and users may do what they are to', async () => {
   const component = await connect(url(1, 'meseta:all'))

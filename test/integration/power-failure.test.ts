@@ -9,7 +9,7 @@ import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('a power failure')
-const asRoot = hostsProblem() === undefined ? test : test.skip
+const asRoot = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 120_000 }
 
 /** Calls `use` before and after the failure, and returns the second result. */

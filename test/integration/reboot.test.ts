@@ -7,15 +7,15 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemClock, systemPorts } from '../../src/adapters/index.ts'
 import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import { startNode } from '../../src/runtime/index.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { commandTask, scriptedMaster } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('reboot')
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const work_dir = temporaryDirectory('reboot')
 const master = scriptedMaster()

@@ -3,14 +3,15 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ContainerInfo, LinuxCapability } from '../../protocol/v1/container.ts'
 import { ContainerLab } from '../support/container-lab.ts'
-import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
+import { copyPrograms, dockerArchive } from '../support/image.ts'
+import { imagesProblem, rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('rights')
 const slow = { timeoutMs: 120_000 }
-const asRoot = process.getuid?.() === 0 ? test : test.skip
-const withImages = hasImages ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
+const withImages = test.skipIf(imagesProblem())
 
 const labs: ContainerLab[] = []
 test.after.each(async () => {

@@ -5,15 +5,16 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
 import { seal } from '../../src/security/secrets/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem, linuxProblem, rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('secrets')
 const slow = { timeoutMs: 120_000 }
-const inLinux = existsSync('/dev/shm') ? test : test.skip
-const withImages = hasImages ? test : test.skip
+const inLinux = test.skipIf(linuxProblem())
+const withImages = test.skipIf(imagesProblem())
 
 const labs: ContainerLab[] = []
 async function start(): Promise<ContainerLab> {
@@ -105,7 +106,7 @@ inLinux('a task has them as variables and files, which are in memory only', slow
   assert.equal(inMemory(), before)
 })
 
-const asRoot = process.getuid?.() === 0 ? inLinux : test.skip
+const asRoot = test.skipIf(rootProblem() ?? linuxProblem())
 asRoot("a user's files are not in /dev/shm, where a logout would delete them", slow, async () => {
   const lab = await start()
   const given = { files: { key: byValue('abc') } }

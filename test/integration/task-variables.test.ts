@@ -5,13 +5,14 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { userEnvironment } from '../support/cluster.ts'
 import { ContainerLab } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('variables of tasks')
 const slow = { timeoutMs: 120_000 }
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 let lab: ContainerLab
 let count = 0

@@ -4,7 +4,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('test hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const hosts = new Hosts()
 let one: Host
 let two: Host

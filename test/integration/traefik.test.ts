@@ -6,6 +6,7 @@ import { connect, createServer as createTcpServer } from 'node:net'
 import { traefikConfiguration } from '../../actors/gateway/traefik/configuration.ts'
 import type { Route, RouteTarget } from '../../protocol/routes.ts'
 import { RouteTable } from '../../src/proxy/table.ts'
+import { programProblem } from '../support/needs.ts'
 import {
   DatagramClient,
   datagramEcho,
@@ -19,7 +20,7 @@ import { hasTraefik, startTraefik, type Traefik } from '../support/traefik.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('Traefik')
-const withTraefik = hasTraefik() ? test : test.skip
+const withTraefik = test.skipIf(programProblem('traefik'))
 let traefik: Traefik
 let routes: readonly Route[] = []
 let marker = 0

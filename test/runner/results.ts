@@ -5,7 +5,8 @@ import type { Cost } from './times.ts'
 
 export interface Tally {
   readonly passed: number
-  readonly skipped: number
+  /** The reason of each skipped test. */
+  readonly skips: readonly string[]
   /** Names of failed tests, and sentences about other failures. */
   readonly failures: readonly string[]
   /** Unknown if the file did not end by itself. */
@@ -36,13 +37,13 @@ export function readJournal(path: string): Report[][] {
 /** Combines the file's report with the way its process ended. */
 export function tally(reports: readonly Report[], problems: readonly string[]): Tally {
   const failures: string[] = []
+  const skips: string[] = []
   const open = new Set<string>()
   let passed = 0
-  let skipped = 0
   for (const report of reports) {
     if (report.type === 'started') open.add(report.name)
     else if (report.type === 'passed') passed++
-    else if (report.type === 'skipped') skipped++
+    else if (report.type === 'skipped') skips.push(report.reason)
     else if (report.type === 'failed') failures.push(report.name)
     if (report.type === 'passed' || report.type === 'failed') open.delete(report.name)
   }
@@ -52,23 +53,16 @@ export function tally(reports: readonly Report[], problems: readonly string[]): 
   if (reports.length === 0) failures.push(['reported no tests', ...problems].join(', '))
   // A non-zero exit code after reported failures is their consequence, not another failure.
   else if (!ended || failures.length === 0) failures.push(...problems)
-  if (failures.length === 0 && passed + skipped === 0) failures.push('ran no tests')
-  return { passed, skipped, failures, cost: ended ? last : undefined }
+  if (failures.length === 0 && passed + skips.length === 0) failures.push('ran no tests')
+  return { passed, skips, failures, cost: ended ? last : undefined }
 }
 
 /** One line, and the whole output if the file failed. */
-export function describeFile({
-  path,
-  passed,
-  skipped,
-  failures,
-  output,
-  cost,
-}: FileResult): string {
+export function describeFile({ path, passed, skips, failures, output, cost }: FileResult): string {
   const counts = [
     `${passed} passed`,
     failures.length > 0 ? `${failures.length} failed` : '',
-    skipped > 0 ? `${skipped} skipped` : '',
+    skips.length > 0 ? `${skips.length} skipped` : '',
   ]
   const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`
   const times = cost ? `  ${seconds(cost.wallMs)}, CPU ${seconds(cost.cpuMs)}` : ''
@@ -76,7 +70,7 @@ export function describeFile({
   return failures.length > 0 ? `✘ ${line}\n${output.replace(/^(?=.)/gm, '    ')}` : `✓ ${line}`
 }
 
-/** Names the failures again, and ends with the line that counts all tests. */
+/** Says why tests were skipped, names the failures again, and ends with the line that counts all tests. */
 export function describeRun(results: readonly FileResult[]): string {
   const failed = results.filter(({ failures }) => failures.length > 0)
   // A log that is cut in the middle should still say why a test failed.
@@ -84,9 +78,13 @@ export function describeRun(results: readonly FileResult[]): string {
   const names = failed.flatMap(({ path, failures }) =>
     failures.map((name) => `failed: ${path}: ${name}`),
   )
-  const total = (kind: 'passed' | 'skipped') => results.reduce((sum, each) => sum + each[kind], 0)
-  const counts = `${total('passed')} passed, ${names.length} failed, ${total('skipped')} skipped`
-  return [...reasons, ...names, counts].join('\n')
+  const passed = results.reduce((sum, each) => sum + each.passed, 0)
+  const skips = results.flatMap((each) => each.skips)
+  const skipLines = [...new Set(skips)].map(
+    (reason) => `skipped ${skips.filter((each) => each === reason).length}: ${reason}`,
+  )
+  const counts = `${passed} passed, ${names.length} failed, ${skips.length} skipped`
+  return [...skipLines, ...reasons, ...names, counts].join('\n')
 }
 
 /** The first lines of what uvu says about each failure. */

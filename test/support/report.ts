@@ -4,7 +4,8 @@
 
 /** One line of the journal, as JSON. */
 export type Report =
-  | { readonly type: 'started' | 'passed' | 'skipped'; readonly name: string }
+  | { readonly type: 'started' | 'passed'; readonly name: string }
+  | { readonly type: 'skipped'; readonly name: string; readonly reason: string }
   | { readonly type: 'failed'; readonly name: string; readonly message: string }
   /**
    * The file ended by itself. Tests that are missing before this line never ran. Includes the

@@ -35,13 +35,21 @@ interface Hook {
   each(body: Body): void
 }
 
-/** A suite under construction: call it to add a test, and end the file with `test.run()`. */
-export interface Suite {
+export interface AddTest {
   (name: string, body: Body): void
   (name: string, options: TestOptions, body: Body): void
+}
+
+/** A suite under construction: call it to add a test, and end the file with `test.run()`. */
+export interface Suite extends AddTest {
   /** Runs only these tests of the suite. For local use; the tidy test refuses it. */
   only(name: string, body: Body): void
-  /** Skips a test that this host cannot run, and says so. In CI it fails instead. */
+  /**
+   * Adds tests that are skipped if this host has the problem, which is then printed. In CI they fail instead.
+   * @example const withImages = test.skipIf(imagesProblem())
+   */
+  skipIf(problem: string | false | undefined): AddTest
+  /** Skips a test with a general reason. Prefer `skipIf`. */
   skip(name: string, ...rest: readonly unknown[]): void
   /** CI leaves out the tests after this call, if `test/release/tests.txt` lists the file as `partly`. */
   leaveRestToRelease(): void
@@ -50,6 +58,7 @@ export interface Suite {
   run(): void
 }
 
+const generalReason = 'root or a program is missing. As root, type: node src/setup.mjs --all'
 const defaultTimeoutMs = 60_000
 /**
  * Limit for hooks that run once before or after all tests of a suite, such as starting a cluster.
@@ -137,54 +146,58 @@ export function suite(name: string): Suite {
     else throw new TypeError(`test "${title}" of suite "${name}" has no body`)
   }
 
+  const addTest = (title: string, options: TestOptions | Body, body?: Body) =>
+    add(inner, title, options, body)
+
+  const skip = (title: string, reason: string) => {
+    if (process.env.CI === 'true') {
+      addTest(title, () => {
+        throw new Error(`with CI=true, no test may be skipped: ${reason}`)
+      })
+      return
+    }
+    skipped++
+    inner.skip(title)
+    process.stdout.write(`skipped: ${name}: ${title}: ${reason}\n`)
+    report({ type: 'skipped', name: `${name}: ${title}`, reason })
+  }
+
   let onlyCount = 0
-  return Object.assign(
-    (title: string, options: TestOptions | Body, body?: Body) => add(inner, title, options, body),
-    {
-      only(title: string, body: Body) {
-        onlyCount++
-        add(inner.only, title, body)
-      },
-      skip(title: string) {
-        if (process.env.CI === 'true') {
-          add(inner, title, () => {
-            throw new Error('this host lacks a program or a privilege that the test needs')
-          })
-          return
-        }
-        skipped++
-        inner.skip(title)
-        process.stdout.write(`skipped: ${name}: ${title}\n`)
-        report({ type: 'skipped', name: `${name}: ${title}` })
-      },
-      leaveRestToRelease() {
-        isRestLeft = isPartialRun
-      },
-      before: Object.assign((body: Body) => void before.push(body), {
-        each: (body: Body) => void beforeEach.push(body),
-      }),
-      after: Object.assign((body: Body) => void after.push(body), {
-        each: (body: Body) => void afterEach.push(body),
-      }),
-      run() {
-        idle.delete(inner)
-        if (planned + skipped === 0) failAloud(name, new Error('the suite holds no tests'))
-        // One more for the `after` hooks, so that the end of the file comes after them.
-        outstanding += (onlyCount || planned) + 1
-        // Hooks need what their tests need, so they do not run if all tests are skipped.
-        const needed = (hooks: Body[]) => (planned > 0 ? hooks : [])
-        inner.before(async () => {
-          setUpFailure = await outcome(needed(before), hooksTimeoutMs)
-        })
-        inner.after(async () => {
-          const error = await outcome(needed(after), hooksTimeoutMs)
-          if (error) failAloud(`${name}: after`, error)
-          ended()
-        })
-        inner.run()
-      },
+  return Object.assign(addTest, {
+    only(title: string, body: Body) {
+      onlyCount++
+      add(inner.only, title, body)
     },
-  )
+    skipIf: (problem: string | false | undefined): AddTest =>
+      problem ? (title: string) => skip(title, problem) : addTest,
+    skip: (title: string) => skip(title, generalReason),
+    leaveRestToRelease() {
+      isRestLeft = isPartialRun
+    },
+    before: Object.assign((body: Body) => void before.push(body), {
+      each: (body: Body) => void beforeEach.push(body),
+    }),
+    after: Object.assign((body: Body) => void after.push(body), {
+      each: (body: Body) => void afterEach.push(body),
+    }),
+    run() {
+      idle.delete(inner)
+      if (planned + skipped === 0) failAloud(name, new Error('the suite holds no tests'))
+      // One more for the `after` hooks, so that the end of the file comes after them.
+      outstanding += (onlyCount || planned) + 1
+      // Hooks need what their tests need, so they do not run if all tests are skipped.
+      const needed = (hooks: Body[]) => (planned > 0 ? hooks : [])
+      inner.before(async () => {
+        setUpFailure = await outcome(needed(before), hooksTimeoutMs)
+      })
+      inner.after(async () => {
+        const error = await outcome(needed(after), hooksTimeoutMs)
+        if (error) failAloud(`${name}: after`, error)
+        ended()
+      })
+      inner.run()
+    },
+  })
 }
 
 /**

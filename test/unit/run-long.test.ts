@@ -198,10 +198,11 @@ test('recording updates files that passed, keeps the others, and forgets deleted
   assert.not.equal(times.get('passes.test.ts'), former)
 })
 
-test('skipped tests are counted in the closing line', async () => {
-  const body = `const test = suite('a'); test('a', () => {}); test.skip('b'); test.run()`
-  const { code, last } = await run({ 'a.test.ts': body })
-  assert.equal([code, last], [0, '1 passed, 0 failed, 1 skipped'])
+test('skipped tests are counted in the closing line, and by their reason', async () => {
+  const body = `const test = suite('a'); test('a', () => {}); test.skipIf('no moon')('b'); test.run()`
+  const { code, last, output } = await run({ 'a.test.ts': body, 'b.test.ts': body })
+  assert.equal([code, last], [0, '2 passed, 0 failed, 2 skipped'])
+  assert.match(output, /^skipped 2: no moon$/m)
 })
 
 test('no file and no match are errors', async () => {

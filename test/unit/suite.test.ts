@@ -55,26 +55,29 @@ test('passing tests are reported and the file ends with 0', async () => {
     test.before(() => calls.push('before'))
     test.before.each(() => calls.push('each'))
     test('a', () => assert.equal(calls, ['before', 'each']))
-    test('b', async () => assert.equal(calls, ['before', 'each', 'each']))
-    test.skip('c', () => assert.unreachable())
+    test.skipIf(undefined)('b', async () => assert.equal(calls, ['before', 'each', 'each']))
+    test.skipIf('no moon')('c', () => assert.unreachable())
     test.run()`)
   assert.equal([result.code, result.passed, result.failed], [0, ['s: a', 's: b'], []])
+  assert.match(result.output, 'skipped: s: c: no moon')
 })
 
 test('hooks do not run if all tests are skipped', async () => {
   const result = await run(`
     test.before(() => console.log('set up'))
     test.after(() => assert.unreachable())
-    test.skip('a')
+    test.skipIf('no moon')('a')
     test.run()`)
   assert.equal([result.code, result.failed], [0, []])
   assert.not.match(result.output, 'set up')
 })
 
 test('in CI, a skipped test fails', async () => {
-  const result = await run(`test('a', () => {}); test.skip('b'); test.run()`, { CI: 'true' })
+  const result = await run(`test('a', () => {}); test.skipIf('no moon')('b'); test.run()`, {
+    CI: 'true',
+  })
   assert.equal([result.code, result.passed, result.failed], [1, ['s: a'], ['s: b']])
-  assert.match(result.message, 'lacks a program')
+  assert.match(result.message, 'no test may be skipped: no moon')
 })
 
 test('a failed assertion fails its test alone, and its name is printed', async () => {

@@ -10,6 +10,7 @@ import type { Entry, Item } from '../../src/containers/volumes/items.ts'
 import { type Owners, ownership } from '../../src/containers/volumes/owners.ts'
 import { VolumeReader } from '../../src/containers/volumes/reader.ts'
 import { VolumeWriter } from '../../src/containers/volumes/writer.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -174,7 +175,7 @@ test('one pass makes a whole copy while a task deletes and replaces files', () =
   assert.is(fs.readFileSync(join(copy, 'later/c'), 'utf8'), 'c')
 })
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 asRoot('a new owner gets no file outside the volume, and none of a user who stays', () => {
   const script = `mkdir -p owned/data; cd owned; touch outside data/own data/other

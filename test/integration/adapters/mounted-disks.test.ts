@@ -11,7 +11,8 @@ import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
 const all = suite('mounted disks')
-const test = spawnSync('unshare', ['--mount', 'true']).status === 0 ? all : all.skip
+const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0
+const test = all.skipIf(!mayMount && 'this needs the right to mount')
 const program = fileURLToPath(new URL('../../support/storage-call.ts', import.meta.url))
 
 /** In the script, `"$@"` runs storage-call.ts. */

@@ -18,6 +18,7 @@ import type { Processes, SpawnOptions } from '../../../src/runtime/ports.ts'
 import { parseExit, parseGroup } from '../../../src/runtime/process-record.ts'
 import { text } from '../../support/contracts/disk.ts'
 import { command, processesContract, processRefusal } from '../../support/contracts/processes.ts'
+import { rootProblem } from '../../support/needs.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 import { until } from '../../support/wait.ts'
@@ -316,7 +317,8 @@ function workingIn(directory: string): number[] {
 
 const [folder] = groupFolders()
 /** Most users may not make groups, and some machines let nobody. */
-const inGroups = folder === undefined || usableFolder([folder]) === undefined ? test.skip : test
+const hasGroups = folder !== undefined && usableFolder([folder]) !== undefined
+const inGroups = test.skipIf(!hasGroups && 'this needs root, or a delegated control group')
 
 for (const perl of [undefined, '']) {
   const how = perl === '' ? 'without Perl' : 'as this machine has it'
@@ -421,7 +423,7 @@ const mayMount =
     1n
 
 for (const [how, subject] of Object.entries(kinds)) {
-  const withMounts = mayMount ? test : test.skip
+  const withMounts = test.skipIf(!mayMount && 'this needs the right to mount')
 
   withMounts(
     `${how}: a process alone sees what is mounted for it, as another user too`,
@@ -473,7 +475,7 @@ const changesOfUser = {
 }
 
 for (const [how, change] of Object.entries(changesOfUser)) {
-  const withMounts = mayMount ? test : test.skip
+  const withMounts = test.skipIf(!mayMount && 'this needs the right to mount')
 
   withMounts(
     `root renames into a closed volume, and another user reaches it after ${how}`,
@@ -509,7 +511,7 @@ test('arguments that no process can take are refused', async () => {
   assert.is(await processRefusal(call), 'SPAWN_FAILED')
 })
 
-const withMounts = process.getuid?.() === 0 ? test : test.skip
+const withMounts = test.skipIf(rootProblem())
 
 withMounts('a command inherits no protection from the out-of-memory killer', async () => {
   const [perl, score, record] = [join(root, 'perl'), join(root, 'score'), join(root, 'oom')]

@@ -6,7 +6,8 @@
 set -eu
 exec 3<"$1"
 trap 'fsfreeze --unfreeze /proc/self/fd/3' EXIT
-trap exit HUP INT TERM PIPE
+# A signal must not cut the clean-up short.
+trap '' HUP INT TERM PIPE
 fsfreeze --freeze /proc/self/fd/3
 echo frozen
 read -r _ || true

@@ -15,7 +15,8 @@ clean_up() {
 
 mkdir "$cgroup"
 trap clean_up EXIT
-trap exit HUP INT TERM PIPE
+# A signal must not cut the clean-up short.
+trap '' HUP INT TERM PIPE
 mount -t tmpfs -o mode=755 disks /run
 cc -O2 -shared -fPIC -o /run/clock.so "$(dirname "$0")/clock.c"
 ip link add switch up type bridge

@@ -2,10 +2,11 @@
 import { spawnSync } from 'node:child_process'
 import { isolationProgram, launcherProgram, usageProgram } from '../../../src/base/perl-programs.ts'
 import { pipeSuffixes, suffixes } from '../../../src/runtime/process-record.ts'
+import { programProblem } from '../../support/needs.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('launcher in Perl')
-const withPerl = spawnSync('perl', ['-e', '']).error === undefined ? test : test.skip
+const withPerl = test.skipIf(programProblem('perl'))
 
 withPerl('its parts compile together without a warning', () => {
   const { stderr } = spawnSync(

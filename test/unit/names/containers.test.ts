@@ -62,7 +62,9 @@ test("a container of another role cannot take a task's traffic", () => {
 
 const hasNft = spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status === 0
 
-;(hasNft ? test : test.skip)('the kernel takes the rules, and each set replaces the last', () => {
+const withNft = test.skipIf(!hasNft && 'this needs root and nft')
+
+withNft('the kernel takes the rules, and each set replaces the last', () => {
   const layout = { table: 'meseta_test', range, dns: { udp: 1053, tcp: 1054 }, bridges: [] }
   const shared = led([[task(5, { weight: 5 })], [task(6, { weight: 95 })]], [ofWeb(5), ofWeb(6)])
   const steps = [led([[task(4)]], [ofWeb(4)]), shared].map((all) =>

@@ -59,40 +59,39 @@ test('UDP flows that began while there was no instance are forgotten when one is
 
 const hasNft = spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status === 0
 
-;(hasNft ? test : test.skip)(
-  'any change leaves the kernel with the same rules as a new start',
-  () => {
-    const layout = {
-      table: 'meseta_test',
-      range,
-      dns: { udp: 1053, tcp: 1054 },
-      bridges: ['meseta0'],
+const withNft = test.skipIf(!hasNft && 'this needs root and nft')
+
+withNft('any change leaves the kernel with the same rules as a new start', () => {
+  const layout = {
+    table: 'meseta_test',
+    range,
+    dns: { udp: 1053, tcp: 1054 },
+    bridges: ['meseta0'],
+  }
+  const loaded = (...steps) => {
+    const script = 'for rules; do echo "$rules" | nft -f - || exit; done; nft list ruleset'
+    const nft = spawnSync('unshare', ['--net', 'sh', '-c', script, 'sh', ...steps])
+    assert.is(String(nft.stderr), '')
+    // The order of chains and elements has no meaning.
+    return String(nft.stdout)
+      .split(/[\s,]+/)
+      .sort()
+  }
+  const states = [
+    translated(),
+    translated({}),
+    translated({}, { port: 31_001 }),
+    translated({ weight: 2.5 }, { weight: 97.5 }, { protocol: 'udp' }),
+  ]
+  for (const after of states) {
+    const fresh = loaded(wholeRules(layout, after))
+    for (const before of states) {
+      const change = changedRules(layout.table, before, after)
+      assert.is(change === '', before === after)
+      assert.equal(loaded(wholeRules(layout, before), change), fresh)
     }
-    const loaded = (...steps) => {
-      const script = 'for rules; do echo "$rules" | nft -f - || exit; done; nft list ruleset'
-      const nft = spawnSync('unshare', ['--net', 'sh', '-c', script, 'sh', ...steps])
-      assert.is(String(nft.stderr), '')
-      // The order of chains and elements has no meaning.
-      return String(nft.stdout)
-        .split(/[\s,]+/)
-        .sort()
-    }
-    const states = [
-      translated(),
-      translated({}),
-      translated({}, { port: 31_001 }),
-      translated({ weight: 2.5 }, { weight: 97.5 }, { protocol: 'udp' }),
-    ]
-    for (const after of states) {
-      const fresh = loaded(wholeRules(layout, after))
-      for (const before of states) {
-        const change = changedRules(layout.table, before, after)
-        assert.is(change === '', before === after)
-        assert.equal(loaded(wholeRules(layout, before), change), fresh)
-      }
-    }
-  },
-)
+  }
+})
 
 test("a proxy's clients reach a container of this host from its announcement on", () => {
   const resident = { address: '10.87.0.2', ports: [{ host_port: 31_000, container_port: 80 }] }

@@ -7,8 +7,9 @@ import { roleOfProject } from '../../../src/workloads/import/compose/checking.ts
 import { namesIn, warningLines } from '../../../src/workloads/import/compose/index.ts'
 import { interpolate, parseEnvFile } from '../../../src/workloads/import/compose/variables.ts'
 import { clusterWith, convert, load, web } from '../../support/compose.ts'
-import { dockerArchive, hasImages } from '../../support/image.ts'
+import { dockerArchive } from '../../support/image.ts'
 import { meseta } from '../../support/meseta.ts'
+import { imagesProblem } from '../../support/needs.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
@@ -200,7 +201,7 @@ test('over several hosts, a service keeps the ports of its running version', asy
   assert.is(await portsWith('network_mode: host'), undefined)
 })
 
-const withSkopeo = hasImages ? test : test.skip
+const withSkopeo = test.skipIf(imagesProblem())
 
 withSkopeo(
   'the import prints a document, with the ports and the health check of an image',
