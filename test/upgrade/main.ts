@@ -1,5 +1,5 @@
 /**
- * `npm run upgrade`: three servers and an agent go from 0.5.0 to this tree, with Debian
+ * `npm run upgrade`: three servers and an agent go from the last release to this tree, with Debian
  * packages, as docs/operate/upgrading.md says. Meanwhile clients write to the PostgreSQL of a
  * Compose project, and two teams run a service with storage, one with entities, and a job.
  */
@@ -9,15 +9,20 @@ import { Guestbook, soon } from '../guestbook/application.ts'
 import { canBuildGuestbook } from '../guestbook/images.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
-import { checkOut, debianPackageOf, testedPackage } from './packages.ts'
+import { lastRelease } from './last-release.ts'
+import { checkOut, debianPackageOf, historyProblem, testedPackage } from './packages.ts'
 
-const problem = hostsProblem() ?? (canBuildGuestbook ? undefined : 'run: node src/setup.mjs --all')
+const { version, commit } = lastRelease()
+const problem =
+  historyProblem(commit) ??
+  hostsProblem() ??
+  (canBuildGuestbook ? undefined : 'run: node src/setup.mjs --all')
 if (problem !== undefined) {
   process.stderr.write(`${problem}\n`)
   process.exit(2)
 }
 
-const former = await checkOut('0654076e')
+const former = await checkOut(commit)
 const [formerPackage, newPackage] = await Promise.all([debianPackageOf(former), testedPackage()])
 
 const settings = `
@@ -47,7 +52,7 @@ overlap = "allow"
 retries = 0
 `
 
-const test = suite('from 0.5.0 to this release')
+const test = suite(`from ${version} to this release`)
 const slow = { timeoutMs: 900_000 }
 const hosts = new Hosts()
 const cluster = new Cluster(hosts, settings)
@@ -123,7 +128,7 @@ async function upgrade(host: Host): Promise<void> {
   await guestbook.answersWith('an answer', () => true)
 }
 
-test('0.5.0 runs a Compose project and the work of two teams', slow, async () => {
+test(`${version} runs a Compose project and the work of two teams`, slow, async () => {
   guestbook = await Guestbook.install(await hosts.add(4, { empty: true }))
   await first().copy(join(former, 'examples', 'guestbook'), '/root')
   await first().copy(join(import.meta.dirname, 'counter.mjs'), '/root')

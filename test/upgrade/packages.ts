@@ -1,11 +1,17 @@
 /** Debian packages of this tree and of earlier commits. */
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const execute = promisify(execFile)
 export const project = resolve(import.meta.dirname, '..', '..')
+
+/** Why the commit cannot be checked out; undefined if it can. */
+export function historyProblem(commit: string): string | undefined {
+  if (spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0) return undefined
+  return `this needs a clone with the commit ${commit}. In a shallow one, type: git fetch --unshallow`
+}
 
 /** Resolves with a directory that has the commit and its dependencies. */
 export async function checkOut(commit: string): Promise<string> {
