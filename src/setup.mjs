@@ -3,10 +3,10 @@
  * available. `npm start` and `npm test` run it. Requires only Node and npm, and skips steps that
  * are already done.
  *
- * node src/setup.mjs [--no-build] [--all]
+ * node src/setup.mjs [--only-dependencies | --no-build] [--all]
  *
  * `--all` also installs programs for individual tests: a browser, databases, launchers of parallel
- * programs, docker, Traefik, and a kernel.
+ * programs, docker, Traefik, and a kernel. It needs root.
  *
  * With `CI=true`, tests are never skipped. So `npm test` implies `--all` there, and a package that
  * cannot be installed is a failure.
@@ -35,17 +35,33 @@ const isForTests =
   process.argv.includes('--all') || (isCi && process.env.npm_lifecycle_event === 'pretest')
 
 checkNode()
+if (isForTests) checkRoot()
 installDependencies()
-if (!process.argv.includes('--no-build')) build()
-await installBroker()
-installForContainers()
-if (isForTests) installForTests()
+if (!process.argv.includes('--only-dependencies')) {
+  if (!process.argv.includes('--no-build')) build()
+  await installBroker()
+  installForContainers()
+  if (isForTests) installForTests()
+}
 
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   const [needMajor = 0, needMinor = 0] = NODE_MIN
   if (major > needMajor || (major === needMajor && minor >= needMinor)) return
   fail(`Meseta needs Node ${NODE_MIN.join('.')} or later, this is ${process.versions.node}.`)
+}
+
+/** Comes before all else, so that nobody waits for a build that is of no use. */
+function checkRoot() {
+  if (process.getuid?.() === 0) return
+  const script = process.env.npm_lifecycle_event?.replace(/^pre/, '')
+  if (script === 'test')
+    fail(
+      'with CI=true no test may be skipped, and some need root. To skip those, type: CI= npm test',
+    )
+  const command = script === undefined ? 'node src/setup.mjs --all' : `npm run ${script}`
+  // sudo has its own PATH, which may lack the user's Node.
+  fail(`this needs root, on a machine that you can discard. Type: sudo env "PATH=$PATH" ${command}`)
 }
 
 function installDependencies() {
@@ -151,7 +167,6 @@ function installForTests() {
 
 /** Debian has no Traefik. Returns why it failed, if it did. */
 function tryToInstallTraefik() {
-  if (process.getuid?.() !== 0) return 'that needs root on Debian or Ubuntu'
   say(`installing ${TRAEFIK}`)
   const prefix = mkdtempSync(join(tmpdir(), 'meseta-traefik-'))
   try {

@@ -3,8 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Check } from '../release/check.ts'
-import { checks as realChecks } from '../release/checks.ts'
+import { releaseGroups, soakGroups } from '../release/checks.ts'
 import { releaseChecks } from '../release/command.ts'
+import { minutesOf } from '../release/plan.ts'
 import {
   findTests,
   isEngine,
@@ -19,11 +20,12 @@ import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('checks of a release')
+const realChecks = [...releaseGroups, ...soakGroups].flatMap(({ checks }) => checks)
 const commitCommand =
   'git -c user.name=test -c user.email=test@localhost -c commit.gpgsign=false commit -qm test --allow-empty'
 
 /** @param scripts by the name of their check */
-function repositoryWith(scripts: Record<string, string>) {
+function repositoryWith(scripts: Record<string, string>, jobs = 1) {
   const repository = temporaryDirectory('release')
   const shell = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: repository, encoding: 'utf8', stdio: 'pipe' })
@@ -32,9 +34,11 @@ function repositoryWith(scripts: Record<string, string>) {
   const checks = Object.entries(scripts).map(
     ([name, script]): Check => ({
       name,
+      minutes: 40,
       command: ['sh', '-c', `echo ${name} >>reports/started; ${script}`],
     }),
   )
+  const prepare = () => void shell('touch reports/prepared')
   return {
     shell,
     checks,
@@ -42,7 +46,15 @@ function repositoryWith(scripts: Record<string, string>) {
     async run(args: string[] = [], signal = new AbortController().signal) {
       const lines: string[] = []
       const print = (text: string) => void lines.push(text)
-      const code = await releaseChecks(args, { checks, repository, signal, print, note: print })
+      const code = await releaseChecks(args, {
+        name: 'checks',
+        groups: [{ name: 'scripts', jobs, checks }],
+        repository,
+        signal,
+        prepare,
+        print,
+        note: print,
+      })
       return { code, output: lines.join('\n').replaceAll(/[ │]+/g, ' '), last: lines.at(-1) }
     },
   }
@@ -53,13 +65,49 @@ test('a failure stops no other check, and one table has all results', async () =
     bad: 'echo the cause >&2; exit 3',
     good: 'test "$CI" = true && echo 7 passed, 0 failed, 0 skipped',
   })
-  checks.push({ name: 'missing', command: ['./missing'] })
+  checks.push({ name: 'missing', minutes: 1, command: ['./missing'] })
   const { code, output, last } = await run()
   assert.match(output, /bad failed [\d.]+ exit code 3/)
   assert.match(output, /good passed [\d.]+ 7 passed, 0 failed, 0 skipped/)
-  assert.match(output, /missing failed [\d.]+ .*ENOENT/)
+  assert.match(output, /missing failed [\d.]+ exit code 127/)
   assert.equal([code, last], [1, '1 passed, 2 failed, 0 not run'])
   assert.is(shell('cat reports/release/*/bad.1.log'), 'the cause\n')
+  assert.match(shell('cat reports/release/*/missing.1.log'), 'cannot run ./missing')
+})
+
+test('a skipped test fails a check, unless the check allows it', async () => {
+  const { run, checks } = repositoryWith({ strict: 'echo 7 passed, 0 failed, 10 skipped' })
+  const script = 'test -z "$CI" && echo 7 passed, 0 failed, 10 skipped'
+  checks.push({ name: 'lenient', minutes: 1, maySkip: true, command: ['sh', '-c', script] })
+  const { output } = await run()
+  assert.match(output, /strict failed .* no test may be skipped/)
+  assert.match(output, 'lenient passed')
+})
+
+test('the checks of a group run side by side', async () => {
+  const meet = (own: string, other: string) =>
+    `touch reports/${own}; until test -e reports/${other}; do sleep 0.01; done`
+  assert.is((await repositoryWith({ a: meet('a', 'b'), b: meet('b', 'a') }, 2).run()).code, 0)
+})
+
+test('the status has the expected, the measured and the remaining time of each group', async () => {
+  const { run, shell } = repositoryWith({ one: 'true', two: 'true', three: 'true' }, 2)
+  assert.match((await run(['--status'])).output, 'scripts 0 of 3 2 1 h 20 min 0 min 1 h 20 min')
+  assert.not.match(shell('ls reports'), 'prepared')
+  await run(['one'])
+  assert.match(shell('ls reports'), 'prepared')
+  assert.match((await run(['--status'])).output, 'scripts 1 of 3 2 1 h 20 min 1 min 40 min')
+})
+
+test('recording replaces the times of passed checks, and keeps the others', async () => {
+  const { run, shell } = repositoryWith({ good: 'true', bad: 'false' })
+  const path = 'test/release/times.txt'
+  shell(
+    `mkdir -p test/release; printf '~9 good\n~9 bad\n~9 gone\n' >${path}; git add .; ${commitCommand}`,
+  )
+  await run()
+  await run(['--record'])
+  assert.match(shell(`grep -v '#' ${path}`), /^ +0\.\d +good\n +~9 +bad\n$/)
 })
 
 test('a second run repeats only what failed, and says that it did', async () => {
@@ -98,7 +146,7 @@ test('a check does not count if the commit changes while it runs', async () => {
 test('an interruption ends the processes of the check, and the next run resumes with it', async () => {
   const { run, shell, started } = repositoryWith({
     first: 'true',
-    slow: 'test -e reports/pid || { sleep 1000 & echo $! >reports/pid; wait; }',
+    slow: 'test -e reports/pid || { setsid sleep 1000 & echo $! >reports/pid; wait; }',
     last: 'true',
   })
   const interruption = new AbortController()
@@ -144,10 +192,18 @@ test('every test file runs whole, either in CI or as a check of a release', () =
   const inCi = selectTests('test', { suite: 'ci', patterns: [], added: [] }).filter(
     (file) => !listed.has(file),
   )
-  const inRelease = realChecks.flatMap(
-    ({ command }) => /^test\/(.*\.test\.ts)$/.exec(command.at(-1)!)?.[1] ?? [],
-  )
+  const inRelease = releaseGroups
+    .flatMap(({ checks }) => checks)
+    .flatMap(({ command }) => /^test\/(.*\.test\.ts)$/.exec(command.at(-1)!)?.[1] ?? [])
   assert.equal([...inCi, ...inRelease].sort(), findTests('test'))
+})
+
+test('the checks of a release fit in six hours', () => {
+  const minutes = minutesOf(releaseGroups)
+  assert.ok(
+    minutes <= 360,
+    `they take ${minutes} minutes. Make one cheaper, or move it to npm run soak`,
+  )
 })
 
 test('CI runs all that `npm test` runs', () => {
@@ -160,7 +216,7 @@ test('CI runs all that `npm test` runs', () => {
 test('the real checks have distinct names, and their programs exist', () => {
   assert.is(new Set(realChecks.map(({ name }) => name)).size, realChecks.length)
   for (const path of realChecks.flatMap(({ command }) =>
-    command.filter((word) => word.endsWith('.ts')),
+    command.filter((word) => /\.(ts|sh)$/.test(word)),
   ))
     assert.ok(existsSync(join(project, path)), path)
 })

@@ -1,13 +1,17 @@
 /** Runs one check of a release, with its output in a file. */
-import { spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { stripVTControlCharacters } from 'node:util'
-import { until } from '../support/wait.ts'
+import { runReaped } from '../runner/reaper.ts'
 
-/** A check passes if its command exits with 0. */
+/** A check passes if its command exits with 0, and has skipped no test. */
 export interface Check {
   readonly name: string
   readonly command: readonly [program: string, ...args: string[]]
+  /** How long it should take, beside the others of its group. */
+  readonly minutes: number
+  /** Its time is a setting of the command, so a measurement does not replace it. */
+  readonly hasBudget?: boolean
+  readonly maySkip?: boolean
 }
 
 export interface Attempt {
@@ -25,57 +29,35 @@ export interface CheckOptions {
 }
 
 /** How long a check's processes may take to stop their clusters. */
-const graceMs = 30_000
+const graceSeconds = 30
 
 export async function runCheck(
-  { command: [program, ...args] }: Check,
+  { command, maySkip }: Check,
   { cwd, log, timeoutMs, signal }: CheckOptions,
 ): Promise<Attempt> {
   const startedMs = performance.now()
-  const output = openSync(log, 'w')
-  const child = spawn(program, args, {
+  // An interrupted attempt has left its log.
+  rmSync(log, { force: true })
+  const limit = new AbortController()
+  const timer = setTimeout(() => limit.abort(), timeoutMs)
+  const failure = await runReaped(command, {
     cwd,
-    detached: true,
     // With this, a test that lacks its program fails instead of being skipped.
-    env: { ...process.env, CI: 'true' },
-    stdio: ['ignore', output, output],
+    env: { ...process.env, CI: maySkip ? undefined : 'true' },
+    log,
+    graceSeconds,
+    signal: AbortSignal.any([signal, limit.signal]),
   })
-  closeSync(output)
-  const problem = await new Promise<string | undefined>((resolve) => {
-    const end = (why?: string) => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', onAbort)
-      resolve(why)
-    }
-    const onAbort = () => end('interrupted')
-    const timer = setTimeout(end, timeoutMs, 'timed out')
-    signal.addEventListener('abort', onAbort)
-    child.once('error', (error) => end(error.message))
-    child.once('exit', (code, killer) =>
-      end(code === 0 ? undefined : (killer ?? `exit code ${code}`)),
-    )
-  })
-  if (child.pid !== undefined) await stopGroup(child.pid)
+  clearTimeout(timer)
   const text = stripVTControlCharacters(readFileSync(log, 'utf8'))
   const counts = text.match(/^\d+ passed, \d+ failed, \d+ skipped$/gm)?.at(-1)
+  const hasSkipped = !maySkip && counts !== undefined && !counts.endsWith(' 0 skipped')
+  const problem = limit.signal.aborted
+    ? 'timed out'
+    : (failure ?? (hasSkipped ? 'no test may be skipped' : undefined))
   return {
     hasPassed: problem === undefined,
     durationMs: performance.now() - startedMs,
     summary: [counts, problem].filter(Boolean).join('; '),
   }
-}
-
-async function stopGroup(leader: number): Promise<void> {
-  const send = (signal: NodeJS.Signals | 0): boolean => {
-    try {
-      return process.kill(-leader, signal)
-    } catch {
-      // The group is empty.
-      return false
-    }
-  }
-  send('SIGTERM')
-  await until(() => !send(0), { what: 'the check to stop', timeoutMs: graceMs }).catch(() =>
-    send('SIGKILL'),
-  )
 }

@@ -1,26 +1,33 @@
-/** The command line of `npm run release-checks`. */
+/** The command line of `npm run release-checks` and `npm run soak`. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import Table from 'cli-table3'
 import { type Check, runCheck } from './check.ts'
+import { type Group, minutesOf, runGroups, withOnly } from './plan.ts'
 import { Results, type Status } from './results.ts'
+import { dueOf, formatMinutes, renderChecks, renderGroups } from './table.ts'
+import { recordMinutes } from './times.ts'
 
-const usage = `Usage: npm run release-checks -- [options] [patterns...]
+const usage = (name: string) => `Usage: npm run ${name} -- [options] [patterns...]
 
-Runs the checks that a release must pass, or those whose names contain a pattern. It skips those
-that have already passed on this commit. Results and logs are in reports/release/COMMIT.
+Runs all checks, or those whose name or group contains a pattern. It skips those that have already
+passed on this commit. Results and logs are in reports/release/COMMIT.
 
-  --status           print the table, and run nothing
-  --timeout MINUTES  limit for one check (default: 720)
+  --status           print the results and the time that is left, and run nothing
+  --record           write the times of passed checks to test/release/times.txt, and run nothing
+  --timeout MINUTES  limit for one check (default: three times its expected time, at least 60)
 
 Exit codes: 0 all passed, 1 some failed or have not run, 2 bad usage or uncommitted changes,
 130 interrupted.`
 
 export interface Context {
-  readonly checks: readonly Check[]
+  /** Of the script in package.json. */
+  readonly name: string
+  readonly groups: readonly Group[]
   readonly repository: string
   readonly signal: AbortSignal
+  /** Runs before the first check. It throws if this machine cannot run the checks. */
+  prepare(): void
   print(text: string): void
   /** For progress and errors. */
   note(text: string): void
@@ -31,52 +38,89 @@ export async function releaseChecks(args: string[], context: Context): Promise<n
   try {
     return await run(args, context)
   } catch (error) {
-    context.note(`release-checks: ${(error as Error).message}`)
+    context.note(`${context.name}: ${(error as Error).message}`)
     return 2
   }
 }
 
 async function run(args: string[], context: Context): Promise<number> {
-  const { repository, signal, print, note } = context
+  const { repository, signal, print } = context
   const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
     options: {
       status: { type: 'boolean' },
-      timeout: { type: 'string', default: '720' },
+      record: { type: 'boolean' },
+      timeout: { type: 'string' },
       help: { type: 'boolean', short: 'h' },
     },
   })
   if (values.help) {
-    print(usage)
+    print(usage(context.name))
     return 0
   }
-  const timeoutMs = readTimeoutMs(values.timeout)
-  const checks = select(context.checks, positionals)
+  const timeoutMs = values.timeout === undefined ? undefined : readTimeoutMs(values.timeout)
+  const groups = select(context.groups, positionals)
   const commit = cleanCommit(repository)
   const results = new Results(join(repository, 'reports', 'release', commit))
-  const withStatus = (status: Status) =>
-    checks.filter(({ name }) => results.status(name) === status)
+  if (values.record) record(results, context)
+  else if (!values.status) await runDue(groups, { ...context, results, commit, timeoutMs })
 
-  // Failed checks come last, so that they do not hold up every resumed run.
-  const due = values.status ? [] : [...withStatus('not run'), ...withStatus('failed')]
-  for (const [index, check] of due.entries()) {
+  const checks = groups.flatMap((group) => group.checks)
+  const count = (status: Status) =>
+    checks.filter(({ name }) => results.status(name) === status).length
+  const statuses: Status[] = ['passed', 'failed', 'not run']
+  print(renderChecks(checks, results))
+  print(renderGroups(groups, results))
+  print(`Logs: ${results.directory}`)
+  print(statuses.map((status) => `${count(status)} ${status}`).join(', '))
+  if (signal.aborted) return 130
+  return count('passed') === checks.length ? 0 : 1
+}
+
+interface Run extends Context {
+  readonly results: Results
+  readonly commit: string
+  readonly timeoutMs: number | undefined
+}
+
+async function runDue(groups: readonly Group[], run: Run): Promise<void> {
+  const { repository, results, note } = run
+  const due = dueOf(groups, results)
+  const left = new Set(due.flatMap(({ checks }) => checks))
+  const total = left.size
+  if (total > 0) run.prepare()
+  const change = new AbortController()
+  const signal = AbortSignal.any([run.signal, change.signal])
+  let started = 0
+  await runGroups(due, async (check) => {
+    if (signal.aborted) return
     const log = results.nextLog(check.name)
-    note(`[${index + 1}/${due.length}] ${check.name}: ${log}`)
+    const time = formatMinutes(minutesOf(withOnly(due, (each) => left.has(each))))
+    note(`[${++started}/${total}, ${time} left] ${check.name}: ${log}`)
+    const timeoutMs = run.timeoutMs ?? Math.max(60, 3 * check.minutes) * 60_000
     const attempt = await runCheck(check, { cwd: repository, log, timeoutMs, signal })
-    if (signal.aborted) break
-    if (cleanCommit(repository) !== commit)
-      throw new Error(`the commit changed while "${check.name}" ran`)
+    left.delete(check)
+    if (signal.aborted) return
+    try {
+      if (cleanCommit(repository) !== run.commit)
+        throw new Error(`the commit changed while "${check.name}" ran`)
+    } catch (error) {
+      return change.abort(error)
+    }
     results.add(check.name, attempt)
     if (!attempt.hasPassed) note(`${check.name} failed: ${attempt.summary}`)
-  }
+  })
+  change.signal.throwIfAborted()
+}
 
-  const statuses: Status[] = ['passed', 'failed', 'not run']
-  print(renderTable(checks, results))
-  print(`Logs: ${results.directory}`)
-  print(statuses.map((status) => `${withStatus(status).length} ${status}`).join(', '))
-  if (signal.aborted) return 130
-  return withStatus('passed').length === checks.length ? 0 : 1
+function record(results: Results, { groups, repository }: Context): void {
+  const checks = groups.flatMap((group) => group.checks).filter(({ hasBudget }) => !hasBudget)
+  if (checks.length === 0)
+    throw new Error('these checks have budgets, so there is nothing to record')
+  const measured = ({ name }: Check) =>
+    results.status(name) === 'passed' ? results.minutes(name) : undefined
+  recordMinutes(repository, new Map(checks.map((check) => [check.name, measured(check)])))
 }
 
 function readTimeoutMs(text: string): number {
@@ -85,11 +129,17 @@ function readTimeoutMs(text: string): number {
   throw new Error(`--timeout takes a number of minutes up to 10000, not "${text}"`)
 }
 
-function select(checks: readonly Check[], patterns: readonly string[]): readonly Check[] {
-  if (patterns.length === 0) return checks
-  const unknown = patterns.find((pattern) => !checks.some(({ name }) => name.includes(pattern)))
-  if (unknown !== undefined) throw new Error(`no check matches "${unknown}"; --status lists them`)
-  return checks.filter(({ name }) => patterns.some((pattern) => name.includes(pattern)))
+function select(groups: readonly Group[], patterns: readonly string[]): readonly Group[] {
+  if (patterns.length === 0) return groups
+  const matching = (pattern: string) => {
+    const matches = groups.flatMap((group) =>
+      group.checks.filter(({ name }) => name.includes(pattern) || group.name.includes(pattern)),
+    )
+    if (matches.length === 0) throw new Error(`no check matches "${pattern}"; --status lists them`)
+    return matches
+  }
+  const chosen = new Set(patterns.flatMap(matching))
+  return withOnly(groups, (check) => chosen.has(check))
 }
 
 /** Throws if files differ from the commit, because results would then say nothing about it. */
@@ -99,20 +149,4 @@ function cleanCommit(cwd: string): string {
   const changes = git('status', '--porcelain')
   if (changes !== '') throw new Error(`commit or stash these changes first:\n${changes}`)
   return git('rev-parse', '--short=12', 'HEAD')
-}
-
-function renderTable(checks: readonly Check[], results: Results): string {
-  const table = new Table({
-    head: ['check', 'result', 'minutes', 'details'],
-    colAligns: ['left', 'left', 'right', 'left'],
-    style: { head: [], border: [], compact: true },
-  })
-  for (const { name } of checks) {
-    const attempts = results.attempts(name)
-    const last = attempts.at(-1)
-    const repeats = attempts.length > 1 ? ` on attempt ${attempts.length}` : ''
-    const minutes = last ? (last.durationMs / 60_000).toFixed(1) : ''
-    table.push([name, results.status(name) + repeats, minutes, last?.summary ?? ''])
-  }
-  return table.toString()
 }

@@ -1,15 +1,31 @@
-/** `npm run release-checks`: runs everything that a release must pass. See docs/CONTRIBUTING.md. */
+/** `npm run release-checks`, and with `--soak` first, `npm run soak`. See docs/CONTRIBUTING.md. */
+import { spawnSync } from 'node:child_process'
+import { interruption } from '../runner/reaper.ts'
 import { project } from '../runner/selection.ts'
-import { checks } from './checks.ts'
+import { releaseGroups, soakGroups } from './checks.ts'
 import { releaseChecks } from './command.ts'
 
-const interruption = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort())
+const isSoak = process.argv[2] === '--soak'
 
-process.exitCode = await releaseChecks(process.argv.slice(2), {
-  checks,
+process.exitCode = await releaseChecks(process.argv.slice(isSoak ? 3 : 2), {
+  name: isSoak ? 'soak' : 'release-checks',
+  groups: isSoak ? soakGroups : releaseGroups,
   repository: project,
-  signal: interruption.signal,
+  signal: interruption(),
+  prepare,
   print: (text) => process.stdout.write(`${text}\n`),
   note: (text) => process.stderr.write(`${text}\n`),
 })
+
+/** Installs and builds first, because checks that run side by side would do it at the same time. */
+function prepare(): void {
+  if (isSoak) return
+  const env = { ...process.env, CI: 'true' }
+  for (const args of [
+    ['src/setup.mjs', '--all'],
+    ['src/build.mjs', '--development'],
+  ]) {
+    const { status } = spawnSync(process.execPath, args, { cwd: project, env, stdio: 'inherit' })
+    if (status !== 0) throw new Error(`${args.join(' ')} failed`)
+  }
+}

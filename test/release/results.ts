@@ -25,6 +25,12 @@ export class Results {
     return last.hasPassed ? 'passed' : 'failed'
   }
 
+  /** Of the last attempt. */
+  minutes(name: string): number | undefined {
+    const last = this.attempts(name).at(-1)
+    return last && last.durationMs / 60_000
+  }
+
   add(name: string, attempt: Attempt): void {
     const draft = this.#path(name, 'new')
     writeFileSync(draft, JSON.stringify([...this.attempts(name), attempt]), { flush: true })
