@@ -76,11 +76,15 @@ test('a failure stops no other check, and one table has all results', async () =
 })
 
 test('a skipped test fails a check, unless the check allows it', async () => {
-  const { run, checks } = repositoryWith({ strict: 'echo 7 passed, 0 failed, 10 skipped' })
+  const { run, checks } = repositoryWith({
+    strict: 'echo 7 passed, 0 failed, 10 skipped',
+    bench: 'echo skipped: it needs wrk',
+  })
   const script = 'test -z "$CI" && echo 7 passed, 0 failed, 10 skipped'
   checks.push({ name: 'lenient', minutes: 1, maySkip: true, command: ['sh', '-c', script] })
   const { output } = await run()
-  assert.match(output, /strict failed .* no test may be skipped/)
+  assert.match(output, /strict failed .* nothing may be skipped/)
+  assert.match(output, 'bench failed')
   assert.match(output, 'lenient passed')
 })
 

@@ -30,6 +30,8 @@ export interface CheckOptions {
 
 /** How long a check's processes may take to stop their clusters. */
 const graceSeconds = 30
+/** The count of the test runner, or a benchmark that lacks its program. */
+const skipLine = /^\d+ passed, \d+ failed, [1-9]\d* skipped$|^skipped: (?!it has no quick form)/m
 
 export async function runCheck(
   { command, maySkip }: Check,
@@ -51,10 +53,10 @@ export async function runCheck(
   clearTimeout(timer)
   const text = stripVTControlCharacters(readFileSync(log, 'utf8'))
   const counts = text.match(/^\d+ passed, \d+ failed, \d+ skipped$/gm)?.at(-1)
-  const hasSkipped = !maySkip && counts !== undefined && !counts.endsWith(' 0 skipped')
+  const hasSkipped = !maySkip && skipLine.test(text)
   const problem = limit.signal.aborted
     ? 'timed out'
-    : (failure ?? (hasSkipped ? 'no test may be skipped' : undefined))
+    : (failure ?? (hasSkipped ? 'nothing may be skipped' : undefined))
   return {
     hasPassed: problem === undefined,
     durationMs: performance.now() - startedMs,

@@ -1,5 +1,6 @@
 /** `npm run release-checks`, and with `--soak` first, `npm run soak`. See docs/CONTRIBUTING.md. */
 import { spawnSync } from 'node:child_process'
+import { find, fromDebian } from '../../src/packages/installers.mjs'
 import { interruption } from '../runner/reaper.ts'
 import { project } from '../runner/selection.ts'
 import { releaseGroups, soakGroups } from './checks.ts'
@@ -28,4 +29,7 @@ function prepare(): void {
     const { status } = spawnSync(process.execPath, args, { cwd: project, env, stdio: 'inherit' })
     if (status !== 0) throw new Error(`${args.join(' ')} failed`)
   }
+  // Only a benchmark needs it, so CI does not wait for it.
+  const problem = find('haproxy') === undefined ? fromDebian(['haproxy']) : undefined
+  if (problem !== undefined) throw new Error(`could not install haproxy: ${problem}`)
 }
