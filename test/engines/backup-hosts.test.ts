@@ -12,7 +12,7 @@ import { isClean, tracesOn, tracingService } from '../support/traces.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('backup on hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 900_000 }
 const config = '/etc/meseta/config.toml'
 /** The other tests share the processor, so an election must not take a slow leader for dead. */

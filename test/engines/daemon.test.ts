@@ -4,7 +4,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('the daemon')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const hosts = new Hosts()
 const slow = { timeoutMs: 400_000 }
 const patiently = { timeoutMs: 180_000, intervalMs: 1000 }

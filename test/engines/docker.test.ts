@@ -10,13 +10,15 @@ import {
 } from '../support/docker-comparison/differences.ts'
 import { factsOf } from '../support/docker-comparison/facts.ts'
 import type { Observed } from '../support/docker-comparison/main.ts'
-import { hasImages } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { programArgs } from '../support/program.ts'
 import { assert, suite } from '../support/suite.ts'
 import { program } from './programs.ts'
 
 const test = suite('Docker')
-const asRoot = hasImages && existsSync('/dev/loop-control') ? test : test.skip
+const asRoot = test.skipIf(
+  imagesProblem() ?? (!existsSync('/dev/loop-control') && 'this needs loop devices'),
+)
 const slow = { timeoutMs: 900_000 }
 
 asRoot('a container differs only as the manual says', slow, async () => {

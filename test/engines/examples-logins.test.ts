@@ -8,6 +8,7 @@ import { mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { copiedExamples, saveFilesOf } from '../support/examples.ts'
 import type { Document } from '../support/master-world.ts'
 import { meseta } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -15,7 +16,7 @@ import { until } from '../support/wait.ts'
 
 const test = suite('examples of frameworks with logins')
 /** Only root can run a task as the user of a team. */
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 400_000 }
 const root = resolve(import.meta.dirname, '..', '..')
 const server = new Server('one', await freePorts())

@@ -52,7 +52,7 @@ function lines<Line = Request>(type: string): Line[] {
 
 /** Adds a test that needs the earlier ones. If it fails, it prints the logs. */
 function step(name: string, body: () => Promise<unknown>): void {
-  const add = hostsProblem() === undefined ? test : test.skip
+  const add = test.skipIf(hostsProblem())
   add(name, { timeoutMs: 1_200_000 }, async () => {
     if (hasFailed) throw new Error('an earlier test has failed')
     try {

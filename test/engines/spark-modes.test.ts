@@ -9,7 +9,7 @@ import { thriftyJava } from './support/cluster.ts'
 import { sparkPrograms } from './support/spark.ts'
 
 const test = suite('Spark in both modes')
-const withHosts = hostsProblem() === undefined ? test : test.skip
+const withHosts = test.skipIf(hostsProblem())
 const limit = { timeoutMs: 1_200_000 }
 const prefix = program('spark')
 const host = upOnHost(test, "--agents 1 --resources 'cpus:4;mem:8192;gpus:2'")

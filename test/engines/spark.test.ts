@@ -6,7 +6,7 @@ import { soon } from './support/cluster.ts'
 import { Spark, says, sparkProcesses, sparkPrograms } from './support/spark.ts'
 
 const test = suite('Spark')
-const withHosts = hostsProblem() === undefined ? test : test.skip
+const withHosts = test.skipIf(hostsProblem())
 const limit = { timeoutMs: 1_200_000 }
 const spark = new Spark()
 const host = upOnHost(test, '--agents 2')

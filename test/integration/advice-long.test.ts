@@ -456,7 +456,7 @@ test('each kind of problem has a row, unless the nodes of a service report it', 
   assert.equal([...new Set(codes)].sort(), Object.keys(severities).sort())
 })
 
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 900_000 }
 /** `until` counts a second at most for each status, which takes five. It must give up first, since it says why. */
 const someStatuses = { ...patiently, timeoutMs: 80_000 }

@@ -2,11 +2,12 @@
 
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { exampleOf } from '../support/hosts/up.ts'
 import { meseta, Running } from '../support/meseta.ts'
+import { programProblem, rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -203,7 +204,7 @@ test('data that is half restored in place is in no backup until it is accepted',
   assert.match(await run(`backup save ${file}.3`), /data:db +its dump/)
 })
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 asRoot('a service goes to another user with the files of all its instances', slow, async () => {
   chmodSync(cluster().directory, 0o755)
@@ -222,7 +223,7 @@ asRoot('a service goes to another user with the files of all its instances', slo
   assert.match(await run('service info wiki'), /^user +nobody$/m)
 })
 
-const withPostgres = existsSync('/usr/lib/postgresql') ? asRoot : test.skip
+const withPostgres = test.skipIf(programProblem('/usr/lib/postgresql') ?? rootProblem())
 
 withPostgres(
   "the manual's PostgreSQL has all of its old data, or all of the backup's",

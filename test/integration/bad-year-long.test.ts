@@ -4,7 +4,7 @@ import { hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('a bad year')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 
 onHosts('no write is lost and no run starts twice', { timeoutMs: 580_000 }, async () => {
   const say = (line: string) => process.stdout.write(`${line}\n`)

@@ -5,10 +5,11 @@
  * both versions of control groups.
  */
 import { spawn } from 'node:child_process'
-import { existsSync, truncateSync, writeFileSync } from 'node:fs'
+import { truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { bundle } from '../support/bundle.ts'
 import { fairTimeout } from '../support/fair-time.ts'
+import { programProblem, rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
@@ -17,7 +18,7 @@ const root = join(import.meta.dirname, '../..')
 
 /** The programs of the Debian package `user-mode-linux`. */
 const kernel = '/usr/bin/linux.uml'
-const bootable = process.getuid?.() === 0 && existsSync(kernel) ? test : test.skip
+const bootable = test.skipIf(rootProblem() ?? programProblem(kernel))
 
 /** For what hangs, in fair time. */
 const bootMs = 480_000

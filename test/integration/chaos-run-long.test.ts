@@ -66,7 +66,7 @@ function processesOf(directory: string): number[] {
 const allEnded = (directory: string) =>
   until(() => processesOf(directory).length === 0, { what: 'the end of all processes' })
 
-const withNetworks = networkProblem() === undefined ? test : test.skip
+const withNetworks = test.skipIf(networkProblem())
 
 withNetworks(
   'nothing is lost or done twice, whatever happens to the cluster',

@@ -6,14 +6,15 @@ import { join } from 'node:path'
 import { connectScheduler } from '../../src/framework/index.ts'
 import { certificateAuthority } from '../support/certificates.ts'
 import { meseta, Running, RunningUp } from '../support/meseta.ts'
+import { programProblem } from '../support/needs.ts'
 import { bundleFor, fetchAt, portOf } from '../support/routes.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
-import { hasTraefik, startTraefik } from '../support/traefik.ts'
+import { startTraefik } from '../support/traefik.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('a secured cluster of another name')
-const withTraefik = hasTraefik() ? test : test.skip
+const withTraefik = test.skipIf(programProblem('traefik'))
 const slow = { timeoutMs: 300_000 }
 const patiently = { timeoutMs: 120_000, intervalMs: 200 }
 const cluster = 'Prod_eu-1'

@@ -6,7 +6,11 @@ import { Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('Compose files under meseta up')
-const onHost = hostsProblem() === undefined && canBuildGuestbook ? test : test.skip
+const onHost = test.skipIf(
+  hostsProblem() ??
+    (!canBuildGuestbook &&
+      "the guestbook's programs are missing. As root, type: node src/setup.mjs --all"),
+)
 const slow = { timeoutMs: 400_000 }
 const hosts = new Hosts()
 let guestbook: Guestbook

@@ -9,14 +9,14 @@ import { commandOf, containerOf } from '../../src/workloads/task-info.ts'
 import { taskFields } from '../../src/workloads/task-spec.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
 import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('options of a container')
 const slow = { timeoutMs: 180_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 let lab: ContainerLab
 let image: string

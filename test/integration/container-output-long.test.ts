@@ -2,14 +2,14 @@
 import { chmodSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ContainerLab } from '../support/container-lab.ts'
-import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
+import { copyPrograms, dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('outputs by name')
 const slow = { timeoutMs: 180_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const value = 'echo 1; echo 2 > /dev/stdout; echo 3; echo a >&2; echo b > /dev/stderr; echo c >&2'
 

@@ -5,16 +5,16 @@ import { isTerminal } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { ownCgroups } from '../../src/runtime/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
-import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
+import { copyPrograms, dockerArchive } from '../support/image.ts'
 import { isBetween, load, peakMb } from '../support/load.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('promises of containers')
 const slow = { timeoutMs: 300_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const labs: ContainerLab[] = []
 async function start(

@@ -13,6 +13,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { processesIn } from '../../src/host/up/leftovers.ts'
 import { ContainerLab } from '../support/container-lab.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
@@ -20,8 +21,7 @@ const test = suite('containers')
 const slow = { timeoutMs: 120_000 }
 
 const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '')
-const isRoot = process.getuid?.() === 0
-const asRoot = isRoot ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 const labs: ContainerLab[] = []
 async function start(

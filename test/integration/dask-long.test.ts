@@ -1,7 +1,7 @@
 /** Debian's Dask as two services, with a fixed number of workers. */
-import { existsSync } from 'node:fs'
 import { hostsProblem } from '../support/hosts/index.ts'
 import { upOnHost } from '../support/hosts/up.ts'
+import { programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('Dask as services')
@@ -40,7 +40,7 @@ print('under way', flush=True)
 print(sum(client.gather(squares)))
 `
 
-const run = hostsProblem() === undefined && existsSync('/usr/bin/dask-scheduler') ? test : test.skip
+const run = test.skipIf(hostsProblem() ?? programProblem('/usr/bin/dask-scheduler'))
 
 run('a worker is lost, and its work is done by others', { timeoutMs: 400_000 }, async () => {
   await host().write('/root/dask.toml', document)

@@ -1,7 +1,7 @@
 /** The databases of docs/run/databases.md, as the page has them but for the size of their volumes. */
-import { existsSync } from 'node:fs'
 import { hostsProblem } from '../support/hosts/index.ts'
 import { exampleOf, upOnHost } from '../support/hosts/up.ts'
+import { programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
@@ -36,7 +36,7 @@ async function restart(name: string): Promise<void> {
 }
 
 function withProgram(path: string) {
-  return hostsProblem() === undefined && existsSync(path) ? test : test.skip
+  return test.skipIf(hostsProblem() ?? programProblem(path))
 }
 
 withProgram('/usr/bin/redis-server')('Redis has its data after a restart', slow, async () => {

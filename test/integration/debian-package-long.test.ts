@@ -8,7 +8,7 @@ import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('the Debian package')
-const onHosts = hostsProblem() === undefined && process.arch === 'x64' ? test : test.skip
+const onHosts = test.skipIf(hostsProblem() ?? (process.arch !== 'x64' && 'this needs x86-64'))
 const build = resolve(import.meta.dirname, '../../src/packages/build.mjs')
 
 onHosts('it installs with the pinned Node, and runs a task', { timeoutMs: 600_000 }, async () => {

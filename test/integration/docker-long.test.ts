@@ -13,7 +13,7 @@ import { until } from '../support/wait.ts'
 const test = suite('docker')
 const slow = { timeoutMs: 120_000 }
 /** Needs root and the Debian package `docker.io`. */
-const withDocker = hasDocker ? test : test.skip
+const withDocker = test.skipIf(!hasDocker && 'this needs root and Docker')
 
 const daemon = new DockerDaemon()
 const labs: ContainerLab[] = []

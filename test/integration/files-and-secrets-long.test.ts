@@ -2,8 +2,9 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { meseta, Running } from '../support/meseta.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -155,8 +156,7 @@ function filesIn(directory: string): string[] {
   }
 }
 
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 withImages(
   'in an image, files take the place of its own, also around each other',

@@ -2,12 +2,13 @@
 import { basename } from 'node:path'
 import { hostsProblem } from '../support/hosts/index.ts'
 import { upOnHost } from '../support/hosts/up.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('changes of a host')
-const onHost = hasImages && hostsProblem() === undefined ? test : test.skip
+const onHost = test.skipIf(imagesProblem() ?? hostsProblem())
 const host = upOnHost(test, '--agents 1')
 const slow = { timeoutMs: 300_000 }
 const patiently = { timeoutMs: 120_000, intervalMs: 1000 }

@@ -10,7 +10,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('across hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 300_000 }
 const hosts = new Hosts()
 let server: Host

@@ -5,7 +5,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { ownPlatform } from '../../src/containers/images/platform.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import {
   archiveOf,
   blobName,
@@ -17,6 +17,7 @@ import {
   unpack,
   unpacked,
 } from '../support/image-layout.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { registryWith } from '../support/registry.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -24,7 +25,7 @@ import { temporaryDirectory } from '../support/temp.ts'
 const test = suite('layouts of images')
 const slow = { timeoutMs: 180_000 }
 /** Needs root and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const layer = tar(folderWith({ word: 'true' }))
 const fileWith = (data) => join(folderWith({ image: data }), 'image')

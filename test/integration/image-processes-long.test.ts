@@ -15,14 +15,14 @@ import { join } from 'node:path'
 import { firstPidPath } from '../../actors/containers/stop.ts'
 import { ContainerLab } from '../support/container-lab.ts'
 import { copyPrograms, dockerArchive, hasImages } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('processes in images')
 const slow = { timeoutMs: 180_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 /** Notes the signal that ends it. */
 const server = `#!/bin/sh

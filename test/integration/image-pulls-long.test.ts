@@ -5,14 +5,14 @@ import { systemDisk } from '../../src/adapters/storage/disk.ts'
 import { cacheFile } from '../../src/containers/images/index.ts'
 import { ownPlatform } from '../../src/containers/images/platform.ts'
 import { mediaTypes, StaticRegistry } from '../support/debian-images.ts'
-import { hasImages } from '../support/image.ts'
 import { archiveOf, digest, folderWith, image, tar, unpacked } from '../support/image-layout.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { serveRegistry } from '../support/registry.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('pulls of images')
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 const slow = { timeoutMs: 180_000 }
 
 const closers: Array<() => void> = []

@@ -1,20 +1,13 @@
 /** PostgreSQL in an image with a working directory of its own, as docs/run/databases.md runs it. */
 import { execFile, execFileSync } from 'node:child_process'
-import {
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { parse } from 'smol-toml'
 import { clusterFor } from '../support/cluster.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { Running } from '../support/meseta.ts'
+import { imagesProblem, programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -22,7 +15,7 @@ import { until } from '../support/wait.ts'
 const test = suite('storage in an image')
 const servers = '/usr/lib/postgresql'
 /** Needs root, crun, skopeo and the Debian package `postgresql`. */
-const withServer = hasImages && existsSync(servers) ? test : test.skip
+const withServer = test.skipIf(imagesProblem() ?? programProblem(servers))
 
 const directory = temporaryDirectory('image-storage')
 writeFileSync(join(directory, 'postgres-password'), 'sesame\n')

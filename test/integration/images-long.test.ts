@@ -11,7 +11,8 @@ import { dirname, join, relative } from 'node:path'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { homeLabel } from '../../protocol/work/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { registryWith } from '../support/registry.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -19,8 +20,7 @@ import { until } from '../support/wait.ts'
 
 const test = suite('images')
 const slow = { timeoutMs: 180_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const labs: ContainerLab[] = []
 async function start(

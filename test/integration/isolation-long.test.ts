@@ -14,13 +14,14 @@ import { type Connected, connectScheduler } from '../../src/framework/index.ts'
 import { clusterFor, mesetaCommand } from '../support/cluster.ts'
 import { dockerArchive, hasImages } from '../support/image.ts'
 import { Running } from '../support/meseta.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { release } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('isolation')
-const asRoot = hasImages ? test : test.skip
+const asRoot = test.skipIf(imagesProblem())
 const slow = { timeoutMs: 120_000 }
 const withoutCgroups = [
   'unshare',

@@ -4,7 +4,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('keys on hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 900_000 }
 const patiently = { timeoutMs: 300_000, intervalMs: 1500 }
 const hosts = new Hosts()

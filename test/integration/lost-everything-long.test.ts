@@ -60,7 +60,7 @@ const notedOn = async (host: Host) =>
 const rowsAt = async (server: Host) =>
   linesOf(await server.run(`meseta service exec shop/load -- ${psql} -c 'table sales'`))
 
-const onHosts = canRun ? test : test.skip
+const onHosts = test.skipIf(hostsProblem() ?? (!canRun && 'PostgreSQL is not installed'))
 
 onHosts('every row, entity and file from before the backup returns', slow, async () => {
   const [h1, h2, h3] = (await hosts.add(3)) as [Host, Host, Host]

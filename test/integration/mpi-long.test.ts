@@ -48,8 +48,7 @@ const implementations = [
 ]
 
 for (const { kind, launcher, rank } of implementations) {
-  const run = isInstalled(launcher) ? test : test.skip
-  if (run === test.skip) process.stderr.write(`${launcher} is not installed: not tried\n`)
+  const run = test.skipIf(!isInstalled(launcher) && `${launcher} is not installed`)
 
   run(`${kind}: four ranks on two agents each know their number, without ssh`, slow, async () => {
     const program = `echo $PERL5OPT $${rank}`

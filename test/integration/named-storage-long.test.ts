@@ -14,14 +14,15 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { meseta, Running } from '../support/meseta.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('named storage in containers')
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 const directory = temporaryDirectory('named-storage')
 const cluster = clusterFor(test, { agents: 2 })
 const slow = { timeoutMs: 300_000 }

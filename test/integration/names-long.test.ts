@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('names across hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 400_000 }
 const hosts = new Hosts()
 let h1: Host

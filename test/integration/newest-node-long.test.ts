@@ -14,7 +14,7 @@ const slow = { timeoutMs: 300_000 }
 
 for (const version of [newestNode, oldestNode]) {
   const node = (await installNode(version)) ?? ''
-  const withNode = node === '' ? test.skip : test
+  const withNode = test.skipIf(node === '' && `Node ${version} could not be installed`)
   const hasNewestBroker = version === newestNode && process.getuid?.() === 0
   const broker = hasNewestBroker && { NATS_SERVER_BIN: installNewestBroker() }
 

@@ -53,7 +53,7 @@ test(
   },
 )
 
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 
 onHosts(
   'the Debian package and one command make a cluster, and a purge ends it',

@@ -2,14 +2,15 @@
 import { chmodSync, chownSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { Running } from '../support/meseta.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('parts in containers')
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const directory = temporaryDirectory('parts')
 const cluster = clusterFor(test, { agents: 1 })

@@ -11,7 +11,7 @@ import { until } from '../support/wait.ts'
 const test = suite('podman')
 const slow = { timeoutMs: 120_000 }
 /** Needs root and the Debian packages `podman` and `docker.io`. */
-const withPodman = hasPodman ? test : test.skip
+const withPodman = test.skipIf(!hasPodman && 'this needs root and Podman')
 
 const daemon = new DockerDaemon()
 let lab: ContainerLab

@@ -1,13 +1,14 @@
 /** PostgreSQL in an image, with storage, in a cluster with logins, while a client keeps writing. */
 import { execFile } from 'node:child_process'
-import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { GetAgents } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { layerOf, postgresql } from '../support/debian-images.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { meseta, Running } from '../support/meseta.ts'
+import { imagesProblem, programProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -84,7 +85,7 @@ test.after(async () => {
   await scheduler?.ended
 })
 
-const withServer = hasImages && existsSync(bin) ? test : test.skip
+const withServer = test.skipIf(imagesProblem() ?? programProblem(bin))
 
 withServer(
   'every committed row survives an update, maintenance and a restored registry',

@@ -1,15 +1,16 @@
 /** Containers survive the deaths of their agent: none is lost, starts twice, or leaves something. */
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { stream } from '../../src/adapters/memory/seeded-random.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { natsServerFor } from '../support/nats.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { testSeed } from '../support/seed.ts'
 import { siege } from '../support/siege.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('recovery')
 const broker = natsServerFor(test)
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 
 const limits = { mem: { value: 64 }, cpus: { value: 1 }, pids: { value: 50 } } as const
 const loopback = { network_infos: [{ name: 'none' }] }

@@ -6,7 +6,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('servers')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const slow = { timeoutMs: 900_000 }
 const patiently = { timeoutMs: 300_000, intervalMs: 3000 }
 const manual = readFileSync(resolve(import.meta.dirname, '../../docs/operate/servers.md'), 'utf8')

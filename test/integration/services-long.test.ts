@@ -1,8 +1,9 @@
 /** Services and jobs as an operator runs them: real processes, real commands. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { type Ended, Running, meseta as runCommand } from '../support/meseta.ts'
+import { linuxProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -153,7 +154,7 @@ test(
 )
 
 // Agents keep secrets in the memory that Linux has there.
-const withSecrets = existsSync('/dev/shm') ? test : test.skip
+const withSecrets = test.skipIf(linuxProblem())
 withSecrets('services and jobs get secrets of the agents', slow, async () => {
   const show = 'echo "$DB, $(cat keys/db)"'
   const given = ['--secret', 'DB=db-password', '--secret', 'keys/db=db-password']

@@ -6,15 +6,15 @@ import { join } from 'node:path'
 import { OpenSession, ReadSession } from '../../protocol/sessions.ts'
 import { containerOf, findTask } from '../../src/cluster/tasks.ts'
 import { clusterFor, mesetaCommand, userEnvironment } from '../support/cluster.ts'
-import { dockerArchive, hasImages } from '../support/image.ts'
+import { dockerArchive } from '../support/image.ts'
 import { allGone, type Ended, Running } from '../support/meseta.ts'
+import { imagesProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('sessions')
 const slow = { timeoutMs: 180_000 }
-/** Needs root, crun and skopeo. */
-const withImages = hasImages ? test : test.skip
+const withImages = test.skipIf(imagesProblem())
 const cluster = clusterFor(test)
 const environment = () => ({ MESETA_NATS_URL: cluster().natsUrl })
 let task: Running

@@ -7,6 +7,7 @@ import { message } from '../../protocol/message.ts'
 import { connectActors } from '../../src/framework/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { meseta, Running } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -14,7 +15,7 @@ import { until } from '../support/wait.ts'
 
 const test = suite('logins of tasks')
 /** Only root can run a task as the user of a team. */
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 300_000 }
 const server = new Server('one', await freePorts())
 const home = temporaryDirectory('ann')

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { meseta, Running } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { freePorts, patientCommands, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -10,7 +11,7 @@ import { until } from '../support/wait.ts'
 
 const test = suite('commands for teams')
 /** Only root can run a task as the user of a team. */
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 240_000 }
 const directory = temporaryDirectory('team-commands')
 const server = new Server('one', await freePorts())

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { meseta, RunningUp } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -34,7 +35,7 @@ test('the web pages are not on their usual port, as was asked', async () => {
   assert.ok(Number(port) > 5060, up.stdout)
 })
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 asRoot('tasks can resolve the host names of all agents', slow, async () => {
   const { stdout } = await up.run('run', '--', 'getent', 'hosts', 'agent-1', 'agent-2')

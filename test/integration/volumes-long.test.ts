@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { GetHealth } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { type Ended, meseta } from '../support/meseta.ts'
+import { rootProblem } from '../support/needs.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
@@ -87,7 +88,7 @@ test('resources reserved for a role can be reserved for a role below it', slow, 
   assert.not.match(await done('reservation', 'ls', '--role', 'lab'), /cpus/)
 })
 
-const asRoot = isRoot ? test : test.skip
+const asRoot = test.skipIf(rootProblem())
 
 asRoot(
   'a task that runs as another user can write to the volume that it has to itself',

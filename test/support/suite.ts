@@ -49,8 +49,8 @@ export interface Suite extends AddTest {
    * @example const withImages = test.skipIf(imagesProblem())
    */
   skipIf(problem: string | false | undefined): AddTest
-  /** Skips a test with a general reason. Prefer `skipIf`. */
-  skip(name: string, ...rest: readonly unknown[]): void
+  /** Counts as one skipped test, for a block of tests that this host cannot even declare. */
+  skip(reason: string): void
   /** CI leaves out the tests after this call, if `test/release/tests.txt` lists the file as `partly`. */
   leaveRestToRelease(): void
   before: Hook
@@ -58,7 +58,6 @@ export interface Suite extends AddTest {
   run(): void
 }
 
-const generalReason = 'root or a program is missing. As root, type: node src/setup.mjs --all'
 const defaultTimeoutMs = 60_000
 /**
  * Limit for hooks that run once before or after all tests of a suite, such as starting a cluster.
@@ -170,7 +169,7 @@ export function suite(name: string): Suite {
     },
     skipIf: (problem: string | false | undefined): AddTest =>
       problem ? (title: string) => skip(title, problem) : addTest,
-    skip: (title: string) => skip(title, generalReason),
+    skip: (reason: string) => skip('the rest', reason),
     leaveRestToRelease() {
       isRestLeft = isPartialRun
     },

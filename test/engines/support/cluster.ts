@@ -95,7 +95,7 @@ export class Cluster {
 
   /** Adds a test. If it fails, the state and the logs are printed, and the later ones fail at once. */
   test(name: string, body: () => Promise<unknown>): void {
-    const add = hostsProblem() === undefined ? this.#suite : this.#suite?.skip
+    const add = this.#suite?.skipIf(hostsProblem())
     add?.(name, { timeoutMs: 1_800_000 }, async () => {
       if (this.#hasFailed) throw new Error('an earlier test of this cluster has failed')
       try {

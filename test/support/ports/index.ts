@@ -21,7 +21,9 @@ export async function testPorts(
   const node = isPossible ? await findNode() : undefined
   if (node === undefined) {
     const test = (await import('../suite.ts')).suite(name)
-    test.skip('each port admits only the right credentials')
+    test.skip(
+      isPossible ? 'its Node could not be installed' : 'this needs root and network namespaces',
+    )
     return test.run()
   }
   const own = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
