@@ -6,6 +6,7 @@
 import Type, { type Static } from 'typebox'
 import { DiskAge } from './agent.ts'
 import { message } from './message.ts'
+import { OfferGrant } from './offer-grants.ts'
 import { Bytes, mapOf, Uint64 } from './schema.ts'
 import { Policy, policyChanges, StoredAcls } from './teams.ts'
 import { SavedUsageDay, UsageBatch } from './usage.ts'
@@ -45,6 +46,8 @@ export const Registry = Type.Object({
   /** Machines in the maintenance schedule. All others are up. */
   machines: Type.Array(MachineInfo),
   quotas: Type.Array(QuotaConfig),
+  /** Absent if there are none. */
+  offer_grants: Type.Optional(Type.Array(OfferGrant)),
   /** Absent if the cluster has no teams and no rules. */
   policy: Type.Optional(Policy),
   /** Framework ids that the scheduler of services has had. No login may use them. */
@@ -102,6 +105,9 @@ export const RegistryOperation = Type.Union([
   Type.Object({ type: Type.Literal('STOP_MAINTENANCE'), machines: Type.Array(MachineId) }),
   /** Without guarantees and limits the role has no quota afterwards. */
   Type.Object({ type: Type.Literal('UPDATE_QUOTA'), quota_configs: Type.Array(QuotaConfig) }),
+  Type.Object({ type: Type.Literal('UPDATE_OFFER_GRANT'), grant: OfferGrant }),
+  /** By its `offerGrantName`. */
+  Type.Object({ type: Type.Literal('REMOVE_OFFER_GRANT'), name: Type.String() }),
   Type.Object({ type: Type.Literal('ADD_TEAM'), ...policyChanges.ADD_TEAM }),
   Type.Object({ type: Type.Literal('REMOVE_TEAM'), ...policyChanges.REMOVE_TEAM }),
   Type.Object({ type: Type.Literal('ADD_MEMBER'), ...policyChanges.ADD_MEMBER }),

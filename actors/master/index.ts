@@ -38,7 +38,6 @@ import { registerAgent, unregisterAgent } from './agents/registration.ts'
 import { parsePercent, removalIntervalMs } from './agents/removal-rate.ts'
 import { reregisterAgent } from './agents/reregistration.ts'
 import { count } from './books/counters.ts'
-import { configuredGrants } from './books/grants.ts'
 import type { MasterArgs } from './books/new-state.ts'
 import { onOversubscribedUpdate, onResourcesUpdate } from './books/reports.ts'
 import type { Agent, MasterState } from './books/state.ts'
@@ -159,7 +158,6 @@ export default nodeModule({
   rival: strongerLeader,
   async children(options, { node, ports }) {
     configuredWeights(options)
-    configuredGrants(options)
     removalIntervalMs(options.agent_removal_rate_limit)
     parsePercent(options.recovery_agent_removal_limit)
     const { lease_ms: leaseMs } = options

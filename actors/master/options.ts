@@ -120,13 +120,6 @@ export const MasterOptions = Type.Object({
       default: false,
     }),
   ),
-  exclusive_offers_for: Type.Optional(
-    Type.Array(Type.String(), {
-      description:
-        'ROLE=TIME or FRAMEWORK@ROLE=TIME, ...: the offers of these frameworks stay exclusive for this time, as in mpi=30m, up to their fair share or guarantee',
-      default: [],
-    }),
-  ),
   rate_limits: Type.String({
     description:
       "calls per second allowed for frameworks, by principal: Mesos' JSON document, or the path of a file with it; default: no limits",

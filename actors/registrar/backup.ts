@@ -17,6 +17,7 @@ const SETTLE_MS = 1000
 const decisions: ReadonlySet<Kind> = new Set([
   'weights',
   'quotas',
+  'offerGrants',
   'machines',
   'deactivated',
   'drains',

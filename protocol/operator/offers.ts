@@ -3,7 +3,9 @@
  * operator.ts.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
+import { accepted, answered } from '../calls.ts'
+import { member } from '../family.ts'
+import { offerGrantFields, offerGrantKey } from '../offer-grants.ts'
 import { OfferReason } from '../offer-reasons.ts'
 import { list } from '../paging.ts'
 import { named } from '../schema.ts'
@@ -92,8 +94,45 @@ export const ExplainOffers = list(
   },
 )
 
+const offerGrantState = Type.Object({
+  ...offerGrantFields,
+  /** The frameworks that have it now, once for each of their roles. */
+  applies_to: Type.Array(
+    Type.Object({ framework_id: FrameworkId, name: Type.String(), role: Type.String() }),
+  ),
+})
+/** A grant of exclusive offers as the master sees it. */
+export interface OfferGrantState extends Static<typeof offerGrantState> {}
+export const OfferGrantState = named<OfferGrantState>('GetOfferGrants.Grant', offerGrantState)
+
+export const GetOfferGrants = list('GET_OFFER_GRANTS', 'The grants of exclusive offers.', {
+  get_offer_grants: Type.Object({ grants: Type.Array(OfferGrantState) }),
+})
+
+export const UpdateOfferGrant = member(
+  'UPDATE_OFFER_GRANT',
+  'Grants exclusive offers, or changes a grant. Rescinds the offers that this affects.',
+  { update_offer_grant: Type.Object(offerGrantFields) },
+  accepted,
+)
+
+export const RemoveOfferGrant = member(
+  'REMOVE_OFFER_GRANT',
+  'Ends a grant of exclusive offers, and rescinds its offers.',
+  { remove_offer_grant: Type.Object(offerGrantKey) },
+  accepted,
+)
+
 /** All of these calls, which a master accepts. */
-export const offerCalls = [GetOffers, RescindOffers, WatchOffers, ExplainOffers] as const
+export const offerCalls = [
+  GetOffers,
+  RescindOffers,
+  WatchOffers,
+  ExplainOffers,
+  GetOfferGrants,
+  UpdateOfferGrant,
+  RemoveOfferGrant,
+] as const
 
 /** An offer counts as held once its framework has left it unanswered for this long. */
 export const HELD_OFFER_MS = 10_000

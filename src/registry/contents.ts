@@ -4,6 +4,7 @@
  * registrar.
  */
 
+import { type OfferGrant, offerGrantName } from '../../protocol/offer-grants.ts'
 import type { DiskRecord, Registry, UnreachableRecord } from '../../protocol/registrar.ts'
 import type { Policy, StoredAcls, Team } from '../../protocol/teams.ts'
 import type { UsageCursor } from '../../protocol/usage.ts'
@@ -35,6 +36,8 @@ function noRecords() {
     /** The maintenance schedule, by `machineKey`. */
     machines: new Map<string, MachineInfo>(),
     quotas: new Map<string, QuotaConfig>(),
+    /** Grants of exclusive offers, by `offerGrantName`. */
+    offerGrants: new Map<string, OfferGrant>(),
     teams: new Map<string, Team>(),
     /** The teams of each login that is or was in one, without the ACL document's teams. */
     members: new Map<string, string[]>(),
@@ -132,6 +135,7 @@ export function toRegistry(contents: Contents): Registry {
     deactivated: [...contents.deactivated.keys()].map((value) => ({ value })),
     machines: [...contents.machines.values()],
     quotas: [...contents.quotas.values()],
+    ...(contents.offerGrants.size > 0 && { offer_grants: [...contents.offerGrants.values()] }),
     ...(hasPolicy(contents) && { policy: policyOf(contents) }),
     ...(contents.schedulers.size > 0 && { schedulers: [...contents.schedulers.keys()] }),
   }
@@ -171,6 +175,9 @@ export function fromRegistry(registry: Registry): Contents {
   for (const { value } of registry.deactivated) contents.deactivated.set(value, true)
   for (const machine of registry.machines) contents.machines.set(machineKey(machine.id), machine)
   for (const config of registry.quotas) contents.quotas.set(config.role, config)
+  for (const grant of registry.offer_grants ?? []) {
+    contents.offerGrants.set(offerGrantName(grant), grant)
+  }
   const { teams = [], members = [], acls } = registry.policy ?? {}
   for (const team of teams) contents.teams.set(team.name, team)
   for (const { name, teams: roles, left_default } of members) {

@@ -8,6 +8,7 @@
 import Type, { type Static } from 'typebox'
 import { pack, unpack } from '../../protocol/codec.ts'
 import { type Check, checker } from '../../protocol/message.ts'
+import { OfferGrant } from '../../protocol/offer-grants.ts'
 import { DiskRecord, UnreachableRecord } from '../../protocol/registrar.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { Bytes } from '../../protocol/schema.ts'
@@ -38,6 +39,8 @@ const Entry = Type.Object({
   /** Releases before 0.4.0 overlook these, so they can still lead. */
   usage: Type.Optional(Records),
   schedulers: Type.Optional(Records),
+  /** Releases before 0.7.0 overlook these. They lead without the grants, and drop them when they compact. */
+  offerGrants: Type.Optional(Records),
 })
 type Entry = Static<typeof Entry>
 
@@ -53,6 +56,7 @@ const checks: Readonly<Record<Kind, Check>> = {
   deactivated: checker('deactivated', Type.Literal(true)),
   machines: checker('machine', MachineInfo),
   quotas: checker('quota_config', QuotaConfig),
+  offerGrants: checker('grant', OfferGrant),
   teams: checker('team', Team),
   members: checker('teams', Type.Array(Type.String())),
   leftDefaults: checker('team', Type.String()),
@@ -89,7 +93,7 @@ export function encodeEntry(epoch: number, changes: readonly Change[]): Uint8Arr
 
 function partOf(kind: Kind): Exclude<keyof Entry, 'epoch'> {
   if (kind.startsWith('usage')) return 'usage'
-  return kind === 'schedulers' ? kind : 'changes'
+  return kind === 'schedulers' || kind === 'offerGrants' ? kind : 'changes'
 }
 
 /** The room that a record takes in the log, in ordinary records. A day of usage is much larger. */
@@ -118,8 +122,8 @@ export function readEntry(
   // Written by a replaced registrar that got no confirmation, but chosen by a later election.
   if (entry.epoch < contents.epoch) return ok(0)
   let weight = 0
-  const { changes, usage = [], schedulers = [] } = entry
-  for (const [kind, id, value] of [...changes, ...usage, ...schedulers]) {
+  const { changes, usage = [], schedulers = [], offerGrants = [] } = entry
+  for (const [kind, id, value] of [...changes, ...usage, ...schedulers, ...offerGrants]) {
     weight += weightOf(value)
     const wrong = readRecord(contents, kind, id, value)
     if (wrong === undefined) problems.delete(`${kind}/${id}`)

@@ -9,7 +9,15 @@ import { aclsId, type Change, type Contents, isMember, type Kind, put, remove } 
  * Kinds of operators' decisions, which a restored registry replaces. Weights are not included,
  * because they may come from an option of the master.
  */
-const decided = ['quotas', 'machines', 'deactivated', 'drains', 'gone', 'teams'] as const
+const decided = [
+  'quotas',
+  'machines',
+  'deactivated',
+  'drains',
+  'gone',
+  'teams',
+  'offerGrants',
+] as const
 
 /** The first kind of decision that a restore would replace; undefined if there is none. */
 export function occupiedBy(contents: Contents): Kind | undefined {
@@ -41,6 +49,7 @@ export function restore(contents: Contents, saved: Contents): Change[] {
     ...replace(contents, 'drains', staying(saved.drains)),
     ...replace(contents, 'weights', saved.weights),
     ...replace(contents, 'quotas', saved.quotas),
+    ...replace(contents, 'offerGrants', saved.offerGrants),
     ...replace(contents, 'machines', saved.machines),
     ...replace(contents, 'schedulers', new Map([...contents.schedulers, ...saved.schedulers])),
     ...restorePolicy(contents, saved),

@@ -1,10 +1,18 @@
-/** Decisions about roles: their weights and their quotas. */
+/** Decisions about roles: their weights, their quotas, and grants of exclusive offers. */
 import { isDeepStrictEqual } from 'node:util'
+import { offerGrantName } from '../../protocol/offer-grants.ts'
 import type { QuotaConfig } from '../../protocol/v1/index.ts'
 import { put, remove } from './contents.ts'
-import { changed, type Decisions } from './decision.ts'
+import { changed, type Decisions, unchanged } from './decision.ts'
 
-export const roles: Decisions<'UPDATE_WEIGHTS' | 'REMOVE_WEIGHTS' | 'UPDATE_QUOTA'> = {
+type Operation =
+  | 'UPDATE_WEIGHTS'
+  | 'REMOVE_WEIGHTS'
+  | 'UPDATE_QUOTA'
+  | 'UPDATE_OFFER_GRANT'
+  | 'REMOVE_OFFER_GRANT'
+
+export const roles: Decisions<Operation> = {
   UPDATE_WEIGHTS({ weights }, operation) {
     return changed(
       Object.entries(operation.weights).flatMap(([role, weight]) =>
@@ -26,6 +34,16 @@ export const roles: Decisions<'UPDATE_WEIGHTS' | 'REMOVE_WEIGHTS' | 'UPDATE_QUOT
         return [put('quotas', role, config)]
       }),
     )
+  },
+
+  UPDATE_OFFER_GRANT({ offerGrants }, { grant }) {
+    const name = offerGrantName(grant)
+    if (isDeepStrictEqual(offerGrants.get(name), grant)) return unchanged
+    return changed([put('offerGrants', name, grant)])
+  },
+
+  REMOVE_OFFER_GRANT(contents, { name }) {
+    return changed(remove(contents, 'offerGrants', name))
   },
 }
 

@@ -156,6 +156,8 @@ const calls: Record<string, readonly [action: string, objects: string, body?: ob
   UPDATE_QUOTA: ['update_quotas', 'roles', { quota_configs: [{ role }] }],
   UPDATE_WEIGHTS: ['update_weights', 'roles', { weight_infos: [{ role, weight: 2 }] }],
   REMOVE_WEIGHTS: ['update_weights', 'roles', { roles: [role] }],
+  UPDATE_OFFER_GRANT: ['update_weights', 'roles', { role, timeout_ms: 1000 }],
+  REMOVE_OFFER_GRANT: ['update_weights', 'roles', { role }],
   RESERVE_RESOURCES: ['reserve_resources', 'roles', { agent_id, resources: [reserved] }],
   UNRESERVE_RESOURCES: [
     ...(['unreserve_resources', 'reserver_principals'] as const),

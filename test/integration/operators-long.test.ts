@@ -97,6 +97,35 @@ test('offers are watched and rescinded', slow, async () => {
   }
 })
 
+test('exclusive offers are granted, shown and revoked', slow, async () => {
+  const framework = await keeper('gang', 'hpc/mpi')
+  try {
+    const text = 'offers to gang in the role hpc stay exclusive for 1h30m'
+    assert.is(await done('offer', 'grant', 'hpc', '90', 'min', '--framework', 'gang'), `${text}\n`)
+    const [listed, why, role, saved, unitless, whole] = await Promise.all([
+      done('offer', 'grants'),
+      done('framework', 'why', 'gang'),
+      done('role', 'info', 'hpc/mpi'),
+      done('registry', 'save', '-'),
+      run('offer', 'grant', 'hpc', '30'),
+      run('offer', 'revoke', 'hpc'),
+    ])
+    assert.match(listed, /^hpc +gang +- +1h30m +gang$/m)
+    assert.match(why, text)
+    assert.match(role, text)
+    const grant = { role: 'hpc', framework: 'gang', timeout_ms: 5_400_000 }
+    assert.equal(JSON.parse(saved).registry.offer_grants, [grant])
+    assert.is(unitless.code, 2)
+    assert.match(unitless.stderr, "the time '30' must be a duration such as")
+    assert.is.not(whole.code, 0)
+    assert.match(whole.stderr, 'meseta offer revoke hpc --framework gang')
+    await done('offer', 'revoke', 'hpc', '--framework', 'gang')
+    assert.equal(JSON.parse(await done('offer', 'grants', '-o', 'json')), [])
+  } finally {
+    await framework.end()
+  }
+})
+
 test('a watch prints a line for each change', slow, async () => {
   const watch = new Running(['offer', 'watch', '--count', '1'], environment())
   const framework = await keeper('seen', 'shop')

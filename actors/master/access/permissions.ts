@@ -195,6 +195,10 @@ export function requiredPermissions(
       ])
     case 'REMOVE_WEIGHTS':
       return call.remove_weights.roles.map((role) => ['update_weights', weightRole(role)])
+    case 'UPDATE_OFFER_GRANT':
+      return permissionsForGrant(call.update_offer_grant.role)
+    case 'REMOVE_OFFER_GRANT':
+      return permissionsForGrant(call.remove_offer_grant.role)
     case 'RESERVE_RESOURCES':
     case 'UNRESERVE_RESOURCES':
     case 'CREATE_VOLUMES':
@@ -209,6 +213,14 @@ export function requiredPermissions(
       return action === undefined ? [] : [[action, undefined]]
     }
   }
+}
+
+/** A rule may let a team set the weights of its own roles. Exclusive offers cost other teams, so no rule allows them. */
+function permissionsForGrant(role: string): Permission[] {
+  return [
+    ['use_role', undefined, 'exclusive offers affect all teams, so only operators grant them'],
+    ['update_weights', role],
+  ]
 }
 
 const frameworkWithoutPrincipal = 'the framework has no principal, or does not exist'

@@ -91,7 +91,7 @@ function addToAllocator(state: MasterState, framework: Framework, cx: Context): 
   cx.send(state.allocator, AddFramework, body)
 }
 
-function optionsOf({ options }: MasterState, framework: Framework): FrameworkOptions {
+function optionsOf(state: MasterState, framework: Framework): FrameworkOptions {
   const { id, info, constraints } = framework
   return {
     framework_id: id,
@@ -100,7 +100,7 @@ function optionsOf({ options }: MasterState, framework: Framework): FrameworkOpt
     capabilities: [...framework.capabilities],
     ...(info.offer_filters && { offer_filters: info.offer_filters }),
     ...(constraints && { offer_constraints: constraints }),
-    ...grantsFor(options, framework),
+    ...grantsFor(state, framework),
   }
 }
 
@@ -160,7 +160,7 @@ function describe(framework: OpenFramework, subscription: Subscription): void {
   framework.constraints = offer_constraints
 }
 
-function updateAllocator(state: MasterState, framework: Framework, cx: Context): void {
+export function updateAllocator(state: MasterState, framework: Framework, cx: Context): void {
   cx.send(state.allocator, UpdateFrameworkOptions, { framework: optionsOf(state, framework) })
 }
 

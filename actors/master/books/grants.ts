@@ -1,52 +1,59 @@
-/** The option `exclusive_offers_for`, with which an operator grants exclusive offers. */
+/** Decides which of the operators' grants of exclusive offers applies to a framework. */
 import type { FrameworkOptions } from '../../../protocol/allocator.ts'
-import { MesetaError } from '../../../protocol/errors.ts'
-import { parseDuration } from '../../../src/base/input/duration.ts'
-import { isInSubtree, roleNameError } from '../../../src/resources/index.ts'
-import type { MasterOptions } from '../options.ts'
-import type { Framework } from './state.ts'
+import type { OfferGrant, OfferGrantKey } from '../../../protocol/offer-grants.ts'
+import { isInSubtree } from '../../../src/resources/index.ts'
+import type { Framework, MasterState } from './state.ts'
 
-/** A grant always names a role, because rules decide who may use one. Anyone can choose a name. */
-interface Grant {
-  readonly role: string
-  /** The name or id of a framework. Undefined: all frameworks in the role. */
-  readonly framework: string | undefined
-  readonly timeoutMs: number
+/** The grant for a framework in one of its roles. */
+export function grantFor(
+  state: MasterState,
+  framework: Framework,
+  role: string,
+): OfferGrant | undefined {
+  if (state.options.exclusive_offers) return undefined
+  return [...state.registry.offerGrants.values()]
+    .filter((grant) => isInSubtree(role, grant.role) && isMeant(state, framework, grant))
+    .sort((a, b) => precedence(framework, b, a))[0]
 }
 
-type Options = Pick<MasterOptions, 'exclusive_offers' | 'exclusive_offers_for'>
-
-/** @throws MesetaError if the option is invalid */
-export function configuredGrants({ exclusive_offers_for: texts = [] }: Options): Grant[] {
-  return texts.filter((text) => text.trim() !== '').map(parseGrant)
-}
-
-/** The grants for a framework's roles. If several apply to a role, the last one wins. */
+/** The same for all its roles, as the allocator takes them. */
 export function grantsFor(
-  options: Options,
-  { id, info, roles }: Framework,
+  state: MasterState,
+  framework: Framework,
 ): Pick<FrameworkOptions, 'grants'> {
-  if (options.exclusive_offers) return {}
-  const own = configuredGrants(options).filter(
-    ({ framework = id }) => framework === id || framework === info.name,
-  )
-  const grants = roles.flatMap((role) => {
-    const grant = own.findLast((each) => isInSubtree(role, each.role))
-    return grant === undefined ? [] : [{ role, exclusive_ms: grant.timeoutMs }]
+  const grants = framework.roles.flatMap((role) => {
+    const grant = grantFor(state, framework, role)
+    return grant === undefined ? [] : [{ role, exclusive_ms: grant.timeout_ms }]
   })
   return grants.length > 0 ? { grants } : {}
 }
 
-function parseGrant(text: string): Grant {
-  const invalid = (problem: string) =>
-    new MesetaError('USAGE', { problem: `exclusive_offers_for: ${problem}` })
-  const [, framework, role, time] = /^(?:(.+)@)?([^@]+)=([^=]+)$/.exec(text.trim()) ?? []
-  if (role === undefined || time === undefined)
-    throw invalid(`'${text}' must be ROLE=TIME or FRAMEWORK@ROLE=TIME, as in mpi=30m`)
-  const problem = roleNameError(role.trim())
-  if (problem !== undefined) throw invalid(problem)
-  const timeout = parseDuration(time)
-  if (!timeout.ok) throw invalid(`'${time}' ${timeout.error}`)
-  if (timeout.value === 0) throw invalid(`the time in '${text}' must be above 0`)
-  return { role: role.trim(), framework: framework?.trim(), timeoutMs: timeout.value }
+/** Whether another grant applies to the framework in this role, with or without that of `key`. */
+export function isOutranked(
+  state: MasterState,
+  framework: Framework,
+  role: string,
+  key: OfferGrantKey,
+): boolean {
+  const grant = grantFor(state, framework, role)
+  return grant !== undefined && precedence(framework, grant, key) > 0
+}
+
+export function isNamed({ id, info }: Framework, { framework }: OfferGrantKey): boolean {
+  return framework === undefined || framework === id || framework === info.name
+}
+
+/** A framework chooses its name and its id. With logins, it cannot choose its principal. */
+function isMeant({ access }: MasterState, framework: Framework, grant: OfferGrant): boolean {
+  if (!isNamed(framework, grant)) return false
+  const isForAnyPrincipal =
+    grant.principal === undefined && (grant.framework === undefined || !access.authenticate)
+  return isForAnyPrincipal || grant.principal === framework.info.principal
+}
+
+/** Above 0 if `a` comes before `b`: by id, by name, for all frameworks; and then the nearer role. */
+function precedence({ id }: Framework, a: OfferGrantKey, b: OfferGrantKey): number {
+  const rank = ({ framework }: OfferGrantKey) =>
+    Number(framework !== undefined) + Number(framework === id)
+  return rank(a) - rank(b) || a.role.length - b.role.length
 }

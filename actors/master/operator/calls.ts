@@ -32,6 +32,7 @@ import {
 } from './documents.ts'
 import { deactivateAgent, drainAgent, reactivateAgent } from './drain.ts'
 import { markGone } from './gone.ts'
+import { grantsDocument, removeGrant, updateGrant } from './grants.ts'
 import { agentHealthDocument, keepReport, listReports, reportsDocument } from './health.ts'
 import { kill } from './kill.ts'
 import {
@@ -228,6 +229,12 @@ function carryOut(
       return updateWeights(state, call.update_weights.weight_infos, answer, cx)
     case 'REMOVE_WEIGHTS':
       return removeWeights(state, call.remove_weights.roles, answer, cx)
+    case 'GET_OFFER_GRANTS':
+      return list({ get_offer_grants: { grants: grantsDocument(state, may) } })
+    case 'UPDATE_OFFER_GRANT':
+      return updateGrant(state, call.update_offer_grant, answer, cx)
+    case 'REMOVE_OFFER_GRANT':
+      return removeGrant(state, call.remove_offer_grant, answer, cx)
     case 'EXPLAIN_OFFERS':
       return explainOffers(
         state,

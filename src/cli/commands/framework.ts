@@ -1,3 +1,4 @@
+import type { OfferGrant } from '../../../protocol/offer-grants.ts'
 import {
   ExplainOffers,
   GetTasks,
@@ -9,6 +10,7 @@ import { usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { findAgent } from '../../cluster/agents.ts'
+import type { ClusterClient } from '../../cluster/connection.ts'
 import {
   findFramework,
   findRunningFramework,
@@ -19,6 +21,7 @@ import {
   runningFrameworks,
 } from '../../cluster/frameworks.ts'
 import { resolveToEnd } from '../../cluster/ids.ts'
+import { offerGrantsOf } from '../../cluster/offer-grants.ts'
 import * as option from '../../settings/option.ts'
 import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
@@ -26,6 +29,7 @@ import { runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
 import { failureFacts, lendingFacts } from '../../terminal/lending.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
+import { grantFacts } from '../../terminal/offer-grants.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { age, timeMs, timestamp } from '../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
@@ -104,6 +108,7 @@ const info = clusterCommand({
       ['registered', timestamp(timeMs(framework.registered_time))],
       ['used', amountsText(framework.allocated_resources)],
       ['offered', amountsText(framework.offered_resources)],
+      ...grantFacts(await grantsOf(client, idOf(row))),
       ...lendingFacts(framework),
       ...failureFacts(framework),
       ['tasks', tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-'],
@@ -116,7 +121,7 @@ const why = clusterCommand({
   operands: '<id>',
   summary: 'Explain why agents are or are not offered to a framework.',
   about:
-    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. It also shows which of its offers others have taken, and which of its operations without an id have failed.',
+    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. It also shows its grants of exclusive offers, which of its offers others have taken, and which of its operations without an id have failed.',
   examples: [
     ['meseta framework why 3f', 'all agents'],
     ['meseta framework why 3f --agent host7', 'one agent'],
@@ -140,7 +145,11 @@ const why = clusterCommand({
     if (forPeople && explanations.length > 0) {
       terminal.out(terminal.color.dim(`${summaryOf(explanations)}\n`))
     }
-    const facts = [...lendingFacts(row.framework, agent_id?.value), ...failureFacts(row.framework)]
+    const facts = [
+      ...grantFacts(await grantsOf(client, id)),
+      ...lendingFacts(row.framework, agent_id?.value),
+      ...failureFacts(row.framework),
+    ]
     if (forPeople && facts.length > 0) {
       terminal.out('\n')
       printFacts(terminal, facts)
@@ -221,6 +230,12 @@ function listing({ color }: Terminal): Listing<ListedFramework> {
       },
     ],
   }
+}
+
+async function grantsOf(client: ClusterClient, id: string): Promise<OfferGrant[]> {
+  return (await offerGrantsOf(client)).filter(({ applies_to }) =>
+    applies_to.some(({ framework_id }) => framework_id.value === id),
+  )
 }
 
 function whyListing({ color }: Terminal): Listing<OfferExplanation> {

@@ -15,6 +15,7 @@ import {
 import * as option from '../../settings/option.ts'
 import { outputSettings } from '../../settings/shared-settings.ts'
 import { printFacts, renderJson } from '../../terminal/listing.ts'
+import { grantFacts } from '../../terminal/offer-grants.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
@@ -28,7 +29,7 @@ const save = clusterCommand({
   operands: '<file>',
   summary: 'Save the registry of the masters to a file.',
   about:
-    'The registry contains agents, quotas, weights and maintenance. The file is JSON; "-" means standard output. ' +
+    'The registry contains agents, quotas, weights, grants of exclusive offers and maintenance. The file is JSON; "-" means standard output. ' +
     'Without a leader, use --node to read the copy of one master.',
   examples: [
     ['meseta registry save registry.json', 'the committed registry'],
@@ -75,6 +76,7 @@ const show = command({
       ['out of service', String(registry.deactivated.length)],
       ['quotas', roles.join(', ') || '-'],
       ['weights', weights.join(', ') || '-'],
+      ...grantFacts(registry.offer_grants ?? []),
       ['maintenance', registry.machines.map(({ id }) => id.hostname ?? id.ip).join(', ') || '-'],
     ])
   },

@@ -3,10 +3,13 @@ import { GetFrameworks } from '../../../protocol/operator/index.ts'
 import type { Role } from '../../../protocol/v1/state.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { resolveId } from '../../cluster/ids.ts'
+import { offerGrantsOf } from '../../cluster/offer-grants.ts'
 import { rolesOf } from '../../cluster/roles.ts'
+import { isInSubtree } from '../../resources/index.ts'
 import { outputSettings } from '../../settings/shared-settings.ts'
 import { scalarsText } from '../../terminal/amounts.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
+import { grantFacts } from '../../terminal/offer-grants.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
 
@@ -35,6 +38,7 @@ const info = clusterCommand({
     if (options.output === 'json') return terminal.out(renderJson(role))
     if (options.output === 'name') return terminal.out(`${role.name}\n`)
     const below = candidates.filter(({ id }) => id.startsWith(`${role.name}/`))
+    const grants = await offerGrantsOf(client)
     printFacts(terminal, [
       ['role', role.name],
       ['weight', String(role.weight)],
@@ -44,6 +48,7 @@ const info = clusterCommand({
       ['used', scalarsText(role.allocated)],
       ['offered', scalarsText(role.offered)],
       ['reserved', scalarsText(role.reserved)],
+      ...grantFacts(grants.filter((grant) => isInSubtree(role.name, grant.role))),
       ['subroles', below.map(({ id }) => id).join('\n') || '-'],
       ['frameworks', await frameworksText(client, role)],
     ])

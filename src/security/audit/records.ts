@@ -65,6 +65,8 @@ const detailed: Readonly<Record<string, readonly string[]>> = {
   SET_ACLS: ['acls'],
   UPDATE_QUOTA: ['quota_configs'],
   UPDATE_WEIGHTS: ['weight_infos'],
+  UPDATE_OFFER_GRANT: ['framework', 'timeout_ms'],
+  REMOVE_OFFER_GRANT: ['framework'],
   SCALE_SERVICE: ['count'],
   REVERT_SERVICE: ['version'],
   PAUSE_JOB: ['paused'],

@@ -13,6 +13,7 @@ import { amountsText } from '../../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { viewCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
+import { grantCommands } from './grants.ts'
 import { watchCommand } from './watch.ts'
 
 const ls = viewCommand({
@@ -67,10 +68,11 @@ const rescind = command({
   },
 })
 
-export const offerCommand = noun('offer', 'Inspect and rescind offers.', [
+export const offerCommand = noun('offer', 'Inspect and rescind offers, and grant exclusive ones.', [
   ls,
   watchCommand,
   rescind,
+  ...grantCommands,
 ])
 
 async function offersNamed(client: ClusterClient, given: readonly string[]): Promise<OfferId[]> {

@@ -12,6 +12,7 @@ import type { Team } from '../../../../protocol/teams.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { revokeGrantsOf } from '../../../cluster/offer-grants.ts'
 import { ignoreCodes } from '../../../cluster/refusals.ts'
 import { teamsOf } from '../../../cluster/teams.ts'
 import { directorySetting } from '../../../host/authority/place.ts'
@@ -137,7 +138,7 @@ const info = clusterCommand({
 const rm = clusterCommand({
   name: 'rm',
   operands: '<name>',
-  summary: 'Remove a team, with its quota and weight.',
+  summary: 'Remove a team, with its quota, weight and grants of exclusive offers.',
   about:
     'Its services and jobs must be removed first. Members who have no other team are revoked. Its volumes and secrets stay.',
   examples: [['meseta team rm shop --yes', 'the team, and the logins of its members']],
@@ -163,6 +164,7 @@ const rm = clusterCommand({
     if (!name.includes('/'))
       await client.master(UpdateQuota, { update_quota: { force: true, quota_configs } })
     await client.master(RemoveWeights, { remove_weights: { roles: [name] } })
+    await revokeGrantsOf(client, name)
     terminal.out(`removed the team ${name}\n`)
     await endMembership(client, team.members, options, terminal)
   },
