@@ -44,8 +44,8 @@ export function leased(lease: HeldLease, remaining_ms: number) {
 
 /**
  * The answer to a GRANT. After ACCEPT the lease belongs to the sender. A node that has this
- * replica's promise for all positions got it while no other lease was valid, and no other lease can
- * have started since.
+ * replica's promise for all positions got it while no other lease was valid. Only a later writer,
+ * elected without this replica, can have got one since.
  */
 export function grantReply(
   replica: Replica,
@@ -57,6 +57,7 @@ export function grantReply(
   if (status !== 'VOTING') return { type: 'IGNORED' }
   if (request.proposal < promised) return { type: 'REJECT', promised }
   const remaining = remainingFor(lease, request.lease.holder, nowMs)
-  if (request.proposal > promised && remaining > 0) return leased(lease, remaining)
+  const isOwner = request.proposal === promised && request.proposal >= lease.proposal
+  if (!isOwner && remaining > 0) return leased(lease, remaining)
   return { type: 'ACCEPT', generations }
 }

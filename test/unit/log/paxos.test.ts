@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensembleOf, Tally } from '../../../actors/log/quorum.ts'
 import { newFill, onPromise, onWrite } from '../../../actors/log/replica/fill.ts'
+import { grantReply } from '../../../actors/log/replica/lease.ts'
 import { decide, type Survey } from '../../../actors/log/replica/recovery.ts'
 import * as replicas from '../../../actors/log/replica/replica.ts'
 import { hear, heardOf, isBehind } from '../../../actors/log/replica/stale-disk.ts'
@@ -342,6 +343,20 @@ test('the latest known vote counts, and votes begin anew with a new disk', () =>
   assert.equal(heardOf(replica, 'b'), { generation: 1, promised: 1, end: 0 })
   replicas.noteGeneration(replica, 'b', 2)
   assert.equal(heardOf(replica, 'b'), { generation: 2, promised: 0, end: 0 })
+})
+
+test('a late extension of a former writer does not take the lease from its successor', () => {
+  // This replica has promised 5 to a. Others have elected b, whose lease it has then extended.
+  const replica = voter()
+  promised(replica, 5)
+  const held = { holder: 'b', proposal: 6, untilMs: 1000 }
+  const late = { proposal: 5, lease: { holder: 'a', ms: 1000 } }
+  assert.equal(grantReply(replica, held, late, 400), {
+    type: 'LEASED',
+    remaining_ms: 600,
+    holder: 'b',
+  })
+  assert.equal(grantReply(replica, held, late, 1000), accept)
 })
 
 test.run()
