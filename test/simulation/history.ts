@@ -9,7 +9,7 @@ import {
   type TaskStatus,
   terminalTaskStates,
 } from '../../protocol/v1/status.ts'
-import type { Failure } from './outcome.ts'
+import { assertionRule, type Failure } from './outcome.ts'
 
 /** A rule was violated. */
 export class Violation extends Error {
@@ -21,10 +21,14 @@ export class Violation extends Error {
   }
 }
 
-/** Any other error than a `Violation` breaks S5. */
+/** Any other error than a `Violation` breaks S5, unless it comes from an assertion. */
 export function failureOf(error: unknown, atMs: number, phase: string): Failure {
-  if (error instanceof Violation) return { rule: error.rule, reason: error.message, atMs, phase }
-  return { rule: 'S5', reason: String((error as Error).stack ?? error), atMs, phase }
+  const [rule, reason] =
+    error instanceof Violation
+      ? [error.rule, error.message]
+      : ['S5', String((error as Error).stack ?? error)]
+  const isAssertion = rule === 'S5' && reason.includes('broken invariant: ')
+  return { rule: isAssertion ? assertionRule : rule, reason, atMs, phase }
 }
 
 /** How a task ended, and why. */

@@ -1,9 +1,11 @@
 /**
  * One run of a plan: boot, chaos, heal, liveness, drain, with the rules checked after every step.
  */
+
 import { forgetPids } from '../../src/runtime/pid.ts'
 import { disagreement } from './agreement.ts'
 import { copyMsMax } from './air.ts'
+import { watchAssertions } from './assertions.ts'
 import { buildCluster, type Cluster } from './cluster.ts'
 import { type Deadlines, healed } from './deadlines.ts'
 import { Turns } from './fairness.ts'
@@ -60,6 +62,7 @@ export async function run(plan: Plan, { until, print }: RunOptions = {}): Promis
   forgetPids()
   const cluster = buildCluster(plan, print)
   watch(cluster)
+  const unwatch = watchAssertions(cluster)
   const crash = (error: unknown) => {
     cluster.trouble ??= new Violation('S5', `unhandled: ${(error as Error)?.stack ?? error}`)
   }
@@ -73,6 +76,7 @@ export async function run(plan: Plan, { until, print }: RunOptions = {}): Promis
     if (!(error instanceof Stop))
       failure = failureOf(error, cluster.clock.monotonic(), progress.phase)
   } finally {
+    unwatch()
     process.off('unhandledRejection', crash)
     process.off('uncaughtException', crash)
   }

@@ -1,5 +1,7 @@
 /** Runs a script against a simulated cluster, and checks the cluster's rules all the while. */
+
 import { forgetPids } from '../../src/runtime/pid.ts'
+import { watchAssertions } from './assertions.ts'
 import { buildCluster, type Cluster } from './cluster.ts'
 import { failureOf } from './history.ts'
 import type { Failure, Outcome, RunOptions } from './outcome.ts'
@@ -20,6 +22,7 @@ export async function runStory(
   const cluster = buildCluster(plan, print)
   const { clock, trace, situations } = cluster
   watch(cluster)
+  const unwatch = watchAssertions(cluster)
   let isOver = false
   story(cluster).then(
     () => {
@@ -43,6 +46,8 @@ export async function runStory(
     }, storyMsMax)
   } catch (error) {
     failure = failureOf(error, clock.monotonic(), 'run')
+  } finally {
+    unwatch()
   }
   return {
     failure,

@@ -17,6 +17,7 @@ export type Rule =
   | 'stuck'
   | 'singleton'
   | 'crash'
+  | 'assertion'
 
 export type Finding = readonly [rule: Rule, what: string]
 

@@ -1,4 +1,5 @@
 /** One run of a world of entities: requests under faults, then a time without faults, then the rules. */
+
 import { createHash } from 'node:crypto'
 import { repairsOf } from '../../../actors/entities/operator/index.ts'
 import { dueName } from '../../../actors/entities/store/record.ts'
@@ -8,6 +9,8 @@ import { ListVariables } from '../../../protocol/state.ts'
 import type { Repairs } from '../../../src/cluster/entities.ts'
 import { RemoteState } from '../../../src/cluster/states.ts'
 import { type Pid, pid } from '../../../src/runtime/index.ts'
+import { watchAssertions } from '../assertions.ts'
+import { assertionRule } from '../outcome.ts'
 import type { Plan } from './plan.ts'
 import {
   type Book,
@@ -60,6 +63,8 @@ export async function runEntities(
   })
   const requests = new Requests(world)
   const findings: Finding[] = []
+  const asserted: { trouble: Error | undefined } = { trouble: undefined }
+  const unwatch = watchAssertions(asserted)
   let [isOver, isCompacted] = [false, false]
   const story = async () => {
     await disturb(world, requests)
@@ -70,11 +75,11 @@ export async function runEntities(
   void story()
     .catch((error: Error) => findings.push(['answers', error.message]))
     .then(() => (isOver = true))
-  await world.clock.advanceUntil(
-    () => isOver || world.clock.monotonic() >= untilSeconds * 1000,
-    HOUR_MS,
-  )
+  const hasEnded = () =>
+    isOver || asserted.trouble !== undefined || world.clock.monotonic() >= untilSeconds * 1000
+  await world.clock.advanceUntil(hasEnded, HOUR_MS).finally(unwatch)
   findings.unshift(...checkWorld(world), ...checkHistories(requests.all))
+  if (asserted.trouble !== undefined) findings.unshift([assertionRule, asserted.trouble.message])
   for (const host of world.hosts.values()) host.kill()
   return {
     findings,

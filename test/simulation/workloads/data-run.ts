@@ -1,5 +1,7 @@
 /** One run of an operator's plan for some data, on a whole cluster in memory. */
+
 import { start } from '../../support/restore-world.ts'
+import { watchAssertions } from '../assertions.ts'
 import { failureOf, Violation } from '../history.ts'
 import type { Failure, Outcome, RunOptions } from '../outcome.ts'
 import { trace } from '../trace.ts'
@@ -33,6 +35,7 @@ export async function runData(
   const cluster = await start()
   const operator = new Operator(cluster)
   const { world } = cluster.w
+  const unwatch = watchAssertions(operator.writers)
   const check = () => {
     if (operator.writers.trouble !== undefined) throw operator.writers.trouble
   }
@@ -61,8 +64,9 @@ export async function runData(
     await operator.finish().finally(check)
     return result()
   } catch (error) {
-    return result(failureOf(error, world.clock.monotonic(), 'run'))
+    return result(failureOf(operator.writers.trouble ?? error, world.clock.monotonic(), 'run'))
   } finally {
+    unwatch()
     // Their timers would outlast the run.
     for (const agent of agents) world.ports(agent).processes.crash()
     await cluster.w.stop()
