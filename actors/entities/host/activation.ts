@@ -5,6 +5,7 @@
  * read or written, also a commit that changes nothing, and no answer or message leaves before it. So only the
  * copy that is current can have an effect. Any other is dropped, and its callers ask again.
  */
+
 import {
   type EntityAddress,
   EntityChanged,
@@ -13,6 +14,7 @@ import {
   RETRY,
   WATCH,
 } from '../../../protocol/entities.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'
@@ -193,6 +195,7 @@ export class Activation {
   }
 
   #enqueue(items: ReadonlyArray<Request | Mail | InvocationEvent>): void {
+    invariant(!this.#isDropped, 'a dropped activation gets no more work')
     this.#queue.push(...items)
     this.#pump()
   }
@@ -296,6 +299,7 @@ export class Activation {
 
   #takeMail(instance: Instance, mail: Mail): void {
     const { name, version, value, mailbox } = mail
+    invariant(!mailbox.held.has(name), 'a held message waits until all holds of its mailbox end')
     if (instance.problem) {
       // It stays in the state, and so must those behind it.
       this.#countMail(-sum([mail, ...this.#queue.filter((item) => 'value' in item)], sizeOfMail))
@@ -365,6 +369,7 @@ export class Activation {
   }
 
   #commit(): Commit {
+    invariant(!this.#isCommitting, 'an entity commits only when its last commit has succeeded')
     const [change, instance] = [this.#change!, this.#instance!]
     const variable = ENTITY_PREFIX + this.name
     this.#change = undefined
@@ -385,6 +390,7 @@ export class Activation {
         this.drop(why)
       },
       done: (version) => {
+        invariant(this.#isCommitting, 'the effects of a commit happen only once')
         if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
         if (change.isWrite) this.#needsIndex = false
         this.#revision = record.stamp
@@ -401,6 +407,7 @@ export class Activation {
   }
 
   #invoke(instance: Instance, record: Instance['record']): void {
+    invariant(!this.#isCommitting, 'invocations start only after their commit')
     if (!this.#invocations?.size && this.#commands.length + record.running.length === 0) return
     const { cx, crashes, slots } = this.#home
     const commands = this.#commands.splice(0)

@@ -1,4 +1,5 @@
 /** A host's requests to its state. Many entities share one request. */
+
 import { type EntityAddress, TIMEOUT_MS_MAX } from '../../../protocol/entities.ts'
 import {
   BATCH_BYTES,
@@ -7,6 +8,7 @@ import {
   RESTORING,
   type Variable,
 } from '../../../protocol/state.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { type AskError, type Context, type Pid, Ring } from '../../../src/runtime/index.ts'
 import { type Change, EXCESS } from './change.ts'
 import {
@@ -167,6 +169,7 @@ export class Storage {
   #sendCommit(batch: readonly Commit[]): void {
     if (batch.length === 0) return
     const changes = batch.map(({ change }) => change)
+    invariant(changes.every(expectsRecord), 'each commit expects the version of its record')
     const growing = batch.filter(({ mayGrow }) => mayGrow)
     const excess = Math.min(EXCESS.removal, ...growing.map(({ change }) => change.excess))
     // Frozen, so that it is not copied on its way.
@@ -214,4 +217,9 @@ export class Storage {
       else this.#batch.push(commit)
     }
   }
+}
+
+/** The record comes last, after the mail that the turns have taken. */
+function expectsRecord({ expected }: Change): boolean {
+  return expected.at(-1)?.name.startsWith(ENTITY_PREFIX) === true
 }

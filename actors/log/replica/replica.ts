@@ -6,6 +6,7 @@
  * Learned entries are final and stored only on disk. Memory contains their ranges, and the records
  * of open positions.
  */
+
 import type {
   Ballot,
   Body,
@@ -17,6 +18,7 @@ import type {
   Votes,
   WriteReply,
 } from '../../../protocol/log.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { latestGenerations } from '../quorum.ts'
 import { Intervals, type Range } from './intervals.ts'
 
@@ -246,6 +248,15 @@ export function collects({ status }: Replica): boolean {
 }
 
 function keep(replica: Replica, position: number, record: OpenRecord): void {
+  const { promised, performed = 0 } = record
+  const former = replica.open.get(position)?.promised ?? 0
+  invariant(replica.status === 'VOTING', 'only a voting replica promises or accepts')
+  invariant(
+    position >= replica.begin && !replica.learned.has(position),
+    'learned positions are final',
+  )
+  invariant(promised >= former, 'the promise of a position never decreases')
+  invariant(promised >= performed, 'accepting a body raises the promise of its position')
   close(replica, position)
   replica.open.set(position, record)
   replica.openBytes += record.body === undefined ? 0 : sizeOf(record.body)

@@ -2,7 +2,9 @@
  * Lets a replica that voted before a restart vote again, and informs replicas of each other's
  * votes. The decisions are in stale-disk.ts.
  */
+
 import type { Heard, RecoverReply, Voted } from '../../../protocol/log.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askOthers } from '../members/comparing.ts'
 import { Tally } from '../quorum.ts'
@@ -32,6 +34,7 @@ export function verifyOwnVotes(
   const { replica, args } = state
   const ensemble = membersOf(state)
   const vote = () => {
+    invariant(agreeing.verdict === 'ACCEPTED', 'a returning replica first hears from a quorum')
     replica.status = 'VOTING'
     cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
     cx.raise({ type: 'VOTING' })

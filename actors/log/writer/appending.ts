@@ -2,8 +2,10 @@
  * Appends entries. Entries that arrive during a write share the next messages. Several messages are
  * in flight at a time, and are answered in the order of their positions.
  */
+
 import { failure } from '../../../protocol/errors.ts'
 import { type Body, Chosen, WriteRequest } from '../../../protocol/log.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { voteOf } from '../replica/catch-up.ts'
 import { randomDuration, replicaOf, timing } from '../replica/state.ts'
@@ -58,6 +60,7 @@ function pump(state: WriterState, cx: Context): void {
 
 export function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
   const { coordinator, args, outbox } = state
+  invariant(coordinator.phase === 'ELECTED', 'a writer writes only while it is elected')
   const { proposal, ensemble } = coordinator
   const { tally } = batch
   // Frozen, so that the same value goes to all replicas without a copy.
@@ -117,8 +120,8 @@ function chosen(state: WriterState, cx: Context, from: number, to: number): void
   }
   for (let position = from; position <= to; position++) {
     const pending = state.held.get(position)
+    invariant(pending, 'each position of a term is confirmed once, to the append that got it')
     state.held.delete(position)
-    if (pending === undefined) continue
     state.pendingBytes -= sizeOf(pending.body)
     cx.answer(pending.held, { position })
   }

@@ -7,7 +7,9 @@
  *
  * A refused proposal is never used again. After a loss, only a new election helps.
  */
+
 import type { Body, Entry } from '../../../protocol/log.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { type Ensemble, type Promised, Tally, type Vote, type Written } from '../quorum.ts'
 
 /** Consecutive positions that are written with one message. */
@@ -91,6 +93,7 @@ export function onPromise(coordinator: Coordinator, node: string, vote: Vote<Pro
 
 /** The local replica has learned everything up to `index`, and appends start after it. */
 export function lead(coordinator: Coordinator, index: number): void {
+  invariant(coordinator.phase === 'FILLING', 'a writer leads only with the promises of a quorum')
   coordinator.phase = 'ELECTED'
   coordinator.first = index + 1
   coordinator.next = index + 1
@@ -162,7 +165,9 @@ export function resign(coordinator: Coordinator): void {
 function advance(coordinator: Coordinator): Progress {
   const from = coordinator.chosen + 1
   while (coordinator.batches[0]?.chosen) {
-    coordinator.chosen = (coordinator.batches.shift() as Batch).last
+    const { first, last } = coordinator.batches.shift() as Batch
+    invariant(first === coordinator.chosen + 1, 'positions are confirmed in order, without a gap')
+    coordinator.chosen = last
   }
   return coordinator.chosen < from
     ? { type: 'WAIT' }

@@ -2,6 +2,7 @@
  * Elects a writer: it checks whether it could win, requests promises, completes the log on its
  * node, and then keeps extending its lease.
  */
+
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import {
   CatchUp,
@@ -13,6 +14,7 @@ import {
   PromiseRequest,
 } from '../../../protocol/log.ts'
 import type { Reply } from '../../../protocol/message.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { Context, ReplyTo } from '../../../src/runtime/index.ts'
 import { type Answer, isVoter, Tally, type Verdict } from '../quorum.ts'
 import { voteOf } from '../replica/catch-up.ts'
@@ -200,7 +202,9 @@ interface Granted extends Answer {
  */
 function endOf({ ms }: Lease, { accepts, quorum }: Tally<Granted>, askedMs: number): number {
   const lengths = accepts.map(({ lease_ms = ms }) => lease_ms).sort((a, b) => b - a)
-  return askedMs + (lengths[quorum - 1] ?? 0) * (1 - CLOCK_DRIFT)
+  const grantedMs = lengths[quorum - 1]
+  invariant(grantedMs !== undefined, 'a holder counts only on a lease that a quorum has granted')
+  return askedMs + grantedMs * (1 - CLOCK_DRIFT)
 }
 
 /** The end of a lease ends the term only if the lease is not extended after all. */

@@ -19,6 +19,7 @@ import {
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
 import { defined } from '../../../src/base/defined.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { Resources } from '../../../src/resources/index.ts'
 import { type Context, nameOf, type Pid } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
@@ -100,6 +101,8 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
     unavailability,
     inverseAnswers: noEntries,
   }
+  invariant(state.registry.admitted.has(agent.id), 'an agent enters the registry before the books')
+  invariant(!state.agents.has(agent.id), 'an agent is in the books only once')
   open(state).agents.set(agent.id, agent)
   open(state).agentsBySlot[agent.slot] = agent
   setAddress(state, agent, pid)
@@ -242,6 +245,8 @@ export function removeAgent(
   removal: RemovalReason,
   cx: Context,
 ): void {
+  invariant(!state.registry.admitted.has(agent.id), 'an agent leaves the registry before the books')
+  invariant(state.agents.get(agent.id) === agent, 'an agent is removed only once')
   const isUnreachable = removal.unreachableMs !== undefined
   state.pings.delete(agent)
   cx.cancel(reregisterTimer(agent))

@@ -2,6 +2,7 @@
  * Transitions of offers. An offer belongs to one framework in one role, and to one agent. However
  * it ends, the allocator is told exactly once what happened to its resources.
  */
+
 import {
   RecoverResources,
   type Share,
@@ -12,6 +13,7 @@ import { encode } from '../../../protocol/codec.ts'
 import { type OfferRange, serialIn } from '../../../protocol/compact-offers.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { OfferId, Resource } from '../../../protocol/v1/index.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import {
   type Conversion,
   merge,
@@ -68,10 +70,12 @@ export function declineOffers(
 
 /**
  * Removes an offer from the books. Its resources stay allocated until `returnShares` or
- * `settleOffers`.
+ * `settleOffers`. Only a lent offer may have ended already, because it holds no resources.
  */
-function takeOffer(state: MasterState, { framework, serial }: Offer): void {
-  open(state).offers.take(framework, serial, 1, [])
+function takeOffer(state: MasterState, { framework, serial, share }: Offer): void {
+  const taken: Share[] = []
+  open(state).offers.take(framework, serial, 1, taken)
+  invariant(taken.length === 1 || share.lent, 'the resources of an offer are given back only once')
 }
 
 /** The same for the offers of an ACCEPT, which are remembered to recognise a repeated call. */
@@ -196,11 +200,12 @@ export function settleOffers(
   refuseSeconds: number | undefined,
   cx: Context,
 ): void {
-  const { offered, remaining, resized, used, copies, conversions } = outcome
+  const { agent, offered, remaining, resized, used, copies, conversions } = outcome
+  invariant(state.agentsBySlot[agent.slot] === agent, 'an accepted offer has an agent in the books')
   const owner = {
     framework_id: outcome.framework.id,
     role: outcome.role,
-    agent_id: outcome.agent.id,
+    agent_id: agent.id,
   }
   const share = (resources: readonly Resource[]) => ({ resources: [...resources], ...owner })
   if (conversions.length > 0 || copies.length > 0) {

@@ -3,7 +3,9 @@
  * makes the same decision on its own contents, and only then are others notified. A failed write
  * ends the master.
  */
+
 import { ApplyRegistry, type RegistryOperation } from '../../../protocol/registrar.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { apply, type Contents, type Decision } from '../../../src/registry/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { MasterState, Transition } from './state.ts'
@@ -36,9 +38,10 @@ export function store(
     state.registryWrites.add(cx.monotonic() - begunMs)
     const decisions = operations.map((operation) => apply(state.registry, operation))
     const { applied } = outcome.value
-    const odd = decisions.findIndex((each, i) => (each.outcome === 'changed') !== applied[i])
-    if (odd >= 0)
-      throw new Error(`the registrar and the master disagree on ${operations[odd]?.type}`)
+    invariant(
+      decisions.every((each, i) => (each.outcome === 'changed') === applied[i]),
+      'the master decides as the registrar does',
+    )
     then(decisions)
   })
 }
@@ -60,6 +63,7 @@ export function storeTransition(
 }
 
 export function beginTransition(state: MasterState, id: string, transition: Transition): void {
+  invariant(!state.transitions.has(id), 'only one change of an agent runs at a time')
   open(state).transitions.set(id, transition)
 }
 

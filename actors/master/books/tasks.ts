@@ -14,6 +14,7 @@ import {
   type TaskStatusReason,
 } from '../../../protocol/v1/index.ts'
 import { withStatus } from '../../../protocol/v1/status.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { withReservations } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { allocatedRole } from '../../../src/security/acl/index.ts'
@@ -33,6 +34,7 @@ export function addTask(
   task: TaskDocument,
   cx: Context,
 ): void {
+  invariant(state.agentsBySlot[agent.slot] === agent, 'a new task has an agent in the books')
   shareDocuments(state, framework, agent, task)
   open(framework).tasks.set(task.task_id.value, task)
   open(agent).tasks.add(task)
@@ -64,6 +66,11 @@ function enterStatus(
   cx: Context,
 ): void {
   const wasOver = isTerminal(task.state)
+  // The master may name another end for a task that it has declared lost with its agent.
+  invariant(
+    !wasOver || next === task.state || !state.agents.has(task.agent_id.value),
+    'a terminal state that an agent reported is never overwritten',
+  )
   const held = holdsResources(task)
   const { statuses = [], framework_id } = task
   const isEnd = isTerminal(status.state) && !statuses.some((each) => isTerminal(each.state))
@@ -157,6 +164,11 @@ function ownerOf({ access }: MasterState, task: Task): string {
 
 /** Moves an active or unreachable task to the completed ones. */
 export function completeTask(state: MasterState, framework: Framework, task: Task): void {
+  const { status_update_state: told } = task
+  invariant(
+    !holdsResources(task) || (told !== undefined && isTerminal(told)),
+    'a task is completed only after its end',
+  )
   const id = task.task_id.value
   const { tasks, unreachable, completed, acknowledged } = open(framework)
   tasks.delete(id)
