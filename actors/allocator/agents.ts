@@ -45,7 +45,6 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     emptiedPassedBy: NEVER,
     passedBy: NEVER,
     passedByUntilMs: 0,
-    isCandidate: true,
     run: 0,
     freedMs: Number.NEGATIVE_INFINITY,
     hasUnoffered: false,
@@ -55,7 +54,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
   }
   cluster.agents.set(agent.id, agent)
   cluster.agentsBySlot[agent.slot] = agent
-  cluster.candidates.push(agent)
+  cluster.candidates.noteChange(agent)
   countTotal(cluster, agent, total, 1)
   planMaintenance(cluster, agent, added.unavailability)
   for (const share of added.used) {
@@ -97,6 +96,7 @@ export function removeAgent(cluster: Cluster, id: string): void {
   agent.gone = true
   cluster.agents.delete(id)
   cluster.agentsBySlot[agent.slot] = undefined
+  cluster.candidates.noteChange(agent)
 }
 
 /** Returns the agent if anything has changed. A change of attributes clears all its filters. */

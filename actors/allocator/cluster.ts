@@ -6,6 +6,7 @@
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
+import { Candidates } from './candidates.ts'
 import { type Lending, newLending } from './lending/state.ts'
 import { type Agent, type Client, type Framework, NEVER, type Settings } from './model.ts'
 import { newPreemption, type Preemption } from './preemption/state.ts'
@@ -22,8 +23,8 @@ export interface Cluster {
   readonly roles: Roles
   readonly agents: Map<string, Agent>
   readonly agentsBySlot: Array<Agent | undefined>
-  /** Includes every agent with free resources. Runs drop the others: see candidates.ts. */
-  candidates: Agent[]
+  /** The agents with free resources. */
+  readonly candidates: Candidates
   /** Bundles of agents' totals, by the frozen list in the master's message. */
   readonly totals: WeakMap<readonly Resource[], Bundle>
   readonly frameworks: Map<string, Framework>
@@ -51,6 +52,8 @@ export interface Cluster {
   launches: number
   /** The clients that take offers and are not idle. */
   readonly waiting: Set<Client>
+  /** Idle clients that walks skip until their rest ends, in the order of those times: see skips.ts. */
+  readonly resting: Array<{ readonly client: Client; readonly untilMs: number }>
   readonly lending: Lending
 }
 
@@ -59,6 +62,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
   const { policy, fairSharingExcluded: excluded } = settings
   const tree = new ShareTree({ names, policy, random, excluded })
   const quotas = new Quotas(names, settings.minAllocatable)
+  const agentsBySlot: Array<Agent | undefined> = []
   return {
     settings,
     names,
@@ -67,8 +71,8 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     quotas,
     roles: new Roles(tree, quotas),
     agents: new Map(),
-    agentsBySlot: [],
-    candidates: [],
+    agentsBySlot,
+    candidates: new Candidates(agentsBySlot, names),
     totals: new WeakMap(),
     frameworks: new Map(),
     clients: [],
@@ -83,6 +87,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     roundRun: 0,
     launches: 0,
     waiting: new Set(),
+    resting: [],
     lending: newLending(),
   }
 }
@@ -90,6 +95,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
 /** Marks a client as eligible for resources that previous runs did not offer it. */
 export function open(cluster: Cluster, client: Client): void {
   client.opened = ++cluster.openings
+  cluster.tree.wake(client.leaf)
   let role = cluster.roles.find(client.role)
   for (; role !== undefined; role = role.parent) role.opened = cluster.openings
 }
@@ -101,8 +107,7 @@ export function markAllEligible(cluster: Cluster): void {
 
 /** Must be called when the agent's free resources change, or the set of frameworks that suit it. */
 export function touch(cluster: Cluster, agent: Agent): void {
-  if (!agent.isCandidate) cluster.candidates.push(agent)
-  agent.isCandidate = true
+  cluster.candidates.noteChange(agent)
   agent.available = undefined
   agent.passedBy = NEVER
 }

@@ -11,12 +11,15 @@ export function shuffle<T>(list: T[], random: Random): void {
   }
 }
 
-/** One step of a shuffle: swaps the item at `at` with a random one from there up to `end`. */
-export function drawNext<T>(list: T[], at: number, end: number, random: Random): void {
-  const other = at + random.int(end - at)
-  const item = list[at]!
-  list[at] = list[other]!
-  list[other] = item
+/** Shuffles a list in place, step by step. */
+export function* drawn<T>(list: T[], random: Random): Generator<T, void> {
+  for (let left = list.length; left > 0; left--) {
+    const at = random.int(left)
+    const item = list[at]!
+    list[at] = list[left - 1]!
+    list[left - 1] = item
+    yield item
+  }
 }
 
 /**

@@ -77,8 +77,6 @@ export interface Agent {
   passedBy: number
   /** Monotonic ms at which the first filter that prevented an offer ends. */
   passedByUntilMs: number
-  /** It is in `Cluster.candidates`. */
-  isCandidate: boolean
   /** Number of the last run that found free resources. */
   run: number
   /** Monotonic ms at which a task last ended here, or an offer was lent. */

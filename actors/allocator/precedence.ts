@@ -18,15 +18,14 @@ import {
   REST_MS_MAX,
 } from './tuning.ts'
 
-/** Bits, so that a number can hold a set of tiers. */
 export const Tier = {
   /** The client waits, and has not declined the agent yet. */
   WAITING: 1,
   /** The client is idle, and has had no offer in this round. */
   UNSERVED: 2,
-  LAST: 4,
+  LAST: 3,
   /** The client gets nothing in this run. */
-  NONE: 8,
+  NONE: 4,
 } as const
 
 /** What precedence depends on in a run. */
@@ -43,8 +42,12 @@ export function tierOf(cluster: Cluster, client: Client, agent: Agent, run: Occa
     const hasAskedAgain = declinedRun !== undefined && declinedRun < client.askedRun
     return hasAskedAgain && isWaiting(client) ? Tier.LAST : Tier.NONE
   }
-  const isUnserved = client.servedRun < cluster.roundRun || client.servedRun === run.number
-  return isUnserved ? Tier.UNSERVED : Tier.LAST
+  return isUnserved(cluster, client, run) ? Tier.UNSERVED : Tier.LAST
+}
+
+/** Whether the client had no offer in this round before this run. */
+export function isUnserved({ roundRun }: Cluster, { servedRun }: Client, run: Occasion): boolean {
+  return servedRun < roundRun || servedRun === run.number
 }
 
 /** Whether any client can be in the first tier for this agent. */
@@ -54,10 +57,13 @@ export function isWanted(cluster: Cluster, agent: Agent, nowMs: number): boolean
 
 /** Whether the waiting clients have offers for all that they requested. */
 export function isDemandMet(cluster: Cluster): boolean {
-  for (const client of cluster.waiting) {
-    if (wantsMore(client) && (!isSlow(client) || hasRoom(client))) return false
-  }
+  for (const client of cluster.waiting) if (canTakeMore(client)) return false
   return true
+}
+
+/** Whether its requests and its standing allow the client another exclusive offer. */
+export function canTakeMore(client: Client): boolean {
+  return wantsMore(client) && (!isSlow(client) || hasRoom(client))
 }
 
 /** The client has subscribed. It waits until it declines an offer. */
@@ -121,9 +127,11 @@ export function noteFreed(agent: Agent, nowMs: number): void {
 }
 
 /** Must be called when the client starts or stops taking offers. */
-export function updateWaiting({ waiting }: Cluster, client: Client): void {
-  if (isWaiting(client) && takesOffers(client)) waiting.add(client)
-  else {
+export function updateWaiting({ waiting, tree }: Cluster, client: Client): void {
+  if (isWaiting(client) && takesOffers(client)) {
+    waiting.add(client)
+    tree.wake(client.leaf)
+  } else {
     waiting.delete(client)
     if (!mayLackResource(client)) client.waitingSinceMs = Number.POSITIVE_INFINITY
   }
@@ -159,10 +167,13 @@ function allowDeclines(cluster: Cluster, client: Client, count: number): void {
   updateWaiting(cluster, client)
 }
 
-/** A slow client reaches this point only while it is protected, and then keeps its place. */
-export function isEager(client: Client, agent: Agent, nowMs: number): boolean {
-  if (isWaiting(client) || isSlow(client)) return true
-  return isFresh(agent, nowMs) && client.restsUntilMs <= nowMs
+function isEager(client: Client, agent: Agent, nowMs: number): boolean {
+  return !isIdle(client) || (isFresh(agent, nowMs) && client.restsUntilMs <= nowMs)
+}
+
+/** Walks reach a slow client only while it is protected, and it then keeps its place. */
+export function isIdle(client: Client): boolean {
+  return !isWaiting(client) && !isSlow(client)
 }
 
 function isWaiting({ declinesLeft }: Client): boolean {

@@ -160,11 +160,9 @@ export class Quotas {
 
   /** How much more of a resource a role may have, within its limit and beside other guarantees. */
   room(quota: Quota | undefined, name: number): number {
-    const consumed = quota?.consumed[name] ?? 0
-    const withinLimit = Math.max(0, (quota?.limits[name] ?? Number.POSITIVE_INFINITY) - consumed)
-    if (this.required(name) === 0) return withinLimit
-    const owed = Math.max(0, (quota?.guarantees[name] ?? 0) - consumed)
-    return Math.min(withinLimit, owed + Math.max(0, this.surplus(name)))
+    if (this.required(name) === 0) return withinLimit(quota, name)
+    const owed = Math.max(0, (quota?.guarantees[name] ?? 0) - (quota?.consumed[name] ?? 0))
+    return Math.min(withinLimit(quota, name), owed + Math.max(0, this.surplus(name)))
   }
 
   /** The amount that unmet guarantees still require. */
@@ -228,4 +226,10 @@ function numbered(amounts: Record<string, ValueScalar> | undefined, names: Resou
   return Object.entries(amounts ?? {})
     .map(([name, { value }]) => [names.number(name), toMillis(value)] as const)
     .filter(([number]) => number >= 0)
+}
+
+/** How much more of a resource the limit of a quota allows. */
+export function withinLimit(quota: Quota | undefined, name: number): number {
+  const limit = quota?.limits[name] ?? Number.POSITIVE_INFINITY
+  return Math.max(0, limit - (quota?.consumed[name] ?? 0))
 }

@@ -1,17 +1,18 @@
 /**
  * The share tree determines which client is served next. Leaves are frameworks, inner nodes are
- * roles. Each node knows the total holdings of its subtree, and keeps its active children in the
- * order in which they are served. One tree replaces Mesos' role sorter and framework sorters.
+ * roles. Each node knows the total holdings of its subtree, and the order in which its active
+ * children are served. One tree replaces Mesos' role sorter and framework sorters.
  *
- * Nodes are small integers, and their data is stored in columns of typed arrays. An allocation
- * moves one node on each level of its path to its new place. Any other change marks an order as
- * stale, and the next walk sorts it.
+ * Most clients get nothing in most walks, whatever the agent. So a node has a queue for each kind of
+ * walk (sibling-queue.ts), and a skipped child leaves that queue until it is woken.
  */
+import { invariant } from '../../src/base/invariant.ts'
 import type { Random } from '../../src/runtime/ports.ts'
 import type { ResourceNames } from './bundle.ts'
 import { WeightedSampler } from './draw.ts'
 import type { Policy } from './policies.ts'
-import { moveBack, type Progress } from './progress.ts'
+import { ShareNode, ShareRanking } from './share-node.ts'
+import { SiblingQueue } from './sibling-queue.ts'
 
 export const ROOT = 0
 /** Means that there is no node. */
@@ -21,13 +22,13 @@ export const NOWHERE = -1
 export const NEXT = 0
 export const LEAVE = 1
 export const END = 2
-/** The same as NEXT, and later walks of the same kind need not visit the leaf. */
+/** The same as NEXT, and walks of the same kind need not visit the leaf until it is woken. */
 export const SKIP = 3
 export type Verdict = typeof NEXT | typeof LEAVE | typeof END | typeof SKIP
 
 /** Visits the nodes of a tree. It must not change the tree during the walk. */
 export interface Visitor {
-  /** A small number. Walks of one kind skip the same leaves, until `forgetSkips`. Default 0. */
+  /** A small number. Walks of one kind skip the same leaves. Default 0. */
   readonly kind?: number
   /** Whether `ignores` may return true. Ignored nodes are excluded from random draws. */
   readonly selective: boolean
@@ -46,184 +47,132 @@ export interface ShareTreeOptions {
   readonly excluded: readonly string[]
 }
 
-const SORTED_NEVER = -1
-
 export class ShareTree {
-  readonly #names: ResourceNames
   readonly #policy: Policy
   readonly #random: Random
   readonly #excluded: ReadonlySet<number>
-
-  /**
-   * Thousandths in the whole cluster, indexed by the number of the resource name. 0 for excluded
-   * names.
-   */
-  #totals = new Float64Array(8)
+  readonly #root = new ShareNode(ROOT, undefined, '')
+  /** By id. */
+  readonly #nodes: Array<ShareNode | undefined> = [this.#root]
+  readonly #freeIds: number[] = []
+  /** Thousandths in the whole cluster, by the number of the resource name. 0 for excluded names. */
+  readonly #totals: number[] = []
   /** Increases when the totals change, because every share depends on them. */
   #version = 0
-
-  // Columns, indexed by node.
-  #parent = new Int32Array(64)
-  #weight = new Float64Array(64)
-  /** Sort keys among siblings: rank, then tie, then count, then name. */
-  #rank = new Float64Array(64)
-  #tie = new Float64Array(64)
-  /** Allocations in the subtree since the node was created. */
-  #count = new Float64Array(64)
-  /** Version of the totals for which the active children were sorted. */
-  #sortedAt = new Int32Array(64)
-  #childCount = new Int32Array(64)
-  /** Number of active children, which come first. */
-  #activeCount = new Int32Array(64)
-  readonly #children: Int32Array[] = []
-  /** Weights of the active children, for policies with random draws. Created on demand. */
-  readonly #samplers: Array<WeightedSampler | undefined> = []
-  readonly #name: string[] = []
-  /** Holdings of the subtree. Each row is as long as `#totals`. */
-  #held = new Float64Array(64 * 8)
-  /** The part of the holdings that does not count in the order. */
-  #discounted = new Float64Array(64 * 8)
-  /** By node and kind of walk. */
-  readonly #progress = new Map<number, Array<Progress | undefined>>()
-  readonly #free: number[] = []
+  readonly #ranking: ShareRanking
+  /** By kind of walk: the nodes that have skipped children. */
+  readonly #skipping: Array<Set<ShareNode> | undefined> = []
+  #activeLeaves = 0
 
   constructor(options: ShareTreeOptions) {
-    this.#names = options.names
     this.#policy = options.policy
     this.#random = options.random
     this.#excluded = new Set(options.excluded.map((name) => options.names.number(name)))
-    this.#create(NOWHERE, '')
+    this.#ranking = new ShareRanking(options.policy, this.#totals, this.#nodes)
   }
 
   /** Adds an inactive child without any holdings. */
   add(parent: number, name: string): number {
-    const node = this.#create(parent, name)
-    let children = this.#children[parent]!
-    const count = this.#childCount[parent]!
-    if (count === children.length) {
-      const grown = new Int32Array(Math.max(4, count * 2))
-      grown.set(children)
-      this.#children[parent] = children = grown
-    }
-    children[count] = node
-    this.#childCount[parent] = count + 1
-    return node
+    const id = this.#freeIds.pop() ?? this.#nodes.length
+    const node = new ShareNode(id, this.#node(parent), name)
+    this.#nodes[id] = node
+    node.parent!.children.add(node)
+    return id
   }
 
   /** Removes a node that has no children and holds nothing. */
-  remove(node: number): void {
-    this.deactivate(node)
-    const parent = this.#parent[node]!
-    const children = this.#children[parent]!
-    const last = --this.#childCount[parent]!
-    children[children.indexOf(node)] = children[last]!
-    this.#free.push(node)
+  remove(id: number): void {
+    const node = this.#node(id)
+    invariant(node.children.size === 0, 'a role leaves the share tree after its frameworks')
+    this.deactivate(id)
+    node.parent!.children.delete(node)
+    for (const skipping of this.#skipping) skipping?.delete(node)
+    this.#nodes[id] = undefined
+    this.#freeIds.push(id)
   }
 
   /** Makes a leaf visible to walks. Returns false if it already was. */
   activate(leaf: number): boolean {
-    for (let node = leaf; node !== ROOT; node = this.#parent[node]!) {
-      const parent = this.#parent[node]!
-      const children = this.#children[parent]!
-      const active = this.#activeCount[parent]!
-      const at = children.indexOf(node)
-      if (at < active) return node !== leaf
-      children[at] = children[active]!
-      children[active] = node
-      this.#activeCount[parent] = active + 1
-      this.#sortedAt[parent] = SORTED_NEVER
-      this.#samplers[parent] = undefined
-      if (active > 0) return true
-    }
+    let node = this.#node(leaf)
+    if (node.isActive) return false
+    for (; node.parent !== undefined && !node.isActive; node = node.parent) node.activate()
+    this.#activeLeaves++
+    this.wake(leaf)
     return true
   }
 
   /** Hides a leaf from walks. Its holdings still count for the nodes above. */
   deactivate(leaf: number): void {
-    for (let node = leaf; node !== ROOT; node = this.#parent[node]!) {
-      const parent = this.#parent[node]!
-      const children = this.#children[parent]!
-      const active = this.#activeCount[parent]!
-      const at = children.indexOf(node)
-      if (at >= active) return
-      // The following children move up, so the order stays sorted.
-      children.copyWithin(at, at + 1, active)
-      children[active - 1] = node
-      this.#activeCount[parent] = active - 1
-      this.#samplers[parent] = undefined
-      if (active > 1) return
+    let node = this.#node(leaf)
+    if (!node.isActive) return
+    for (; node.parent !== undefined && node.active.length === 0; node = node.parent)
+      node.deactivate()
+    this.#activeLeaves--
+  }
+
+  /** Must be called when the reason for which a walk has skipped this leaf may have ended. */
+  wake(leaf: number): void {
+    if (leaf === NOWHERE) return
+    for (let node = this.#node(leaf); node.isActive; node = node.parent!) {
+      for (const queue of node.parent!.queues) queue?.include(node)
     }
   }
 
-  setWeight(node: number, weight: number): void {
-    this.#weight[node] = weight
-    if (node === ROOT) return
-    const parent = this.#parent[node]!
-    this.#sortedAt[parent] = SORTED_NEVER
-    this.#samplers[parent] = undefined
+  /** Wakes all leaves, but only for one kind of walk. */
+  forgetSkips(kind: number): void {
+    for (const parent of this.#skipping[kind] ?? []) {
+      for (const node of parent.active) parent.queues[kind]!.include(node)
+    }
+    this.#skipping[kind] = undefined
+  }
+
+  setWeight(id: number, weight: number): void {
+    const node = this.#node(id)
+    node.weight = weight
+    node.move()
+    if (node.parent !== undefined) node.parent.sampler = undefined
   }
 
   /** Adds `millis` to the totals of the cluster, or subtracts them if `sign` is -1. */
   changeTotals(millis: Float64Array, sign: 1 | -1): void {
-    this.#widen()
-    for (let i = 0; i < millis.length; i++) {
-      if (!this.#excluded.has(i)) this.#totals[i]! += sign * millis[i]!
-    }
+    for (let i = 0; i < millis.length; i++)
+      this.#totals[i] = (this.#totals[i] ?? 0) + (this.#excluded.has(i) ? 0 : sign * millis[i]!)
     this.#version++
   }
 
-  /** Adds an allocation to a leaf, and moves it and its ancestors to their new places. */
+  /** Adds an allocation to a leaf and its ancestors. */
   allocated(leaf: number, millis: Float64Array): void {
-    this.#widen()
-    for (let node = leaf; node !== NOWHERE; node = this.#parent[node]!) {
-      this.#count[node]! += 1
-      this.#hold(node, millis, 1)
-      if (node !== ROOT) this.#reposition(node)
+    for (let node = this.#nodes[leaf]; node !== undefined; node = node.parent) {
+      node.count++
+      node.hold(millis, 1)
+      node.move()
     }
   }
 
   /** Subtracts released resources from a leaf and its ancestors. */
   released(leaf: number, millis: Float64Array): void {
-    this.#widen()
-    for (let node = leaf; node !== NOWHERE; node = this.#parent[node]!) {
-      this.#hold(node, millis, -1)
-      if (node !== ROOT) this.#sortedAt[this.#parent[node]!] = SORTED_NEVER
+    for (let node = this.#nodes[leaf]; node !== undefined; node = node.parent) {
+      node.hold(millis, -1)
+      node.move()
+    }
+  }
+
+  /** Takes these amounts of a leaf's holdings out of the order. Negative amounts count again. */
+  discount(leaf: number, millis: readonly number[]): void {
+    for (let node = this.#nodes[leaf]; node !== undefined; node = node.parent) {
+      node.discount(millis)
+      node.move()
     }
   }
 
   /** The largest fraction of any resource that the subtree holds. */
   dominantShare(node: number): number {
-    const totals = this.#totals
-    const row = node * totals.length
-    let share = 0
-    for (let i = 0; i < totals.length; i++) {
-      const total = totals[i]!
-      if (total > 0) share = Math.max(share, this.#held[row + i]! / total)
-    }
-    return share
-  }
-
-  /** Takes these amounts of a leaf's holdings out of the order. Negative amounts count again. */
-  discount(leaf: number, millis: readonly number[]): void {
-    this.#widen()
-    for (let node = leaf; node !== ROOT; node = this.#parent[node]!) {
-      const row = node * this.#totals.length
-      for (let i = 0; i < millis.length; i++) this.#discounted[row + i]! += millis[i]!
-      this.#sortedAt[this.#parent[node]!] = SORTED_NEVER
-    }
+    return this.#node(node).dominantShare(this.#totals)
   }
 
   /** The dominant share by which the node is ordered. */
   rankedShare(node: number): number {
-    const totals = this.#totals
-    const row = node * totals.length
-    let share = 0
-    for (let i = 0; i < totals.length; i++) {
-      const total = totals[i]!
-      if (total > 0)
-        share = Math.max(share, (this.#held[row + i]! - this.#discounted[row + i]!) / total)
-    }
-    return share
+    return this.#node(node).rankedShare(this.#totals)
   }
 
   /**
@@ -231,257 +180,122 @@ export class ShareTree {
    * resources. It is valid until the tree changes.
    */
   fairShares(): (node: number) => number {
-    const holds = (node: number) => this.dominantShare(node) > 0
-    const weightsByParent = new Map<number, number>()
-    const weightsBelow = (parent: number) =>
-      this.#children[parent]!.subarray(0, this.#childCount[parent]).reduce(
-        (sum, child) => (holds(child) ? sum + this.#weight[child]! : sum),
-        0,
-      )
-    const shareOf = (node: number): number => {
-      if (node === ROOT) return 1
-      const parent = this.#parent[node]!
-      const weight = this.#weight[node]!
+    const holds = (node: ShareNode) => node.dominantShare(this.#totals) > 0
+    const weightsByParent = new Map<ShareNode, number>()
+    const weightsBelow = ({ children }: ShareNode) =>
+      [...children].reduce((sum, child) => (holds(child) ? sum + child.weight : sum), 0)
+    const shareOf = (node: ShareNode): number => {
+      const { parent, weight } = node
+      if (parent === undefined) return 1
       const weights = weightsByParent.get(parent) ?? weightsBelow(parent)
       weightsByParent.set(parent, weights)
       return (shareOf(parent) * weight) / (holds(node) ? weights : weights + weight)
     }
-    return shareOf
+    return (id) => shareOf(this.#node(id))
   }
 
   /** Whether the policy ranks one leaf strictly before another. Random draws go by weighted share. */
   precedes(leaf: number, other: number): boolean {
-    const policy = this.#policy
-    const path = this.#pathTo(leaf)
-    const otherPath = this.#pathTo(other)
+    const path = this.#node(leaf).path
+    const otherPath = this.#node(other).path
     const depth = path.findIndex((node, at) => node !== otherPath[at])
-    const keysOf = (node: number) => {
-      const share = this.rankedShare(node)
-      const weight = this.#weight[node]!
-      if (policy.order === 'drawn') return { rank: share / weight, tie: 0 }
-      return { rank: policy.rank(share, weight), tie: policy.tie?.(share, weight) ?? 0 }
-    }
-    const own = keysOf(path[depth]!)
-    const others = keysOf(otherPath[depth]!)
-    return (own.rank - others.rank || own.tie - others.tie) < 0
-  }
-
-  /** The nodes from below the root down to this one. */
-  #pathTo(node: number): number[] {
-    return node === ROOT ? [] : [...this.#pathTo(this.#parent[node]!), node]
+    return depth >= 0 && this.#ranking.outranks(path[depth]!, otherPath[depth]!)
   }
 
   /** Thousandths of one resource, by its number: in the cluster, and in the subtree. */
   amounts(node: number, name: number): { readonly total: number; readonly held: number } {
-    this.#widen()
-    const total = this.#totals[name] ?? 0
-    return { total, held: this.#held[node * this.#totals.length + name] ?? 0 }
+    return { total: this.#totals[name] ?? 0, held: this.#node(node).held[name] ?? 0 }
   }
 
   weight(node: number): number {
-    return this.#weight[node]!
+    return this.#node(node).weight
   }
 
   hasChildren(node: number): boolean {
-    return this.#childCount[node]! > 0
+    return this.#node(node).children.size > 0
+  }
+
+  get activeLeaves(): number {
+    return this.#activeLeaves
   }
 
   /** Whether there are no active clients. */
   get idle(): boolean {
-    return this.#activeCount[ROOT] === 0
+    return this.#activeLeaves === 0
   }
 
   /** Visits the active leaves in the order in which they are served. */
   walk(visitor: Visitor): void {
-    this.#walkFrom(ROOT, visitor)
-  }
-
-  /** Must be called before a walk if anything but allocations has happened since the last one. */
-  forgetSkips(): void {
-    this.#progress.clear()
+    this.#walkFrom(this.#root, visitor)
   }
 
   /** Returns SKIP if that is the verdict on all leaves below. */
-  #walkFrom(parent: number, visitor: Visitor): Verdict {
+  #walkFrom(parent: ShareNode, visitor: Visitor): Verdict {
     if (this.#policy.order === 'drawn') return this.#drawFrom(parent, visitor)
-    if (this.#sortedAt[parent] !== this.#version) this.#sort(parent)
-    const children = this.#children[parent]!
-    const active = this.#activeCount[parent]!
-    // Most walks end at the first child, and need no record.
-    let progress =
-      this.#progress.size > 0 ? this.#progress.get(parent)?.[visitor.kind ?? 0] : undefined
-    for (let i = 0; progress !== undefined && i < progress.remaining.length; i++) {
-      const verdict = this.#step(progress.remaining[i]!, visitor)
-      if (verdict === END || verdict === LEAVE) return verdict === END ? END : NEXT
-      if (verdict === SKIP) progress.remaining.splice(i--, 1)
+    // Most roles have only one child: the node of their own frameworks.
+    if (parent.active.length === 1) {
+      const verdict = this.#step(parent.active[0]!, visitor)
+      return verdict === LEAVE ? NEXT : verdict
     }
-    for (let i = progress?.seen ?? 0; i < active; i++) {
-      const verdict = this.#step(children[i]!, visitor)
-      if (verdict === END || verdict === LEAVE) return verdict === END ? END : NEXT
-      if (active === 1) return verdict
-      if (verdict === SKIP) progress ??= this.#beginProgress(parent, visitor, i)
-      else progress?.remaining.push(children[i]!)
-      if (progress !== undefined) progress.seen = i + 1
+    const kind = visitor.kind ?? 0
+    const queue = this.#sorted(parent, kind)
+    for (let at = 0; at < queue.length; ) {
+      const node = this.#nodes[queue.ids[at]!]!
+      const verdict = this.#step(node, visitor)
+      if (verdict === END) return END
+      if (verdict === LEAVE) return NEXT
+      if (verdict === NEXT) at++
+      else this.#skip(node, kind)
     }
-    return progress?.remaining.length === 0 ? SKIP : NEXT
+    return queue.length === 0 ? SKIP : NEXT
   }
 
-  /** The walk has met the first child that it skips, at this place. */
-  #beginProgress(parent: number, { kind = 0 }: Visitor, seen: number): Progress {
-    const byKind = this.#progress.get(parent) ?? []
-    const progress = { seen, remaining: [...this.#children[parent]!.subarray(0, seen)] }
-    byKind[kind] = progress
-    this.#progress.set(parent, byKind)
-    return progress
+  #step(node: ShareNode, visitor: Visitor): Verdict {
+    // Inner nodes without active children are never active, so this node is a leaf.
+    if (node.active.length === 0) return visitor.visit(node.id)
+    return visitor.enter(node.id) ? this.#walkFrom(node, visitor) : NEXT
   }
 
-  #drawFrom(parent: number, visitor: Visitor): Verdict {
-    const children = this.#drawn(parent, visitor)
-    const sampler = this.#sampler(parent, children, visitor)
-    for (let i = 0; i < children.length; i++) {
-      const verdict = this.#step(children[sampler.draw(this.#random)]!, visitor)
+  #skip(node: ShareNode, kind: number): void {
+    node.parent!.queues[kind]!.exclude(node)
+    this.#skipping[kind] ??= new Set()
+    this.#skipping[kind].add(node.parent!)
+  }
+
+  #sorted(parent: ShareNode, kind: number): SiblingQueue<ShareNode> {
+    if (parent.sortedAt !== this.#version) {
+      for (const queue of parent.queues) queue?.moveAll(this.#nodes)
+      parent.sortedAt = this.#version
+    }
+    let queue = parent.queues[kind]
+    if (queue === undefined) {
+      queue = new SiblingQueue(kind)
+      parent.queues[kind] = queue
+      for (const node of parent.active) queue.include(node)
+    }
+    queue.sort(this.#ranking)
+    return queue
+  }
+
+  #drawFrom(parent: ShareNode, visitor: Visitor): Verdict {
+    const { selective } = visitor
+    const nodes = selective ? parent.active.filter(({ id }) => !visitor.ignores(id)) : parent.active
+    const sampler =
+      (selective ? undefined : parent.sampler) ??
+      new WeightedSampler(Float64Array.from(nodes, ({ weight }) => weight))
+    if (!selective) parent.sampler = sampler
+    sampler.refill()
+    for (let i = 0; i < nodes.length; i++) {
+      const verdict = this.#step(nodes[sampler.draw(this.#random)]!, visitor)
       if (verdict === END) return END
       if (verdict === LEAVE) break
     }
     return NEXT
   }
 
-  #step(node: number, visitor: Visitor): Verdict {
-    // Inner nodes without active children are never active, so this node is a leaf.
-    if (this.#activeCount[node] === 0) return visitor.visit(node)
-    return visitor.enter(node) ? this.#walkFrom(node, visitor) : NEXT
-  }
-
-  #sort(parent: number): void {
-    const active = this.#children[parent]!.subarray(0, this.#activeCount[parent])
-    for (const node of active) this.#evaluate(node)
-    // Most roles have only one child: the node of their own frameworks.
-    if (active.length > 1) {
-      active.sort((a, b) => this.#compare(a, b))
-      this.#progress.delete(parent)
-    }
-    this.#sortedAt[parent] = this.#version
-  }
-
-  /** The candidates of a draw: the active children that the visitor does not ignore. */
-  #drawn(parent: number, visitor: Visitor): Int32Array {
-    const active = this.#children[parent]!.subarray(0, this.#activeCount[parent])
-    return visitor.selective ? active.filter((node) => !visitor.ignores(node)) : active
-  }
-
-  /** A full sampler with the weights of these children. Cached if they are all active children. */
-  #sampler(parent: number, children: Int32Array, { selective }: Visitor): WeightedSampler {
-    const known = selective ? undefined : this.#samplers[parent]
-    known?.refill()
-    if (known !== undefined) return known
-    const sampler = new WeightedSampler(Float64Array.from(children, (node) => this.#weight[node]!))
-    if (!selective) this.#samplers[parent] = sampler
-    return sampler
-  }
-
-  #evaluate(node: number): void {
-    if (this.#policy.order === 'drawn') return
-    const share = this.rankedShare(node)
-    const weight = this.#weight[node]!
-    this.#rank[node] = this.#policy.rank(share, weight)
-    this.#tie[node] = this.#policy.tie?.(share, weight) ?? 0
-  }
-
-  #compare(a: number, b: number): number {
-    return (
-      this.#rank[a]! - this.#rank[b]! ||
-      this.#tie[a]! - this.#tie[b]! ||
-      this.#count[a]! - this.#count[b]! ||
-      (this.#name[a]! < this.#name[b]! ? -1 : 1)
-    )
-  }
-
-  /** Moves an active node to its place. Its siblings must be sorted. */
-  #reposition(node: number): void {
-    const parent = this.#parent[node]!
-    const active = this.#activeCount[parent]!
-    // A second child makes the order stale, so the rank of an only child is never read.
-    if (active === 1 || this.#sortedAt[parent] !== this.#version) return
-    const children = this.#children[parent]!
-    // Usually the first one was served. Methods of typed arrays are slow to call.
-    const from = children[0] === node ? 0 : children.indexOf(node)
-    if (from >= active) return
-    this.#evaluate(node)
-    // An allocation never moves a node forward.
-    let low = from + 1
-    let high = active
-    // Among equal siblings, it goes to the end.
-    if (low < high && this.#compare(children[high - 1]!, node) < 0) low = high
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#compare(children[middle]!, node) < 0) low = middle + 1
-      else high = middle
-    }
-    if (low === from + 1) return
-    children.copyWithin(from, from + 1, low)
-    children[low - 1] = node
-    if (this.#progress.size === 0) return
-    for (const progress of this.#progress.get(parent) ?? []) {
-      if (progress !== undefined)
-        moveBack(progress, node, from, low - 1, (other) => this.#compare(other, node) > 0)
-    }
-  }
-
-  #hold(node: number, millis: Float64Array, sign: 1 | -1): void {
-    const row = node * this.#totals.length
-    for (let i = 0; i < millis.length; i++) this.#held[row + i]! += sign * millis[i]!
-  }
-
-  #create(parent: number, name: string): number {
-    const node = this.#free.pop() ?? this.#children.length
-    if (node === this.#parent.length) this.#grow()
-    this.#parent[node] = parent
-    this.#name[node] = name
-    this.#children[node] = new Int32Array(0)
-    this.#weight[node] = 1
-    this.#count[node] = 0
-    this.#childCount[node] = 0
-    this.#activeCount[node] = 0
-    this.#sortedAt[node] = SORTED_NEVER
-    this.#samplers[node] = undefined
-    for (const column of [this.#held, this.#discounted])
-      column.fill(0, node * this.#totals.length, (node + 1) * this.#totals.length)
+  #node(id: number): ShareNode {
+    const node = this.#nodes[id]
+    invariant(node !== undefined, 'only nodes of the share tree are used')
     return node
   }
-
-  #grow(): void {
-    const length = this.#parent.length * 2
-    this.#parent = moved(this.#parent, new Int32Array(length))
-    this.#weight = moved(this.#weight, new Float64Array(length))
-    this.#rank = moved(this.#rank, new Float64Array(length))
-    this.#tie = moved(this.#tie, new Float64Array(length))
-    this.#count = moved(this.#count, new Float64Array(length))
-    this.#sortedAt = moved(this.#sortedAt, new Int32Array(length))
-    this.#childCount = moved(this.#childCount, new Int32Array(length))
-    this.#activeCount = moved(this.#activeCount, new Int32Array(length))
-    this.#held = moved(this.#held, new Float64Array(length * this.#totals.length))
-    this.#discounted = moved(this.#discounted, new Float64Array(this.#held.length))
-  }
-
-  /** Extends the rows for new resource names. */
-  #widen(): void {
-    const width = this.#totals.length
-    if (this.#names.size <= width) return
-    const wider = Math.max(this.#names.size, width * 2)
-    const widened = (rows: Float64Array) => {
-      const wide = new Float64Array(this.#parent.length * wider)
-      for (let node = 0; node < this.#children.length; node++) {
-        wide.set(rows.subarray(node * width, (node + 1) * width), node * wider)
-      }
-      return wide
-    }
-    this.#held = widened(this.#held)
-    this.#discounted = widened(this.#discounted)
-    this.#totals = moved(this.#totals, new Float64Array(wider))
-  }
-}
-
-function moved<T extends Int32Array | Float64Array>(from: T, to: T): T {
-  to.set(from)
-  return to
 }

@@ -2,10 +2,10 @@
 import { Durations } from '../../src/base/metrics/percentiles.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
 import { ResourceNames } from './bundle.ts'
-import type { Order } from './candidates.ts'
 import { type Cluster, newCluster } from './cluster.ts'
 import type { Timings } from './metrics.ts'
-import type { Agent, Settings } from './model.ts'
+import type { Settings } from './model.ts'
+import type { Coverage } from './order.ts'
 import type { Run, Stage } from './run.ts'
 import { FIRST_PORTION } from './tuning.ts'
 
@@ -38,7 +38,7 @@ export interface AllocatorState {
   /** No offers are made until this condition is met. Undefined: no pause. */
   awaited: Awaited | undefined
   /** Agents that the next run covers. */
-  candidates: Set<Agent> | 'all'
+  coverage: Coverage
   /** Monotonic ms at which the next run was requested; undefined if none is. */
   queuedMs: number | undefined
   /** The next run also serves idle clients. */
@@ -57,13 +57,11 @@ export interface AllocatorState {
   readonly timings: Timings
 }
 
-export interface RunUnderWay extends Order {
+export interface RunUnderWay {
   readonly run: Run
-  readonly coversAll: boolean
+  readonly coverage: Coverage
   /** The remaining stages. Each covers all agents before the next one starts. */
   readonly stages: Stage[]
-  /** Number of agents that this stage has processed. */
-  done: number
   /** Each stage ends after this many offers. */
   readonly portion: number
   /** Number of offers that this stage has made. */
@@ -90,7 +88,7 @@ export function newState(
     master: master ?? pid('master', cx.node),
     recovery,
     awaited: undefined,
-    candidates: new Set(),
+    coverage: { isAll: false, named: new Set() },
     queuedMs: undefined,
     isGeneral: false,
     portion: FIRST_PORTION,

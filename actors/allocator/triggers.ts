@@ -8,8 +8,6 @@ import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { orderOf } from './candidates.ts'
-import { drawNext } from './draw.ts'
 import { rescindReplaced, reviewGrants, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
@@ -74,8 +72,10 @@ export function offerFreed(state: AllocatorState, agents: Agent[] | 'all', cx: C
 /** Ignored during the pause after a failover. */
 function requestRun(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
   if (state.awaited !== undefined) return
-  if (agents === 'all') state.candidates = 'all'
-  else if (state.candidates !== 'all') for (const agent of agents) state.candidates.add(agent)
+  const { coverage } = state
+  if (agents === 'all') coverage.isAll = true
+  else if (!coverage.isAll || !state.isGeneral)
+    for (const agent of agents) coverage.named.add(agent)
   if (state.isPausing && state.isGeneral) resume(state, cx)
   if (state.queuedMs !== undefined) return
   state.queuedMs = cx.monotonic()
@@ -105,7 +105,7 @@ export function awaitInterval(state: AllocatorState, cx: Context): void {
 
 /** Starts the requested run. If one is in progress, the new one starts at its end. */
 export function beginRun(state: AllocatorState, cx: Context): void {
-  const { queuedMs, candidates, cluster } = state
+  const { queuedMs, coverage, cluster } = state
   const beganMs = cx.monotonic()
   if (queuedMs === undefined || state.current !== undefined) return
   const { isGeneral, intervalDue: ofInterval } = state
@@ -119,15 +119,10 @@ export function beginRun(state: AllocatorState, cx: Context): void {
       rescindReplaced(agent, client, state.master, cx)
       run.grant(agent, client, room, exclusiveMs)
     })
-  const { agents, shuffled } = orderOf(cluster, candidates)
-  const stages = run.stages(candidates === 'all')
   state.current = {
     run,
-    coversAll: candidates === 'all',
-    agents,
-    shuffled,
-    stages,
-    done: 0,
+    coverage,
+    stages: run.stages(coverage),
     portion: offersMax(cluster, run, state.portion),
     offered: 0,
     isPartial: false,
@@ -137,7 +132,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
     ofInterval,
   }
   state.timings.latency.add(beganMs - queuedMs)
-  state.candidates = new Set()
+  state.coverage = { isAll: false, named: new Set() }
   state.queuedMs = undefined
   state.isGeneral = false
   state.portion = FIRST_PORTION
@@ -176,14 +171,12 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
 
 /** Continues until the deadline. Returns whether the run is complete. */
 function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolean {
-  const { run, agents, shuffled, stages } = current
+  const { run, stages } = current
   for (let walked = 0; stages.length > 0; stages.shift()) {
     const stage = stages[0]!
-    while (current.done < agents.length) {
-      // The order is drawn step by step, because a run for waiting clients usually ends early.
-      if (current.done < shuffled) drawNext(agents, current.done, shuffled, cx.random)
+    for (let next = stage.agents.next(); !next.done; next = stage.agents.next()) {
       const { made } = run
-      if (!stage.serve(agents[current.done++]!)) continue
+      if (!stage.serve(next.value)) continue
       if (stage.isComplete?.()) break
       current.offered += run.made - made
       if (current.offered >= current.portion) {
@@ -193,15 +186,14 @@ function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolea
       if (++walked % AGENTS_PER_LOOK > 0) continue
       if (run.made >= SHARES_PER_SLICE || cx.monotonic() >= deadlineMs) return false
     }
-    current.done = 0
     current.offered = 0
   }
   return true
 }
 
 function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void {
-  const { coversAll, ofInterval, ms } = current
-  const agents = coversAll ? state.cluster.inMaintenance : current.agents
+  const { coverage, ofInterval, ms } = current
+  const agents = coverage.isAll ? state.cluster.inMaintenance : coverage.named
   state.current = undefined
   state.timings.run.add(ms)
   const inverse_offers = requestInverseOffers(state.cluster, agents, cx.monotonic())

@@ -37,7 +37,7 @@ export function removeLent(
 }
 
 /** Replaces the sum of the client's lent offers of the agent. */
-export function setLent({ lending }: Cluster, client: Client, agent: Agent, after: Bundle): void {
+export function setLent(cluster: Cluster, client: Client, agent: Agent, after: Bundle): void {
   const before = client.lent.get(agent) ?? EMPTY
   const change = Number(after !== EMPTY) - Number(before !== EMPTY)
   addMillis(client.lentPlain, before.plain, -1)
@@ -46,7 +46,8 @@ export function setLent({ lending }: Cluster, client: Client, agent: Agent, afte
   else client.lent.set(agent, after)
   agent.lenders += change
   client.framework.lentAgents += change
-  lending.size += change
+  cluster.lending.size += change
+  cluster.candidates.noteLent(agent, client)
 }
 
 /**

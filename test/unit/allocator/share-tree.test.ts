@@ -287,6 +287,10 @@ test('moving one node into place gives the same order as a full sort', () => {
         s.total(100, 100)
         for (const role of roles) s.add(role)
       }
+      // A role can release only what it holds.
+      for (const { role, act, cpus, mem } of steps) {
+        if (act === 'release') for (const s of [incremental, resorted]) s.allocated(role, cpus, mem)
+      }
       for (const { role, act, cpus, mem } of steps) {
         for (const s of [incremental, resorted]) {
           if (act === 'allocate') s.allocated(role, cpus, mem)
@@ -301,6 +305,12 @@ test('moving one node into place gives the same order as a full sort', () => {
       }
     }),
   )
+})
+
+test('a client cannot release more than it holds', () => {
+  const s = sorter()
+  s.add('a', 1, 1)
+  assert.throws(() => s.released('a', 2, 1), /a client releases only what it holds/)
 })
 
 function frequencies(s: ReturnType<typeof sorter>, rounds: number): Record<string, number> {
