@@ -46,24 +46,53 @@ class Allocations {
   }
 }
 
-const allocationsByMaster = new WeakMap<Offers, Allocations>()
+/** Numbers the agents' parts from 1 on. `Agent.encoded` is replaced whenever an agent changes. */
+class AgentParts {
+  /** By slot. */
+  readonly #parts: Array<Fields | undefined> = []
+  readonly #serials: number[] = []
+  #serial = 0
+
+  serialOf({ slot, encoded }: Agent): number {
+    while (this.#parts.length <= slot) {
+      this.#parts.push(undefined)
+      this.#serials.push(0)
+    }
+    if (this.#parts[slot] !== encoded) {
+      this.#parts[slot] = encoded
+      this.#serials[slot] = ++this.#serial
+    }
+    return this.#serials[slot]!
+  }
+}
+
+/** What all subscriptions of one master share. */
+interface Parts {
+  readonly agents: AgentParts
+  readonly allocations: Allocations
+}
+
+const partsByMaster = new WeakMap<Offers, Parts>()
 
 type Change = CompactBatch['changes'][number]
 
 export class CompactWriter implements CompactStream {
   readonly #offers: Offers
-  readonly #known: Allocations
+  readonly #known: Parts
   readonly #size: number
   #sequence = 0
-  // What the subscriber has, by number. `Agent.encoded` is replaced whenever the agent changes.
-  readonly #agents: Array<Fields | undefined> = []
+  // What the subscriber has, by number. Agents come in random order, which would turn an array into a hash table.
+  #agents = new Uint32Array(0)
   readonly #executors = new Map<number, string>()
   readonly #allocations: number[] = []
 
   constructor(offers: Offers, size = CACHE_SIZE_DEFAULT) {
     this.#offers = offers
-    this.#known = allocationsByMaster.get(offers) ?? new Allocations()
-    allocationsByMaster.set(offers, this.#known)
+    this.#known = partsByMaster.get(offers) ?? {
+      agents: new AgentParts(),
+      allocations: new Allocations(),
+    }
+    partsByMaster.set(offers, this.#known)
     this.#size = size
   }
 
@@ -79,7 +108,7 @@ export class CompactWriter implements CompactStream {
       const share = shares[index]!
       if (share.role !== last?.role) variant = variantOf(framework, share.role)
       if (share.role !== last?.role || share.resources !== last.resources)
-        allocation = this.#known.of(framework, share, variant, agent)
+        allocation = this.#known.allocations.of(framework, share, variant, agent)
       last = share
       const agentNumber = agent.slot % this.#size
       const allocationNumber = allocation.slot % this.#size
@@ -108,20 +137,29 @@ export class CompactWriter implements CompactStream {
   withdraw({ agents, allocations, changes }: CompactBatch): void {
     this.#sequence--
     for (const { index } of changes) {
-      this.#agents[agents[index]!] = undefined
+      this.#agents[agents[index]!] = 0
       this.#allocations[allocations[index]!] = -1
     }
   }
 
   /** Returns whether the subscriber had anything else under this number. */
-  #replaceAgent(number: number, { encoded, executors }: Agent, { id }: Framework): boolean {
+  #replaceAgent(number: number, agent: Agent, { id }: Framework): boolean {
+    const { executors } = agent
+    const serial = this.#known.agents.serialOf(agent)
+    if (number >= this.#agents.length) this.#grow(number)
     const own = executors.size === 0 ? undefined : executors.get(id)
     const running = own && JSON.stringify([...own.keys()])
     const before = this.#executors.size === 0 ? undefined : this.#executors.get(number)
-    if (this.#agents[number] === encoded && running === before) return false
-    this.#agents[number] = encoded
+    if (this.#agents[number] === serial && running === before) return false
+    this.#agents[number] = serial
     if (running === undefined) this.#executors.delete(number)
     else this.#executors.set(number, running)
     return true
+  }
+
+  #grow(number: number): void {
+    const grown = new Uint32Array(Math.min(this.#size, Math.ceil(1.25 * (number + 1))))
+    grown.set(this.#agents)
+    this.#agents = grown
   }
 }
