@@ -50,6 +50,8 @@ export interface Cluster {
   roundRun: number
   /** Number of accepts that have launched tasks. */
   launches: number
+  /** Number of declined offers. */
+  declines: number
   /** The clients that take offers and are not idle. */
   readonly waiting: Set<Client>
   /** Idle clients that walks skip until their rest ends, in the order of those times: see skips.ts. */
@@ -86,6 +88,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     periodicRun: 0,
     roundRun: 0,
     launches: 0,
+    declines: 0,
     waiting: new Set(),
     resting: [],
     lending: newLending(),

@@ -108,7 +108,8 @@ export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: O
 }
 
 export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
-  if (!isWaiting(client) && !isSlow(client) && !isFresh(agent, nowMs)) return
+  cluster.declines++
+  if (isIdle(client) && !isFresh(agent, nowMs)) return
   if (isWaiting(client) && --client.declinesLeft === 0) updateWaiting(cluster, client)
   // The client has not seen all that is free now.
   if (agent.hasUnoffered) return

@@ -3,6 +3,7 @@ import { Durations } from '../../src/base/metrics/percentiles.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'
 import { ResourceNames } from './bundle.ts'
 import { type Cluster, newCluster } from './cluster.ts'
+import { Gathering } from './gathering.ts'
 import type { Timings } from './metrics.ts'
 import type { Settings } from './model.ts'
 import type { Coverage } from './order.ts'
@@ -53,6 +54,7 @@ export interface AllocatorState {
   intervalDue: boolean
   /** Monotonic ms at which the periodic run is or was due. */
   dueMs: number
+  readonly gathering: Gathering
   current: RunUnderWay | undefined
   readonly timings: Timings
 }
@@ -96,6 +98,7 @@ export function newState(
     isQuotaRunPlanned: false,
     intervalDue: false,
     dueMs: cx.monotonic(),
+    gathering: new Gathering(),
     current: undefined,
     timings: { run: new Durations(monotonic), latency: new Durations(monotonic) },
   }

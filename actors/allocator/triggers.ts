@@ -8,6 +8,7 @@ import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import { LOOK_MS, SHARES_PER_EVENT } from './gathering.ts'
 import { rescindReplaced, reviewGrants, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
 import type { Agent } from './model.ts'
@@ -31,11 +32,9 @@ const SLICE_MS = 6
 const AGENTS_PER_LOOK = 4
 const SHARES_PER_SLICE = 8000
 /**
- * Frameworks should not wait for the first offers until the last are made. But an event and its answer
- * cost as much as dozens of offers. So the master gets the shares when there are this many for each
- * framework, or after this much work, ms.
+ * Frameworks should not wait for the first offers until the last are made. So the master gets the
+ * shares when they fill an event for each framework, or after this much work, ms.
  */
-const SHARES_PER_EVENT = 80
 const GATHER_MS = 30
 
 /** A run for quotas covers all agents, so it waits this long for each of them to bound its cost. */
@@ -96,11 +95,14 @@ function resume(state: AllocatorState, cx: Context): void {
 export function awaitInterval(state: AllocatorState, cx: Context): void {
   const nowMs = cx.monotonic()
   state.dueMs = Math.max(state.dueMs + state.cluster.settings.allocationIntervalMs, nowMs)
-  cx.after('allocation interval', state.dueMs - nowMs, () => {
+  const look = () => {
+    if (state.gathering.waits(state.cluster, state.dueMs, cx.monotonic()))
+      return cx.after('allocation interval', LOOK_MS, look)
     state.intervalDue = true
     if (state.awaited === undefined) trigger(state, 'all', cx)
     else awaitInterval(state, cx)
-  })
+  }
+  cx.after('allocation interval', state.dueMs - nowMs, look)
 }
 
 /** Starts the requested run. If one is in progress, the new one starts at its end. */

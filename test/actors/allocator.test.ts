@@ -138,6 +138,43 @@ test('a run that took longer than the interval is followed by the next at once',
   await w.stop()
 })
 
+/** Ten frameworks have offers of 400 agents, with an interval of 10 ms. */
+async function withManyOffers() {
+  const { w, master, told } = await scene({ allocationIntervalMs: 10 })
+  for (let i = 0; i < 10; i++) await master.send(to, AddFramework, frameworkOf(`f${i}`))
+  await master.send(to, AddAgents, agentsOf(...Array.from({ length: 400 }, (_, i) => `a${i}`)))
+  const pending = told().flat()
+  /** Each of the next milliseconds, declines as many offers. Returns the sizes of new allocations. */
+  const decline = async (count: number, ms: number) => {
+    for (let i = 0; i < ms; i++) {
+      const shares = pending.splice(0, count)
+      await master.send(to, RecoverResources, { shares, used: false, answer_ms: 1 })
+      await w.advance(1)
+    }
+    return told().map((shares) => shares.length)
+  }
+  // Each framework waits until its first decline.
+  await decline(400, 1)
+  await w.advance(9)
+  pending.push(...told().flat())
+  return { w, decline }
+}
+
+test('while declines pour in, the periodic run waits for most of them', async () => {
+  const { w, decline } = await withManyOffers()
+  assert.equal(await decline(10, 29), [])
+  assert.equal(await decline(10, 1), [300])
+  await w.stop()
+})
+
+test('the periodic run waits neither for a trickle of declines, nor when they have stopped', async () => {
+  const { w, decline } = await withManyOffers()
+  assert.equal(await decline(2, 10), [20])
+  assert.equal(await decline(10, 10), [])
+  assert.equal(await decline(0, 10), [100])
+  await w.stop()
+})
+
 test("a declined agent is hidden for the filter's time, then offered again", async () => {
   const { w, master, told } = await scene()
   await master.send(to, AddFramework, frameworkOf('f'))
