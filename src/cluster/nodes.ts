@@ -137,9 +137,10 @@ export async function nodesWith(client: ClusterClient, actor: string): Promise<N
 export async function asNode<T>(
   options: ConnectionOptions,
   use: (ask: Ask) => Promise<T>,
+  { listed = true } = {},
 ): Promise<T> {
   const ports = systemPorts({ transport: commandTransport(options), log: { level: 'fatal' } })
-  const asker = await connectAsker(ports, options.cluster)
+  const asker = await connectAsker(ports, options.cluster, { listed })
   const ask: Ask = async (to, message, body, timeoutMs = options.request_timeout_ms) => {
     try {
       return await asker.ask(to, message, body, timeoutMs)

@@ -102,8 +102,12 @@ export type Ask = <M extends Message>(
 ) => Promise<Reply<M>>
 
 /** Actors can only answer a `reachable` node, which needs more permissions than requests on raw subjects. */
-export async function connectAsker(ports: Ports, cluster: string, { reachable = true } = {}) {
-  const { asker, close } = await join({ ports, cluster, reachable })
+export async function connectAsker(
+  ports: Ports,
+  cluster: string,
+  { reachable = true, listed = true } = {},
+) {
+  const { asker, close } = await join({ ports, cluster, reachable, listed })
   const ask: Ask = (to, message, body, timeoutMs) => asker.ask(to, message, body, { timeoutMs })
   const request = (subject: string, data: Uint8Array, timeoutMs: number) =>
     asker.request(subject, data, { timeoutMs })

@@ -61,6 +61,8 @@ export interface NodeOptions extends ConnectionOptions {
    * programs that only use raw subjects, whose login may not permit more.
    */
   readonly reachable?: boolean
+  /** Default true. If false, commands such as `meseta actor` do not find this node. For a node that only asks. */
+  readonly listed?: boolean
   /** Default: neither. */
   readonly vouched?: Vouched
   /** How the root treats its children. Default one_for_one, 10 restarts in 10 s. */
@@ -203,7 +205,8 @@ export class Node {
     this.#root = started.cell
     const { onReplaced } = this.#options
     if (onReplaced !== undefined) subscriptions.push(watchTwins(this, onReplaced))
-    subscriptions.push(...openService(this), ...openLogService(this))
+    if (this.#options.listed !== false)
+      subscriptions.push(...openService(this), ...openLogService(this))
   }
 
   /** Stops all actors, children before parents, last started first, then closes the connection. */

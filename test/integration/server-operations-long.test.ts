@@ -1,6 +1,7 @@
 /** Each operation on servers once, with real processes. test/simulation/servers has the variants. */
 import { copyFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { storeChange } from '../../src/host/files/changes.ts'
 import { freePorts, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -32,6 +33,16 @@ test(
     for (const name of ['backups', 'health', 'audit']) assert.match(tree, `daemon-${name} `)
   },
 )
+
+test('a revocation that is stored holds, although its command told no server', slow, async () => {
+  const bobWorks = await issue('bob')
+  await storeChange(old.host, ({ authority }) => authority.revoke('bob', new Date()))
+  const isRevoked = () =>
+    old.host.authority!.issued.some((each) => each.name === 'bob' && each.revoked)
+  await until(isRevoked, { what: 'the server to notice', timeoutMs: 120_000 })
+  await until(async () => !(await bobWorks()), { what: 'the end of the login', ...patiently })
+  assert.not.match(await old.run('actor tree'), 'asker', 'the watching node is not listed')
+})
 
 test('a revocation ends one login, and new keys end all', slow, async () => {
   const eveWorks = await issue('eve')

@@ -1,9 +1,11 @@
 /** Keeps a server's copy of the authority level with the other servers, and with the replicated state. */
+
 import { isLater, serverPaths } from '../../../protocol/servers.ts'
-import { backoff } from '../../../src/base/time.ts'
+import { sleepUnless } from '../../../src/base/time.ts'
 import { ProblemLog } from '../../../src/host/daemon/problem-log.ts'
 import { addressProblem, forgetPeers } from '../../../src/host/files/new-address.ts'
 import { callServer, listOf, trustOfServer } from '../../../src/host/files/requests.ts'
+import type { StoredAuthority } from '../../../src/host/ports/cluster.ts'
 import type { Trust } from '../../../src/host/ports/https.ts'
 import type { ChildSpec } from '../../../src/runtime/index.ts'
 import { generationOf } from '../../../src/security/servers/generations.ts'
@@ -13,9 +15,6 @@ import { periodic } from '../periodic.ts'
 import type { ServerState } from './state.ts'
 
 const followMs = 5000
-/** A read of the state needs a connection of its own, so an idle server makes few. */
-const readStateMs = 600_000
-const retryMsMax = 30_000
 
 /** This uses HTTPS, because a server that has missed changes may be unable to log in to a broker. */
 export function followAuthority(server: ServerState): ChildSpec {
@@ -39,7 +38,11 @@ export function followAuthority(server: ServerState): ChildSpec {
   })
 }
 
-/** A crash may come between the storing of a version and its distribution. Then no server has it. */
+/**
+ * A command may end between the storing of a version and its distribution. Then no server has it.
+ * A read of the state makes its node the writer, which disturbs commands. So a server reads only
+ * at its start, and when its replica has taken an entry and then had a round without any.
+ */
 export function followStoredAuthority(server: ServerState): ChildSpec {
   const { host, copy } = server
   return periodic('stored-authority', followMs, () => {
@@ -48,21 +51,29 @@ export function followStoredAuthority(server: ServerState): ChildSpec {
       'debug',
       'cannot read the stored authority: ',
     )
-    let failures = 0
-    return async () => {
-      if (server.file.stage !== 'member') return followMs
-      try {
-        const { text } = await host.ports.cluster.withAuthority(host.connection, (stored) =>
-          stored.fetch(server.file),
-        )
-        // The state keeps the old keys until the first change under new ones.
-        if (hasKeysOf(copy.shared, text)) await copy.accept(parseShared(text))
-        failures = 0
-        return readStateMs
-      } catch (error) {
-        problems.report(error)
-        return backoff(followMs, retryMsMax, failures++)
-      }
+    /** The progress of the replica in the last round, and before the last read. */
+    let seen: string | undefined
+    let read: string | undefined
+
+    async function follow(stored: StoredAuthority, signal: AbortSignal): Promise<void> {
+      do {
+        const progress = await stored.progress(server.file)
+        if (read === undefined || (progress !== read && progress === seen)) {
+          const { text } = await stored.fetch(server.file)
+          read = progress
+          // The state keeps the old keys until the first change under new ones.
+          if (hasKeysOf(copy.shared, text)) await copy.accept(parseShared(text))
+        }
+        seen = progress
+      } while (await sleepUnless(signal, host.ports.clock, followMs))
+    }
+
+    return async (signal) => {
+      if (server.file.stage === 'member')
+        await host.ports.cluster
+          .withAuthority(host.connection, (stored) => follow(stored, signal))
+          .catch((error) => problems.report(error))
+      return followMs
     }
   })
 }

@@ -1,5 +1,7 @@
 /** The port to the nodes of a cluster: all that a server asks of them through its broker. */
+
 import type { AuditRecord } from '../../../protocol/audit.ts'
+import { Positions } from '../../../protocol/log.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { GetHealth, MarkAgentGone } from '../../../protocol/operator/index.ts'
@@ -23,6 +25,8 @@ type Version = Reply<typeof FetchVariable>['version']
 
 /** The shared authority in the replicated state. Each call goes to the replica of one server. */
 export interface StoredAuthority {
+  /** A text that changes whenever the replica takes an entry. Unlike a fetch, this starts no election. */
+  progress(replica: Server): Promise<string>
   fetch(replica: Server): Promise<{ readonly text: string; readonly version: Version }>
   /** Resolves with false if the stored version is no longer the given one. */
   store(replica: Server, text: string, version: Version): Promise<boolean>
@@ -51,7 +55,8 @@ export interface ClusterCalls {
 }
 
 export const systemCluster: ClusterCalls = {
-  withAuthority: (connection, use) => asNode(connection, (ask) => use(storedAuthority(ask))),
+  withAuthority: (connection, use) =>
+    asNode(connection, (ask) => use(storedAuthority(ask)), { listed: false }),
   joinLogs: (connection, server, progress) => changeLogs(connection, server, addMember, progress),
   leaveLogs: (connection, server, progress) =>
     changeLogs(connection, server, removeMember, progress),
@@ -75,6 +80,11 @@ function storedAuthority(ask: Ask): StoredAuthority {
   const stateOf = (replica: Server) => pid(authorityState, nodeName('authority', replica))
   const name = authorityVariable
   return {
+    async progress(replica) {
+      const log = pid(authorityLog, nodeName('authority', replica))
+      const { learned, end } = await ask(log, Positions, {}, askTimeoutMs)
+      return `${learned} of ${end}`
+    },
     async fetch(replica) {
       const { value, version } = await ask(stateOf(replica), FetchVariable, { name }, askTimeoutMs)
       return { text: new TextDecoder().decode(value), version }

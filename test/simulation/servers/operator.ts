@@ -29,8 +29,8 @@ const retryMs = 3000
 /** Of the attempts that begin while no fault lasts. */
 const failuresMax = 10
 const settleMsMax = 120_000
-/** If a command ends before it has distributed its version, the servers find that at their next read. */
-const readStateMs = 600_000
+/** A revoked login must stop working soon, also if its command was interrupted and nobody repeats it. */
+const distributionMsMax = 30_000
 const quiet = { out() {}, note() {} } as unknown as Terminal
 const usualOptions = {
   name: '',
@@ -233,9 +233,11 @@ export class Operator implements Roster {
   /** @throws Violation of the rule, if the obstacle stays */
   async until(rule: string, obstacle: () => string | undefined): Promise<void> {
     const endMs = this.world.nowMs + settleMsMax
+    let undistributedMs = 0
     for (let found = obstacle(); found !== undefined; found = obstacle()) {
-      const graceMs = found === undistributed ? readStateMs : 0
-      if (this.world.nowMs > endMs + graceMs) throw new Violation(rule, found)
+      undistributedMs = found === undistributed ? undistributedMs + 1000 : 0
+      if (this.world.nowMs > endMs || undistributedMs > distributionMsMax)
+        throw new Violation(rule, found)
       await this.world.pass(1000)
     }
   }

@@ -87,7 +87,7 @@ export interface Roster {
   agents: Computer[]
 }
 
-export const undistributed = 'no server has the stored version'
+export const undistributed = 'a server lacks the stored version'
 
 /** The first thing that keeps the cluster from being what its operator has asked for. */
 export function unfinishedIn(world: World, { servers, agents }: Roster): string | undefined {
@@ -106,7 +106,7 @@ export function unfinishedIn(world: World, { servers, agents }: Roster): string 
   if (stray !== undefined) return `${stray.name} has the wrong role`
   const { log, view } = servers[0]!
   const stored = log?.text ? parseShared(log.text) : view.shared
-  if (servers.every((each) => each.view.shared.change !== stored.change)) return undistributed
+  if (servers.some((each) => each.view.shared.change !== stored.change)) return undistributed
   const wanted = String(servers.map((each) => `${each.view.server?.id}@${each.address}`).sort())
   const listed = (list?: Pick<ServerList, 'servers'>) =>
     String(list?.servers.map(({ id, address }) => `${id}@${address}`).sort())
@@ -114,8 +114,6 @@ export function unfinishedIn(world: World, { servers, agents }: Roster): string 
   if (log?.members.size !== servers.length)
     return `the log has the members ${[...(log?.members ?? [])]}`
   if (stored.replacement?.pending !== undefined) return 'the key of the secrets is not replaced'
-  for (const each of servers)
-    if (each.view.shared.change !== stored.change) return `${each.name} has another version`
   for (const { name, view, files } of hosts) {
     if (view.file?.agent && listed(view.list) !== wanted)
       return `${name} knows the servers ${listed(view.list)}`

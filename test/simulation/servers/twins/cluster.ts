@@ -43,8 +43,10 @@ export function modelCluster(session: Session): ClusterCalls {
   }
 
   const storedAuthority = (connection: ConnectionOptions): StoredAuthority => ({
+    progress: async () => String((await quorum(connection)).log.version),
     async fetch() {
       const { log } = await quorum(connection)
+      world.meet('the stored authority is read', computer.name)
       return { text: log.text, version: String(log.version) }
     },
     async store(_, text, version) {
