@@ -11,7 +11,7 @@ import { availableParallelism } from 'node:os'
 import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { cachedBroker } from '../src/adapters/nats/broker-cache.mjs'
-import { interruption } from './runner/reaper.ts'
+import { interruption, runReaped } from './runner/reaper.ts'
 import { describeFile, describeRun, type FileResult } from './runner/results.ts'
 import { type Job, planJobs, runJobs } from './runner/schedule.ts'
 import { findTests, project, releaseTests, selectTests } from './runner/selection.ts'
@@ -52,7 +52,7 @@ const results: FileResult[] = []
 const measured = new Map<string, Cost>()
 
 if (spawnSync('perl', ['-e', '']).error) refuse('the tests need Perl. Type: sudo apt install perl')
-if (resolve(project, folder).startsWith(import.meta.dirname)) compile()
+if (resolve(project, folder).startsWith(import.meta.dirname)) await compile()
 await runJobs(planJobs(files, readTimes(timesPath), isolate), slots, runJob)
 if (signal.aborted) process.exit(signal.reason)
 if (record) recordTimes(timesPath, measured, findTests(folder))
@@ -122,10 +122,10 @@ function positive(name: string, value: string | number): number {
   return number
 }
 
-function compile(): void {
-  const build = [join(project, 'src', 'build.mjs'), '--development']
-  const { status } = spawnSync(process.execPath, build, { stdio: ['ignore', 2, 2] })
-  if (status !== 0) refuse('the tests cannot be compiled')
+async function compile(): Promise<void> {
+  const build = [process.execPath, join(project, 'src', 'build.mjs'), '--development']
+  const options = { cwd: project, env: process.env, graceSeconds: 0, signal }
+  if ((await runReaped(build, options)) && !signal.aborted) refuse('the tests cannot be compiled')
 }
 
 function print(text: string): void {

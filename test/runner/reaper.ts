@@ -6,8 +6,8 @@ import { join } from 'node:path'
 export interface ReapedOptions {
   readonly cwd: string
   readonly env: NodeJS.ProcessEnv
-  /** The file that gets the output. */
-  readonly log: string
+  /** The file that gets the output. Default: our standard error. */
+  readonly log?: string
   /** How long processes may take to clean up after SIGTERM. */
   readonly graceSeconds: number
   /** Ends the command early. */
@@ -19,14 +19,14 @@ export function runReaped(
   command: readonly string[],
   { cwd, env, log, graceSeconds, signal }: ReapedOptions,
 ): Promise<string | undefined> {
-  const output = openSync(log, 'a')
+  const output = log === undefined ? process.stderr.fd : openSync(log, 'a')
   const reaper = spawn(
     'perl',
     [join(import.meta.dirname, 'reaper.pl'), String(graceSeconds), ...command],
     // In its own session, so that it outlives a SIGKILL to our process group.
     { cwd, env, detached: true, stdio: ['ignore', output, output] },
   )
-  closeSync(output)
+  if (log !== undefined) closeSync(output)
   const stop = () => reaper.kill('SIGTERM')
   if (signal.aborted) stop()
   signal.addEventListener('abort', stop)
