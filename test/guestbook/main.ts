@@ -3,15 +3,12 @@
  * logins. All have an agent; the first also has the servers, the proxy and the clients.
  */
 import { Hosts, hostsProblem } from '../support/hosts/index.ts'
-import { assert, suite } from '../support/suite.ts'
+import { assert, refuse, suite } from '../support/suite.ts'
 import { Guestbook, isSignedWith } from './application.ts'
 import { canBuildGuestbook } from './images.ts'
 
 const problem = hostsProblem() ?? (canBuildGuestbook ? undefined : 'run: node src/setup.mjs --all')
-if (problem !== undefined) {
-  process.stderr.write(`${problem}\n`)
-  process.exit(2)
-}
+if (problem !== undefined) refuse(problem)
 
 const test = suite('the guestbook on three hosts')
 const slow = { timeoutMs: 600_000 }

@@ -314,6 +314,13 @@ export function beginNextFile(): void {
   Object.assign(globalThis, { UVU_QUEUE: [[null]] })
 }
 
+/** Ends a command that this host cannot run, before it has declared its tests. */
+export function refuse(problem: string): never {
+  process.off('exit', judgeFile)
+  process.stderr.write(`${problem}\n`)
+  process.exit(2)
+}
+
 function stray(error: unknown): void {
   if (onStray) onStray(error)
   else strays.push(error)
@@ -325,7 +332,9 @@ process.on('uncaughtException', stray)
 process.once('SIGINT', () => process.exit(130))
 process.once('SIGTERM', () => process.exit(143))
 
-process.on('exit', () => {
+process.on('exit', judgeFile)
+
+function judgeFile(): void {
   for (const error of strays) failAloud('outside of a test', error)
   strays = []
   for (const name of idle.values()) {
@@ -340,4 +349,4 @@ process.on('exit', () => {
     process.stderr.write(`failed:\n${failures.map((name) => `  ${name}\n`).join('')}`)
   }
   reportEnd()
-})
+}

@@ -8,7 +8,7 @@ import { Cluster } from '../bad-year/cluster.ts'
 import { Guestbook, soon } from '../guestbook/application.ts'
 import { canBuildGuestbook } from '../guestbook/images.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
-import { assert, suite } from '../support/suite.ts'
+import { assert, refuse, suite } from '../support/suite.ts'
 import { lastRelease } from './last-release.ts'
 import { checkOut, debianPackageOf, historyProblem, testedPackage } from './packages.ts'
 
@@ -17,10 +17,7 @@ const problem =
   historyProblem(commit) ??
   hostsProblem() ??
   (canBuildGuestbook ? undefined : 'run: node src/setup.mjs --all')
-if (problem !== undefined) {
-  process.stderr.write(`${problem}\n`)
-  process.exit(2)
-}
+if (problem !== undefined) refuse(problem)
 
 const former = await checkOut(commit)
 const [formerPackage, newPackage] = await Promise.all([debianPackageOf(former), testedPackage()])
