@@ -1,6 +1,7 @@
 /** Schemas of other libraries, such as Zod, Valibot and ArkType. See https://standardschema.dev. */
 import Type, { type Static, type TSchema, type TUnsafe } from 'typebox'
 import { err, ok, type Result } from './result.ts'
+import { returnsPromise } from './returned-promises.ts'
 
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
@@ -32,8 +33,9 @@ export type OutputOf<Schema extends TSchema> = Schema extends StandardSchema
 
 /** An issue may quote the value, which the sender chooses. */
 const SENTENCE_LENGTH_MAX = 500
-/** These libraries say so if a check returns a promise. The others take it for `true`. */
-const NOTICING_PROMISES = ['zod', 'yup']
+
+/** The schemas inside the results of `asTypeBox`. */
+const wrapped = new WeakMap<object, StandardSchema>()
 
 export function isStandard(schema: unknown): schema is StandardSchema {
   return typeof (schema as StandardSchema | undefined)?.['~standard']?.validate === 'function'
@@ -52,7 +54,10 @@ export function validate(
     const props = propsOf(schema)
     const result = props.validate(value)
     if ('then' in result && props.vendor === 'zod') rethrowFromZod(schema, value, promises)
-    if ('then' in result || (promises.length > 0 && !NOTICING_PROMISES.includes(props.vendor)))
+    if (
+      'then' in result ||
+      (promises.length > 0 && returnsPromise(wrapped.get(schema) ?? schema, value))
+    )
       return err(`${name}: its schema is asynchronous, and a turn cannot wait`)
     if (!result.issues) return ok(result.value)
     const { message = 'is not valid', path = [] } = result.issues[0] ?? {}
@@ -119,6 +124,7 @@ export function propsOf(schema: StandardSchema): StandardSchema['~standard'] {
 export function asTypeBox(schema: StandardSchema): TUnsafe<unknown> {
   const isValid = (value: unknown) => validate('', schema, value).ok
   const wrapper = Type.Refine(Type.Unsafe({}), isValid, () => 'does not match its schema')
+  wrapped.set(wrapper, schema)
   return Object.defineProperty(wrapper, '~standard', { value: propsOf(schema) })
 }
 
