@@ -133,6 +133,45 @@ test('a check that throws or is asynchronous refuses the value, and leaves no re
   assert.equal(unhandled, [])
 })
 
+test('a check may start a promise, as long as it returns its answer', () => {
+  const logs = (text) => {
+    void Promise.reject(new Error('the log is down'))
+    return text === 'good'
+  }
+  const waits = async () => false
+  const schemasOf = (check) => [
+    z.object({ a: z.string().refine(check) }),
+    v.object({ a: v.pipe(v.string(), v.check(check)) }),
+    v.object({ a: v.lazy(() => v.custom(check)) }),
+    type({ a: type('string').narrow(check) }),
+    type({ a: type('string').pipe(String).narrow(check) }),
+    Type.Object({ a: v.pipe(v.string(), v.check(check)) }),
+    Type.Object({ a: type('string').narrow(check) }),
+  ]
+  for (const schema of schemasOf(logs)) {
+    const { check } = message('A', 'B.', schema)
+    assert.equal([check({ a: 'good' }), check({ a: 'good' })], [undefined, undefined])
+    assert.not.match(check({ a: 'bad' }), 'asynchronous')
+  }
+  for (const schema of schemasOf(waits))
+    assert.type(message('A', 'B.', schema).check({ a: 'good' }), 'string')
+})
+
+test('OpenAPI lets a sender leave out a field only if the entity gets its default', async () => {
+  const fields = Type.Object({ name: Type.String(), count: Type.Integer({ default: 1 }) })
+  const Add = message('ADD', 'Adds.', fields)
+  const handlers = { ADD() {} }
+  const requiredBy = async (type) => {
+    const routes = { r: { entities: { type }, send: ['ADD'] } }
+    const handle = entityHandler({ routes, authorize: () => 'ann' })
+    const document = await (await handle(new Request('http://localhost/openapi.json'))).json()
+    return document.components.schemas['r.send.ADD'].required
+  }
+  assert.equal(await requiredBy(cartOf(fields)), ['name'])
+  const table = entity({ label: 'table', messages: [Add], init: () => ({}), handlers })
+  assert.equal(await requiredBy(table), ['name', 'count'])
+})
+
 test('the refusal says what a check of Zod has thrown', () => {
   const schema = z.string().refine(() => {
     throw new Error('the price list is missing')

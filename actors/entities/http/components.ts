@@ -14,18 +14,28 @@ export class Components {
     return Object.fromEntries([...this.#schemas].map(([ref, each]) => [nameOf(ref), each]))
   }
 
-  /** Adds a schema of any library. Its named parts keep their names, unless one of those means something else here. */
-  add(name: string, schema: object): { readonly $ref: string } {
+  /**
+   * Adds a schema of any library. Its named parts keep their names, unless one of those means something else here.
+   * @param getsDefaults the receiver applies its defaults, so a sender may leave those fields out
+   */
+  add(name: string, schema: object, getsDefaults = false): { readonly $ref: string } {
+    const finish = (part: Fields) =>
+      inDraft2020(asJson(getsDefaults ? withOptionalDefaults(part) : part))
     const root = unique(name, (ref) => this.#schemas.has(ref))
-    let parts = this.#split(schema, root, true)
+    let parts = this.#split(schema, root, true, finish)
     const differs = ([ref, part]: [string, object]) =>
       !isDeepStrictEqual(this.#schemas.get(ref) ?? part, part)
-    if ([...parts].some(differs)) parts = this.#split(schema, root, false)
+    if ([...parts].some(differs)) parts = this.#split(schema, root, false, finish)
     for (const [ref, part] of parts) this.#schemas.set(ref, part)
     return { $ref: root }
   }
 
-  #split(schema: object, root: string, mayShare: boolean): Map<string, object> {
+  #split(
+    schema: object,
+    root: string,
+    mayShare: boolean,
+    finish: (part: Fields) => Fields,
+  ): Map<string, object> {
     const own = new Set([root])
     const isTaken = (ref: string) => own.has(ref) || (!mayShare && this.#schemas.has(ref))
     return splitSchema(schema, {
@@ -40,7 +50,7 @@ export class Components {
       },
       // A copy, because Zod marks its JSON Schema as a Standard Schema too.
       replace: (part) => (isStandard(part) ? { ...jsonSchemaOf(part) } : undefined),
-      finish: (part) => inDraft2020(asJson(part)),
+      finish,
     })
   }
 }
@@ -55,6 +65,13 @@ function unique(wanted: string, isTaken: (ref: string) => boolean): string {
     const numbered = number === 1 ? ref : `${ref}${number}`
     if (!isTaken(numbered)) return numbered
   }
+}
+
+function withOptionalDefaults(part: Fields): Fields {
+  if (!Array.isArray(part.required)) return part
+  const properties = (part.properties ?? {}) as Record<string, Fields | undefined>
+  const required = part.required.filter((name) => properties[name]?.default === undefined)
+  return { ...part, required: required.length > 0 ? required : undefined }
 }
 
 function asJson(part: Fields): Fields {

@@ -72,7 +72,10 @@ export function openApiOf(
       tags: [route.name],
       summary: doc,
       parameters: [idParameter, keyParameter],
-      requestBody: { required: true, content: json(components.add(operationId, body)) },
+      requestBody: {
+        required: true,
+        content: json(components.add(operationId, body, 'parse' in message)),
+      },
       responses: {
         [status]: { description: 'The change is stored.', content: json(answer) },
         ...writeProblems,
