@@ -355,7 +355,9 @@ export class Instance {
     if (error instanceof Refusal) return { code: error.code, message: reason }
     const code = error instanceof LimitError ? 'ENTITY_LIMIT' : 'ENTITY_FAILED'
     const described = failure(code, { entity, turn, reason })
-    this.#around.cx.log('error', described.message, { entity, stack: (error as Error)?.stack })
+    // The message names the limit, and a stack for each refused request would flood the log.
+    const fields = code === 'ENTITY_LIMIT' ? { entity } : { entity, stack: (error as Error)?.stack }
+    this.#around.cx.log('error', described.message, fields)
     return described
   }
 }
