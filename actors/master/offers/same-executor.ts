@@ -50,7 +50,9 @@ function canonical(value: unknown, name: string): unknown {
     if (items.length === 0) return undefined
     return unordered.has(name) ? items.sort() : items
   }
-  if (!isObject(value)) return defaults[name]?.includes(value) ? undefined : value
+  // A call may have fields that its type does not declare, such as `constructor`.
+  const isDefault = Object.hasOwn(defaults, name) && defaults[name]!.includes(value)
+  if (!isObject(value)) return isDefault ? undefined : value
   const fields = Object.keys(value)
     .sort()
     .map((key) => [key, canonical(value[key], key)])

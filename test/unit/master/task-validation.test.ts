@@ -134,6 +134,7 @@ test('a task may describe its running executor in other words, as in Mesos', () 
     { resources: [scalar('cpus', 1)] },
     { container: { type: 'MESOS' } },
     { data: new Uint8Array([1]) },
+    { constructor: 1 } as object,
   ]
   for (const change of same) assert.ok(isValid(change), JSON.stringify(change))
   for (const change of different) assert.not(isValid(change), JSON.stringify(change))
