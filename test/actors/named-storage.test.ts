@@ -308,4 +308,20 @@ test('members whose data is on different hosts are refused, and keep running', a
   await w.stop()
 })
 
+test('a service says that the host with its data is in maintenance', async () => {
+  const w = await WorkWorld.start()
+  await w.apply({ service: { db: program({ storage: { data: '100MB' } }) } })
+  await running(w, 'db')
+  const [hostname] = await hostsOf(w, 'db')
+  const machines = [{ hostname }]
+  const windows = [{ machine_ids: machines, unavailability: { start: { nanoseconds: 0 } } }]
+  for (const call of [
+    { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule: { windows } } },
+    { type: 'START_MAINTENANCE', start_maintenance: { machines } },
+  ])
+    assert.equal(await w.request('meseta.master.call', call), {})
+  await says(w, 'db', /which is in maintenance. "meseta maintenance stop a\d" brings it back/)
+  await w.stop()
+})
+
 test.run()

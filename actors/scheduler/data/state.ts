@@ -39,7 +39,7 @@ export interface StoredData {
 }
 
 export interface Obstacle {
-  readonly kind: 'silent' | 'replaced' | 'deleted' | 'inactive'
+  readonly kind: 'silent' | 'maintenance' | 'replaced' | 'deleted' | 'inactive'
   /** Other volumes of the same holder. */
   readonly unrecorded: readonly VolumeBinding[]
 }

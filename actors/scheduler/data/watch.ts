@@ -1,9 +1,10 @@
 /** Finds out why the data of a waiting task is not offered, and says what to do about it. */
+import { GetMaintenanceStatus } from '../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
-import { askAgents } from '../core/requests.ts'
+import { askAgents, readList } from '../core/requests.ts'
 import { groupsOf } from '../core/state.ts'
 import { lossAdvice, replicaAdvice } from './explain.ts'
 import { isReplica, tasksOfHolders } from './holders.ts'
@@ -39,11 +40,37 @@ export function watchData(state: DataState): void {
       return
     }
     askAgents(state.cx, (agents) => {
-      if (agents.ok) state.obstacles = obstaclesAmong(state, waiting, agents.value)
-      state.isWatching = false
-      watchData(state)
+      const done = (obstacles: DataState['obstacles']) => {
+        Object.assign(state, { isWatching: false, obstacles })
+        watchData(state)
+      }
+      if (!agents.ok) done(state.obstacles)
+      else nameMaintenance(state, waiting, obstaclesAmong(state, waiting, agents.value), done)
     })
   })
+}
+
+/** The agent of a host in maintenance has left the cluster, like one that is gone. */
+function nameMaintenance(
+  { cx }: DataState,
+  waiting: readonly Data[],
+  obstacles: Map<string, Obstacle>,
+  then: (obstacles: Map<string, Obstacle>) => void,
+): void {
+  const silent = waiting.filter(({ binding }) => obstacles.get(binding.id)?.kind === 'silent')
+  if (silent.length === 0) return void then(obstacles)
+  readList(
+    cx,
+    GetMaintenanceStatus,
+    () => then(obstacles),
+    ({ get_maintenance_status: { status } }) => {
+      const down = new Set(status.down_machines?.map(({ hostname }) => hostname?.toLowerCase()))
+      for (const { binding } of silent)
+        if (down.has(binding.host.toLowerCase()))
+          obstacles.set(binding.id, { kind: 'maintenance', unrecorded: [] })
+      then(obstacles)
+    },
+  )
 }
 
 function obstaclesAmong(state: DataState, waiting: readonly Data[], agents: readonly AgentState[]) {
@@ -82,7 +109,8 @@ export function explainObstacle(
   const message = {
     replaced: `${lost}: ${host} has joined anew without it. If its disk is not mounted, mount it and reboot. Otherwise, ${gone}${advice}`,
     deleted: `${lost}: its volume on ${host} was deleted. To go on, ${advice}`,
-    silent: `waits: ${what} is on ${host}, which is down or gone. After maintenance, "meseta maintenance stop ${host}" brings it back. If the data is lost, ${gone}${advice}`,
+    silent: `waits: ${what} is on ${host}, which is down or gone. If the data is lost, ${gone}${advice}`,
+    maintenance: `waits: ${what} is on ${host}, which is in maintenance. "meseta maintenance stop ${host}" brings it back`,
     inactive: `waits: ${what} is on ${host}, which is out of service. Move it with "${commandFor('move', holder)}", or run "meseta agent activate ${host}"`,
   }[obstacle]
   const isLost = obstacle === 'replaced' || obstacle === 'deleted'
