@@ -121,12 +121,14 @@ export const AgentOptions = Type.Object({
   }),
   oversubscribed_resources: Type.String({
     default: '',
+    onlyWith: 'resource_estimator=fixed',
     description: 'revocable resources offered by the fixed estimator, as in cpus:2;mem:1024',
   }),
   oversubscription_headroom: Type.Number({
     minimum: 0,
     maximum: 1,
     default: 0.1,
+    onlyWith: 'resource_estimator=usage',
     description: 'fraction of cpus and memory that the usage estimator keeps in reserve',
   }),
   qos_controller: Type.String({
@@ -138,6 +140,7 @@ export const AgentOptions = Type.Object({
     minimum: 0,
     maximum: 1,
     default: 0.9,
+    onlyWith: 'qos_controller=usage',
     description: 'fraction of cpus or memory in use at which the usage controller starts to kill',
   }),
   oversubscribed_resources_interval_ms: ms(

@@ -32,11 +32,13 @@ export const containerOptions = {
   }),
   cgroups_enable_cfs: Type.Boolean({
     default: false,
+    onlyWith: 'isolation=cgroups/cpu',
     description: 'with cgroups/cpu: limit CPU time to the cpus of a task, even if others are idle',
   }),
   cgroups_pids_max: Type.Integer({
     minimum: 1,
     default: 4096,
+    onlyWith: 'isolation=cgroups/pids',
     description: 'with cgroups/pids: maximum number of processes and threads in a task',
   }),
   container_disk_watch_interval_ms: Type.Integer({
@@ -46,6 +48,7 @@ export const containerOptions = {
   }),
   xfs_project_range: Type.String({
     default: '5000-10000',
+    onlyWith: 'isolation=disk/xfs',
     description: 'with disk/xfs: numbers for the projects whose quotas limit tasks, one for each',
     placeholder: 'FIRST-LAST',
   }),
@@ -66,6 +69,7 @@ export const containerOptions = {
   }),
   docker_socket: Type.String({
     default: '/var/run/docker.sock',
+    onlyWith: 'containerizers=docker',
     description: 'socket of docker, or of a compatible daemon, for containers of type DOCKER',
     placeholder: 'PATH',
     path: true,

@@ -18,6 +18,7 @@ export const namesOptions = {
   names_range: Type.Optional(
     Type.String({
       default: '',
+      onlyWith: 'names',
       description:
         'unused IPv4 network with 16 bits for the addresses of services; default: 240.86.0.0/16, or the next one that is free on this host',
       placeholder: 'NETWORK',

@@ -18,10 +18,13 @@ export interface SettingKeywords {
   readonly path?: boolean | 'or-json' | 'or-text'
   /** What stands between several paths in one text. */
   readonly separator?: string
-  /** The key of another setting of the command. The flag has no effect unless that one is on, or not empty. */
+  /**
+   * The key of another setting of the command. The flag has no effect unless that one is on, or not
+   * empty. With `key=word`, its value must have that word.
+   */
   readonly onlyWith?: string
-  /** The same for a setting with which the flag has no effect. */
-  readonly notWith?: string
+  /** The keys of the settings that have no effect if this one is on, or not empty. */
+  readonly overrides?: readonly string[]
 }
 
 export interface SettingSchema extends SettingKeywords {

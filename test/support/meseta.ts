@@ -84,7 +84,8 @@ export function meseta(args: readonly string[], env: NodeJS.ProcessEnv = {}): Pr
     : runHere(args, env)
 }
 
-async function runHere(args: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
+/** For any command that ends before it starts something. */
+export async function runHere(args: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
   const written: Record<'stdout' | 'stderr', Buffer[]> = { stdout: [], stderr: [] }
   const terminal: Terminal = {
     out: (text) => void written.stdout.push(Buffer.from(text)),

@@ -1,4 +1,5 @@
 /** `meseta host`: what this machine is to its cluster. */
+
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
@@ -18,6 +19,7 @@ import { leftovers, volumesOf, wipe } from '../../host/setup/wipe.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { command, noun } from '../options/command.ts'
+import { warnOfIgnored } from '../options/ignored-flags.ts'
 
 const leaveCommand = command({
   name: 'leave',
@@ -157,10 +159,15 @@ const adopt = command({
     ...hostDirectorySetting,
     ...launchSettings,
   },
-  async run({ options, operands, terminal }) {
+  async run({ options, operands, terminal, sources }) {
     const any_machine = options.any_machine || undefined
     const risk = 'two machines with the same data damage it: the former one must be off for good'
     if (operands.length > 0) {
+      warnOfIgnored(
+        { sources, terminal },
+        ['--dir', '--start', '--foreground', '--timeout'],
+        'with paths',
+      )
       const paths = operands.map((path) => resolve(path))
       const missing = paths.find((path) => !existsSync(path))
       if (missing !== undefined) throw new CommandError('NOT_FOUND', `${missing} does not exist`)

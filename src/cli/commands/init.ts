@@ -19,7 +19,12 @@ import { checkAddress, parseServers } from '../../host/setup/addresses.ts'
 import { afterRestore, found, isRestoredFrom } from '../../host/setup/founding.ts'
 import { createJoinLines, defaultLifeMs } from '../../host/setup/join-lines.ts'
 import { commandOn, dirFlag, launch, launchSettings } from '../../host/setup/launch.ts'
-import { refuseChanges, savePreemption, setupSettings } from '../../host/setup/setup.ts'
+import {
+  flagsAgainstServer,
+  refuseChanges,
+  savePreemption,
+  setupSettings,
+} from '../../host/setup/setup.ts'
 import { hostRoles } from '../../security/servers/join-tokens.ts'
 import { addressText } from '../../security/servers/server.ts'
 import { parseShared } from '../../security/servers/shared-authority.ts'
@@ -27,6 +32,7 @@ import type { Values } from '../../settings/settings.ts'
 import { connectionSettings, yesSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { command } from '../options/command.ts'
+import { warnOfIgnored } from '../options/ignored-flags.ts'
 
 const own = {
   ...setupSettings,
@@ -69,7 +75,7 @@ export const initCommand = command({
   ],
   shared: { cluster: connectionSettings.cluster, ...yesSetting },
   own,
-  async run({ options, terminal }) {
+  async run({ options, terminal, sources }) {
     const host = new Host(options.dir, terminal.env)
     const { server } = host
     requireOriginal(host)
@@ -77,6 +83,14 @@ export const initCommand = command({
     const { backup, saved } = await backupOf(options)
     const cluster = backup?.cluster ?? options.cluster
     const stays = server !== undefined && (saved === undefined || isRestoredFrom(host, saved))
+    if (stays)
+      warnOfIgnored(
+        { sources, terminal },
+        flagsAgainstServer(host, options),
+        'because this host already is a server',
+      )
+    else if (cluster !== options.cluster)
+      warnOfIgnored({ sources, terminal }, ['--cluster'], `because the backup is of ${cluster}`)
     if (stays) await keepServer(host, server, options, terminal)
     else await found(host, { ...options, cluster }, terminal, saved)
     saveProxy(host, options)

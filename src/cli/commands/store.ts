@@ -17,13 +17,14 @@ import { outputFile } from '../options/output-file.ts'
 
 const stateSettings = {
   ...serviceSetting,
-  state: option.text('id of the state', 'ID', { default: 'state', notWith: 'folder' }),
+  state: option.text('id of the state', 'ID', { default: 'state' }),
   node: option.text(
     'node of the state to use (default: any, if all are replicas of one state)',
     'NAME',
-    { notWith: 'folder' },
   ),
-  folder: option.text('use this folder of openEntities in place of a cluster', 'DIR'),
+  folder: option.text('use this folder of openEntities in place of a cluster', 'DIR', {
+    overrides: ['state', 'node', ...Object.keys(connectionSettings)],
+  }),
 }
 
 const versionSetting = {

@@ -28,10 +28,9 @@ export const topCommand = clusterCommand({
     sort: Type.Enum(['cpu', 'mem'], { description: 'sort key', default: 'cpu' }),
     agent: option.text('only on this agent: host name, id, or a prefix of the id', 'ID'),
     lines: option.integer('maximum number of tasks to show; 0: all', 30, { minimum: 0 }),
-    once: option.flag('print once, even on a terminal'),
+    once: option.flag('print once, even on a terminal', { overrides: ['refresh_ms'] }),
     refresh_ms: option.integer('refresh interval, in milliseconds', 2000, {
       minimum: 500,
-      notWith: 'once',
       placeholder: 'MS',
     }),
   },

@@ -13,7 +13,7 @@ import { resolveSettings, type Sources, section, type Values } from '../../setti
 import { configSetting } from '../../settings/shared-settings.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
-import { ignoredFlags } from './ignored-flags.ts'
+import { warnOfIneffective, warnOfRepeated } from './ignored-flags.ts'
 import { recorded } from './recorded.ts'
 import { addShortHelp, type Highlights, SettingOption, sharedHeading } from './short-help.ts'
 import { fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
@@ -130,8 +130,8 @@ export function command<
         let given: Invocation<Options> | undefined
         try {
           given = invocation(flagsFor(built))
-          const settings = [...own.settings, ...shared.settings]
-          for (const line of ignoredFlags(settings, given.options, given.sources.flags)) warn(line)
+          warnOfRepeated(built, host.terminal)
+          warnOfIneffective(given, [...own.settings, ...shared.settings], given.options)
           host.exit(
             (await recorded(fullName(built), given, (own) => spec.run(own))) ?? exitCodes.ok,
           )
@@ -243,6 +243,11 @@ function optionsOf(setting: Setting): Option[] {
   const option = new SettingOption(`${names}${value}`, helpLine(setting), setting)
   if (kind === 'list') {
     option.argParser((item: string, before: string[] | undefined) => [...(before ?? []), item])
+  } else if (kind !== 'boolean') {
+    option.argParser((text: string) => {
+      option.values.add(text)
+      return text
+    })
   }
   if (kind !== 'boolean') return [option]
   const negative = new Option(flag.replace('--', '--no-'), `not ${flag}`)

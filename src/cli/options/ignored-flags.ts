@@ -1,24 +1,68 @@
-/** Tells which of the typed flags have no effect. Settings from a file or a variable serve many calls, so they do not count. */
+/** Warns of typed flags that have no effect. Settings from a file or a variable serve many calls, so they do not count. */
+import type { Command } from 'commander'
 import type { Setting, SettingSchema } from '../../settings/setting-types.ts'
+import type { Sources } from '../../settings/settings.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
+import { SettingOption } from './short-help.ts'
 
-/** @param reason completes "is ignored", as in "without --each" */
-export function ignoredText(flags: readonly string[], reason: string): string {
-  return `${flags.join(', ')} ${flags.length === 1 ? 'is' : 'are'} ignored ${reason}`
+interface Typed {
+  readonly sources: Pick<Sources, 'flags'>
+  readonly terminal: Pick<Terminal, 'note'>
 }
 
-/** A sentence for each typed flag whose `onlyWith` or `notWith` is not met. */
-export function ignoredFlags(
+/** @param reason completes "is ignored", as in "without --each" */
+export function ignoredWarning(input: readonly string[], reason: string): string {
+  return `warning: ${input.join(', ')} ${input.length === 1 ? 'is' : 'are'} ignored ${reason}`
+}
+
+/** Names those of the flags that were typed. */
+export function warnOfIgnored(
+  { sources, terminal }: Typed,
+  flags: readonly string[],
+  reason: string,
+): void {
+  const typed = flags
+    .filter((flag) => sources.flags.has(flag))
+    .map((flag) => (sources.flags.get(flag) === false ? negated(flag) : flag))
+  if (typed.length > 0) terminal.note(ignoredWarning(typed, reason))
+}
+
+/** Applies the keywords `onlyWith` and `overrides` of the settings. */
+export function warnOfIneffective(
+  given: Typed,
   settings: readonly Setting[],
   options: object,
-  typed: ReadonlyMap<string, unknown>,
-): string[] {
+): void {
   const values = options as Readonly<Record<string, unknown>>
-  const find = (key: string | undefined) => settings.find((each) => each.key === key)
-  return settings.flatMap(({ flag, schema }) => {
-    if (!typed.has(flag)) return []
-    const { onlyWith, notWith } = schema as SettingSchema
-    const [needed, rival] = [find(onlyWith), find(notWith)]
-    if (needed && !values[needed.key]) return ignoredText([flag], `without ${needed.flag}`)
-    return rival && values[rival.key] ? ignoredText([flag], `with ${rival.flag}`) : []
-  })
+  const named = (keys: readonly string[]) => settings.filter(({ key }) => keys.includes(key))
+  for (const setting of settings) {
+    const { onlyWith = '', overrides = [] } = setting.schema as SettingSchema
+    const [key = '', word] = onlyWith.split('=')
+    const [needed] = named([key])
+    if (needed !== undefined && !hasValue(values[key], word))
+      warnOfIgnored(given, [setting.flag], absenceOf(needed, word))
+    const overridden = named(overrides).map(({ flag }) => flag)
+    if (values[setting.key]) warnOfIgnored(given, overridden, `with ${setting.flag}`)
+  }
+}
+
+/** Names the flags that take one value, and got several. The values may be secret. */
+export function warnOfRepeated(parsed: Command, { note }: Typed['terminal']): void {
+  for (const option of parsed.options)
+    if (option instanceof SettingOption && option.values.size > 1)
+      note(`warning: ${option.long} takes one value, so all but the last are ignored`)
+}
+
+function hasValue(value: unknown, word: string | undefined): boolean {
+  if (word === undefined) return Boolean(value)
+  return String(value)
+    .split(/[\s,]+/)
+    .includes(word)
+}
+
+const negated = (flag: string): string => flag.replace('--', '--no-')
+
+function absenceOf({ flag, default: usual }: Setting, word: string | undefined): string {
+  if (usual === true) return `with ${negated(flag)}`
+  return word === undefined ? `without ${flag}` : `without ${flag} ${word}`
 }

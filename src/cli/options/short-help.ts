@@ -17,6 +17,8 @@ export const sharedHeading = 'Shared options:'
 /** The flag of a setting. */
 export class SettingOption extends Option {
   readonly setting: Setting
+  /** All that were typed, if it takes only one. */
+  readonly values = new Set<string>()
 
   constructor(flags: string, description: string, setting: Setting) {
     super(flags, description)

@@ -33,6 +33,7 @@ export const launchSettings = {
   start: Type.Boolean({ description: 'start the host after setting it up', default: true }),
   foreground: Type.Boolean({
     description: 'run the daemon in this process, as in a container, instead of as a service',
+    onlyWith: 'start',
     default: false,
   }),
   timeout_ms: Type.Integer({
@@ -40,6 +41,7 @@ export const launchSettings = {
     default: 180_000,
     minimum: 0,
     flag: 'timeout',
+    onlyWith: 'start',
     placeholder: 'DURATION',
   }),
 }
@@ -71,7 +73,11 @@ export async function launch(
     await dropProxyLogin(host, terminal.note)
     await whenReady()
   }
-  if ((await askDaemon(host, 'reload')) !== undefined) return ready(() => false)
+  if ((await askDaemon(host, 'reload')) !== undefined) {
+    if (options.foreground)
+      terminal.note('warning: --foreground is ignored because the daemon already runs')
+    return ready(() => false)
+  }
   if (options.foreground) {
     // It keeps trying, whatever happens to the rest.
     ready(() => false).catch(({ message }: Error) => terminal.note(`warning: ${message}`))

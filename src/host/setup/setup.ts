@@ -247,3 +247,15 @@ export function refuseChanges(
         : 'To change that, remove it with "meseta server rm", and let it join again.',
     )
 }
+
+/** The flags that ask a present server for what it cannot change. */
+export function flagsAgainstServer(
+  { file, server }: Host,
+  wanted: { readonly cluster?: string; readonly port: number; readonly agent: boolean },
+): string[] {
+  return [
+    ...(wanted.cluster === file?.cluster ? [] : ['--cluster']),
+    ...(wanted.port === server?.port ? [] : ['--port']),
+    ...(wanted.agent === file?.agent ? [] : ['--agent']),
+  ]
+}

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../../src/host/up/occupied.ts'
-import { meseta } from '../../support/meseta.ts'
+import { runHere } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
@@ -16,7 +16,7 @@ function file(name: string, content: object): string {
 }
 
 async function warningsOf(line: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
-  const { stderr } = await meseta(line.split(' '), { ...noBroker, ...env })
+  const { stderr } = await runHere(line.split(' '), { ...noBroker, ...env })
   return (stderr.match(/^warning: .*/gm) ?? []).join('\n')
 }
 
@@ -24,6 +24,7 @@ const service = { web: { command: 'true' } }
 const job = { invoices: { command: 'true' }, report: { command: 'true' } }
 const app = file('app.json', { id: '/web', cmd: 'true' })
 
+/** Each command ends at once, for lack of a broker or for a mistake in its line. */
 const cases: Readonly<Record<string, RegExp>> = {
   [`service update ${file('both.json', { service, job })}`]:
     /leaves out the jobs invoices and report.*apply -f/,
@@ -36,6 +37,26 @@ const cases: Readonly<Record<string, RegExp>> = {
   [`join meseta1.x host1 --proxy --dir ${folder}`]:
     /host1, --proxy are ignored with the token of a login/,
   'spark submit --supervise missing.jar': /--supervise is ignored without --deploy-mode cluster/,
+  'run --health-retries 5': /--health-retries is ignored without --health/,
+  'run -o json': /--output is ignored without --plan/,
+  [`run --shell --file ${folder}/none`]: /--shell is ignored with --file/,
+  'job run --print-id -o json x -- true': /--output is ignored with --print-id/,
+  'entity ls --limit 3': /--limit is ignored without a type/,
+  'task ls --agent a --agent b': /--agent takes one value, so all but the last are ignored/,
+  [`store ls --folder ${folder}/none --cluster c`]: /--cluster is ignored with --folder/,
+  [`backup extract --document ${folder}/none db 2`]: /the index is ignored with --document/,
+  [`security token --file ${folder}/none --revoke --read-only --ttl 1d ann`]:
+    /--read-only, --ttl are ignored with --revoke/,
+  [`host adopt --no-start ${folder}/none`]: /--no-start is ignored with paths/,
+  [`host adopt --no-start --foreground --dir ${folder}`]: /--foreground is ignored with --no-start/,
+  [`init --passphrase-file p --proxy-listen bad --dir ${folder}`]:
+    /--passphrase-file is ignored without --from-backup/,
+  [`up --nats ${noBroker.MESETA_NATS_URL} --port 1 --brokers 3 --cluster a.b*`]:
+    /--brokers, --port are ignored with --nats/,
+  'up --nats-ca ca.pem --cluster a.b*': /--nats-ca is ignored without --nats/,
+  [`start agent --watch --work-dir ${folder} --cgroups-pids-max 9`]:
+    /--cgroups-pids-max is ignored without --isolation cgroups\/pids/,
+  'start gateway --watch --nats-fallback': /--nats-fallback is ignored without --no-nats-discovery/,
 }
 
 for (const [line, warning] of Object.entries(cases))
@@ -45,6 +66,9 @@ for (const [line, warning] of Object.entries(cases))
 test('there is no warning for input that counts, or for a setting that was not typed', async () => {
   assert.is(await warningsOf(`service update ${file('web.json', { service })}`), '')
   assert.is(await warningsOf('job run --zone UTC --schedule @daily x -- true'), '')
+  assert.is(await warningsOf('run -e A=1 -e B=2 --cpus 1 --cpus 1'), '')
+  const agent = `start agent --watch --work-dir ${folder} --cgroups-pids-max 9`
+  assert.is(await warningsOf(`${agent} --isolation cgroups/mem,cgroups/pids`), '')
   assert.is(await warningsOf('status', { MESETA_INTERVAL_MS: '500' }), '')
 })
 

@@ -1,4 +1,5 @@
 /** `meseta backup extract`: the data or the document of one service, without a cluster. */
+
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -20,6 +21,7 @@ import * as option from '../../../settings/option.ts'
 import { type Document, renderDocuments } from '../../../submit/exporting.ts'
 import { bytesText } from '../../../terminal/amounts.ts'
 import { command } from '../../options/command.ts'
+import { ignoredWarning } from '../../options/ignored-flags.ts'
 import { outputFile } from '../../options/output-file.ts'
 import { fileError } from '../../transfers/commands.ts'
 import { passphraseSetting } from './passphrase.ts'
@@ -51,6 +53,8 @@ export const extract = command({
   },
   async run({ options, operands: [source = '', given = '', indexText], terminal }) {
     const { service, index } = subjectOf(given, indexText)
+    if (options.document && index !== undefined)
+      terminal.note(ignoredWarning(['the index'], 'with --document'))
     const path = options.file === '-' ? undefined : await targetOf(options.file)
     await withBackup(source, options.passphrase_file, async (backup, descriptor) => {
       const write = (what: string, work: (signal: AbortSignal) => Promise<void>) =>

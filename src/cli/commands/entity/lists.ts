@@ -1,4 +1,5 @@
 /** The verbs of `meseta entity` that list and count. They start no entity. */
+
 import Type from 'typebox'
 import { type EntityPage, LIST_LENGTH_MAX } from '../../../../protocol/entities.ts'
 import { usage } from '../../../base/command-error.ts'
@@ -14,7 +15,7 @@ import { serviceSetting } from '../../../cluster/service-actors.ts'
 import * as option from '../../../settings/option.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { command } from '../../options/command.ts'
-import { ignoredText } from '../../options/ignored-flags.ts'
+import { warnOfIgnored } from '../../options/ignored-flags.ts'
 import { reaching, shared } from './reaching.ts'
 
 type Listed = EntityPage['entities'][number]
@@ -38,7 +39,7 @@ export const ls = command({
     ),
     after: option.text('continue a list that --limit has cut short', 'CURSOR'),
   },
-  async run({ options, operands: [type], terminal }) {
+  async run({ options, operands: [type], terminal, sources }) {
     const { state, prefix, limit = Number.POSITIVE_INFINITY, output } = options
     if (type === undefined && (state || options.after))
       throw usage(
@@ -46,8 +47,7 @@ export const ls = command({
         'For example: meseta entity ls order --state unpaid',
       )
     if (state && prefix) throw usage('--state and --prefix cannot be combined', 'Leave one out.')
-    if (type === undefined && options.limit !== undefined)
-      terminal.note(`warning: ${ignoredText(['--limit'], 'without a type')}`)
+    if (type === undefined) warnOfIgnored({ sources, terminal }, ['--limit'], 'without a type')
     const after = positionOf(options.after)
     return reaching(options, async (reach) => {
       if (type === undefined) {

@@ -56,7 +56,9 @@ const inputSettings = {
 }
 
 const idSetting = {
-  print_id: option.flag('print only the id of the run, which all commands about runs accept'),
+  print_id: option.flag('print only the id of the run, which all commands about runs accept', {
+    overrides: ['output'],
+  }),
 }
 
 /** Leaves room for the suffix of `--generate-name`. */

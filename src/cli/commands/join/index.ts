@@ -1,4 +1,5 @@
 /** `meseta join`: adds this host to a cluster. */
+
 import { readFileSync } from 'node:fs'
 import { usage } from '../../../base/command-error.ts'
 import { decodeText } from '../../../base/input/file-text.ts'
@@ -8,12 +9,12 @@ import { noteEvenCount } from '../../../host/files/membership.ts'
 import { checkProxy, saveProxy } from '../../../host/files/proxy.ts'
 import { enrol } from '../../../host/setup/joining.ts'
 import { launch, launchSettings } from '../../../host/setup/launch.ts'
-import { savePreemption, setupSettings } from '../../../host/setup/setup.ts'
+import { flagsAgainstServer, savePreemption, setupSettings } from '../../../host/setup/setup.ts'
 import { joinTokenPrefix } from '../../../security/servers/join-tokens.ts'
 import * as option from '../../../settings/option.ts'
 import { yesSetting } from '../../../settings/shared-settings.ts'
 import { command } from '../../options/command.ts'
-import { ignoredText } from '../../options/ignored-flags.ts'
+import { ignoredWarning, warnOfIgnored } from '../../options/ignored-flags.ts'
 import { joinWithCredentials } from './credentials.ts'
 
 const own = {
@@ -51,8 +52,7 @@ export const joinCommand = command({
       const used = ['--dir', '--yes', '--config']
       const flags = [...sources.flags.keys()].filter((flag) => !used.includes(flag))
       const ignored = servers === '' ? flags : [servers, ...flags]
-      if (ignored.length > 0)
-        terminal.note(`warning: ${ignoredText(ignored, 'with the token of a login')}`)
+      if (ignored.length > 0) terminal.note(ignoredWarning(ignored, 'with the token of a login'))
       return joinWithCredentials(text, options.dir, terminal)
     }
     const host = new Host(options.dir, terminal.env)
@@ -60,6 +60,14 @@ export const joinCommand = command({
     requireOriginal(host)
     await checkProxy(host, options)
     await enrol(host, text, servers, options, sources, terminal)
+    if (wasServer)
+      warnOfIgnored(
+        { sources, terminal },
+        [...flagsAgainstServer(host, options), '--replace'],
+        'because this host already is a server',
+      )
+    else if (host.server === undefined)
+      warnOfIgnored({ sources, terminal }, ['--port'], 'with the token of an agent')
     saveProxy(host, options)
     savePreemption(host, options, wasServer, terminal)
     await launch(host, options, terminal, async () => {

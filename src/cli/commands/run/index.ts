@@ -18,6 +18,7 @@ import { renderJson, renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
+import { warnOfIgnored } from '../../options/ignored-flags.ts'
 import { runAsJob } from './as-job.ts'
 import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
@@ -83,6 +84,8 @@ export const runCommand = command({
     // In a script, `--user "$UNSET"` runs the task as the caller, who may be root.
     if (sources.flags.get('--user') === '')
       terminal.note(`warning: --user is empty, so the task runs as ${callerName()}`)
+    if (!given.plan) warnOfIgnored({ sources, terminal }, ['--output'], 'without --plan')
+    if (given.file !== '') warnOfIgnored({ sources, terminal }, ['--shell'], 'with --file')
     const typed = withShortMounts(fromSubmitter(given, terminal))
     const times = checked(typed, operands)
     if (operands.length === 0 && typed.image === '' && typed.file === '' && !typed.plan)

@@ -47,7 +47,7 @@ export const tokenCommand = command({
     }),
     read_only: option.flag('allow only reading'),
     ttl: option.text('period of validity, as in 90d (default: until revoked)', 'DURATION'),
-    revoke: option.flag('remove the token'),
+    revoke: option.flag('remove the token', { overrides: ['read_only', 'ttl'] }),
   },
   async run({ options, operands, terminal, sources }) {
     const [name = ''] = operands

@@ -18,7 +18,7 @@ import {
   submitSettings,
 } from '../../../engines/spark/options.ts'
 import { type CliCommand, command, type Invocation, noun } from '../../options/command.ts'
-import { ignoredText } from '../../options/ignored-flags.ts'
+import { warnOfIgnored } from '../../options/ignored-flags.ts'
 
 const noKerberos = 'Meseta does not support Kerberos.'
 /** Options of spark-submit that belong to other cluster managers. */
@@ -53,14 +53,12 @@ const submitCommand = command({
   shared,
   own: submitSettings,
   run(invocation) {
-    const { options, operands, terminal, sources } = invocation
+    const { options, operands, terminal } = invocation
     checkOptions(options)
     if (isClusterMode(options)) {
       return withCluster(options, (client) => runClusterDriver(client, options, terminal, operands))
     }
-    const ignored = ['--driver-cores', '--supervise'].filter((flag) => sources.flags.has(flag))
-    if (ignored.length > 0)
-      terminal.note(`warning: ${ignoredText(ignored, 'without --deploy-mode cluster')}`)
+    warnOfIgnored(invocation, ['--driver-cores', '--supervise'], 'without --deploy-mode cluster')
     // This word tells Spark that the class is on its class path.
     requireFiles(operands.slice(0, 1).filter((program) => program !== 'spark-internal'))
     const words = [...argumentsOf(options, ['class']), ...operands]

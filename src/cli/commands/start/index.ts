@@ -1,4 +1,5 @@
 /** `meseta start`: runs a node in the foreground. */
+
 import { Command, CommanderError } from 'commander'
 import Type from 'typebox'
 import { exitCodes, usage } from '../../../base/command-error.ts'
@@ -26,6 +27,7 @@ import {
   flagsOf,
   type Invocation,
 } from '../../options/command.ts'
+import { warnOfIgnored, warnOfIneffective, warnOfRepeated } from '../../options/ignored-flags.ts'
 import { highlightsOf } from '../../options/module-help.ts'
 import { withExample } from '../../options/usage-errors.ts'
 
@@ -143,7 +145,13 @@ async function nodeOf(
     )
     const sections = [...invocation.sections, own]
     if (sources.file !== undefined) checkKeys(sources.file, sections, builtInModules)
-    return { module, options: moduleOptions(module, { ...sources, flags }), settings, explain }
+    const options = moduleOptions(module, { ...sources, flags })
+    const { terminal } = invocation
+    warnOfRepeated(parser, terminal)
+    warnOfIneffective({ sources: { flags }, terminal }, own.settings, options)
+    if (settings.nats_discovery)
+      warnOfIgnored({ sources, terminal }, ['--nats-fallback'], 'without --no-nats-discovery')
+    return { module, options, settings, explain }
   } catch (error) {
     throw explain(error)
   }

@@ -1,4 +1,5 @@
 /** `meseta team member`: the members of teams, and their logins. */
+
 import { readFileSync } from 'node:fs'
 import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator/index.ts'
 import { loginTags } from '../../../../protocol/teams.ts'
@@ -28,6 +29,7 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
+import { warnOfIgnored } from '../../options/ignored-flags.ts'
 import { findTeam } from './teams.ts'
 
 const ttlSetting = {
@@ -58,7 +60,7 @@ const add = clusterCommand({
     login: option.flag('issue a login and a token', { default: true }),
     as_default: option.flag('make it the team of her names without a role'),
   },
-  async run({ client, options, operands: [team = '', name = ''], terminal }) {
+  async run({ client, options, operands: [team = '', name = ''], terminal, sources }) {
     if (options.login) checkName(name)
     const lifeMs = lifeMsOf(options.ttl)
     const { teams } = await teamsOf(client)
@@ -82,7 +84,8 @@ const add = clusterCommand({
       terminal.note(
         `warning: ${name} is an operator, and so hears the events of all teams. To end that, run "meseta security revoke ${name} --yes", and repeat this command.`,
       )
-    if (!options.login || (present !== undefined && present.role !== 'member')) return
+    if (!options.login || (present !== undefined && present.role !== 'member'))
+      return warnOfIgnored({ sources, terminal }, ['--ttl'], `because ${name} gets no new login`)
     if (
       present !== undefined &&
       present.waiting === undefined &&

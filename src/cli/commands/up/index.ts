@@ -1,4 +1,5 @@
 /** `meseta up`: runs a whole cluster on this machine until Ctrl-C. */
+
 import { chmodSync, mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -34,12 +35,16 @@ import {
 } from '../../../settings/shared-settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
+import { warnOfIgnored } from '../../options/ignored-flags.ts'
 import { runDemo } from './demo.ts'
 
 const defaultHttpPort = 5050
 
 const own = {
-  nats_url: option.text('use this broker instead of starting one', 'URL', { flag: 'nats' }),
+  nats_url: option.text('use this broker instead of starting one', 'URL', {
+    flag: 'nats',
+    overrides: ['brokers', 'port', 'install_broker'],
+  }),
   brokers: option.integer('number of brokers; with three, one may fail without interruption', 1, {
     minimum: 1,
     maximum: 7,
@@ -118,6 +123,12 @@ export const upCommand = command({
   shared,
   own,
   run({ options, sources, terminal }) {
+    if (options.nats_url === '')
+      warnOfIgnored(
+        { sources, terminal },
+        ['--nats-ca', '--nats-cert', '--nats-key'],
+        'without --nats',
+      )
     const isGiven =
       sources.flags.has('--nats-credentials') || sources.env.MESETA_NATS_CREDENTIALS !== undefined
     if (isGiven || options.nats_url !== '' || options.nats_credentials === '')

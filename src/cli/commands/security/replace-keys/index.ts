@@ -5,6 +5,7 @@ import { launchSettings } from '../../../../host/setup/launch.ts'
 import { withOpenssl } from '../../../../security/broker/openssl.ts'
 import { yesSetting } from '../../../../settings/shared-settings.ts'
 import { command } from '../../../options/command.ts'
+import { warnOfIgnored } from '../../../options/ignored-flags.ts'
 import { replaceInDirectory } from './directory.ts'
 import { replaceOnServer } from './server.ts'
 
@@ -21,9 +22,11 @@ export const replaceKeysCommand = command({
   ],
   shared: yesSetting,
   own: { ...directorySetting, timeout_ms: launchSettings.timeout_ms },
-  async run({ options, terminal }) {
+  async run({ options, terminal, sources }) {
     const place = placeOf(options.dir, terminal)
     const { host } = place
+    if (host === undefined)
+      warnOfIgnored({ sources, terminal }, ['--timeout'], 'because this host is not a server')
     await withOpenssl(async () =>
       host === undefined
         ? replaceInDirectory(place, options, terminal)
