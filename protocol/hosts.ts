@@ -2,7 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { FailedChecks } from './host-checks.ts'
 
-/** Each login speaks only for itself. */
+/** Each login speaks only for itself, except that the proxy of a host leaves with its agent. */
 export const HostNotice = Type.Object({
   /**
    * `moved`: other machines with this login must stop. `left`: revoke it, and mark its agent gone.
@@ -27,6 +27,8 @@ export type HostNotice = Static<typeof HostNotice>
 export interface NoticeAnswer {
   /** How often the host has moved now. */
   readonly moves: number
+  /** With `left`, of an agent: the login of its host's proxy, which is revoked too. Since 0.7.0. */
+  readonly proxy?: string | undefined
 }
 
 /** How often each host has moved, by the name of its login. Most never do, and have no entry. */

@@ -141,19 +141,32 @@ onHosts('the proxy of a server follows a rotation, and can be removed', slow, as
 onHosts('a host that leaves names its volumes first, and leaves nothing behind', slow, async () => {
   await clone.run('mkdir -p /srv/kept /var/lib/meseta/agent/bound && touch /srv/kept/file')
   await clone.run('mount --bind /srv/kept /var/lib/meseta/agent/bound')
-  const token = await server.run('meseta security issue proxy by-hand --join')
-  await clone.run('meseta join -', token)
+  for (const login of ['proxy by-hand', 'node worker'])
+    await clone.run('meseta join -', await server.run(`meseta security issue ${login} --join`))
+  const token = await server.run('meseta security issue proxy shared --join')
+  for (const host of [clone, original]) await host.run('meseta join -', token)
+  await original.run('hostname other')
+  const proxy = original.start(
+    'MESETA_CONFIG=/etc/meseta/shared.toml exec meseta start --ready-file /root/ready proxy',
+  )
+  await until(() => original.run('ls /root/ready'), { what: 'the proxy', ...patiently })
   const asked = await clone.try('meseta host leave')
   assert.is(asked.code, 2)
   assert.match(asked.stderr, /these volumes:\n +\/var\/lib\/meseta\/agent\/volumes\/.*db/)
   assert.match(asked.stderr, /logins end too:\n +\/etc\/meseta\/by-hand.creds/)
 
-  assert.match(await clone.run('meseta host leave --yes'), /h2 has left the cluster/)
+  const left = await clone.try('meseta host leave --yes')
+  proxy.kill()
+  assert.match(left.stdout, /h2 has left the cluster/, left.stderr)
+  assert.equal(left.stderr.match(/.*not revoked.*/g), [
+    'The login shared is not revoked, because it is in use on other.',
+  ])
   assert.is(await clone.run('find /var/lib/meseta /srv/kept -type f'), '/srv/kept/file\n')
   assert.is((await clone.try("pgrep -a 'busybox|node|meseta'")).stdout, '')
   assert.is((await clone.try('systemctl is-enabled meseta')).stdout, 'disabled\n')
   assert.not.match(await clone.run('cat /etc/meseta/config.toml'), /^nats_/m)
-  assert.not.match(await logins(), /^(agent-h2|by-hand)$/m)
+  assert.not.match(await logins(), /^(agent-h2|proxy-h2|by-hand|worker)$/m)
+  assert.match(await logins(), /^shared$/m)
   assert.is((await server.run('meseta agent ls -o name')).trim().split('\n').length, 1)
 })
 

@@ -7,8 +7,10 @@ import { CommandError } from '../../../src/base/command-error.ts'
 import { auditOnServer } from '../../../src/host/files/audit.ts'
 import { changeShared } from '../../../src/host/files/changes.ts'
 import type { Host } from '../../../src/host/files/host.ts'
+import type { Issued } from '../../../src/security/broker/authority.ts'
 import { withLogin } from '../../../src/security/broker/unlisted.ts'
-import { adminName } from '../../../src/security/servers/server.ts'
+import { proxyBeside } from '../../../src/security/servers/proxies.ts'
+import { adminName, loginsOf } from '../../../src/security/servers/server.ts'
 import type { Draft } from '../../../src/security/servers/shared-authority.ts'
 
 const checkNotice = checker('notice', HostNotice)
@@ -26,15 +28,18 @@ export async function takeNotice(
   const login = own.identify(notice.key, notice.token)
   if (login === undefined || !isSigned(host, notice)) throw unknownLogin()
   // The answer to an earlier attempt was lost.
-  if (notice.event === 'left' && login.revoked !== undefined) return { moves: notice.moves }
+  if (notice.event === 'left' && login.revoked !== undefined) {
+    const proxy = proxyBeside({ ...host.shared, authority: own }, login.name)
+    return { moves: notice.moves, proxy: proxy && own.find(proxy) ? undefined : proxy }
+  }
   checkSender(host, { ...host.shared, authority: own }, notice)
   if (notice.event === 'checked') return relayChecks(host, login.name, notice)
   if (notice.event === 'left' && login.role === 'agent')
     await host.ports.cluster.markGone(host.connection, login.name, notice.agent_id)
   const { name } = login
-  const { result: moves } = await changeShared(
+  const { result: answer } = await changeShared(
     host,
-    (draft) => {
+    (draft): NoticeAnswer => {
       // The copy on this server may lack a revocation.
       checkSender(host, draft, notice)
       const issued = withLogin(draft.authority.issued, login)
@@ -42,11 +47,14 @@ export async function takeNotice(
         draft.authority.amend(`the login of ${name}`, (keys) => ({ ...keys, issued }), host.now())
       if (notice.event === 'left') {
         draft.authority.revoke(name, host.now())
-        return notice.moves
+        // After a rotation, the host cannot sign for its proxy any more.
+        const proxy = proxyBeside(draft, name)
+        if (proxy && draft.authority.find(proxy)) draft.authority.revoke(proxy, host.now())
+        return { moves: notice.moves, proxy }
       }
       const count = Math.max(draft.moves?.[name] ?? 0, notice.moves) + 1
       draft.moves = { ...draft.moves, [name]: count }
-      return count
+      return { moves: count }
     },
     log,
   )
@@ -54,7 +62,7 @@ export async function takeNotice(
   await auditOnServer(host, [
     { call: notice.event === 'left' ? 'LEAVE_HOST' : 'MOVE_HOST', by: name, of: name },
   ])
-  return { moves }
+  return answer
 }
 
 /** The name of the host comes from its login, so that no host can speak for another. */
@@ -92,10 +100,8 @@ function checkSender(
 ): void {
   const login = authority.identify(notice.key, notice.token)
   if (login === undefined) throw unknownLogin()
-  const { name, role, key, expires } = login
-  const isServer = servers.some((server) => adminName(server) === name)
-  if (isServer ? notice.event === 'left' : role !== 'agent' && role !== 'proxy')
-    throw denied(`the login ${name} cannot announce that`)
+  const { name, key, expires } = login
+  if (!mayAnnounce(login, notice, servers)) throw denied(`the login ${name} cannot announce that`)
   const latest = withLogin(authority.issued, login).findLast(
     (each) => each.name === name && each.revoked === undefined,
   )
@@ -104,4 +110,12 @@ function checkSender(
     throw denied(`the login ${name} has expired`)
   const hasMovedOn = notice.event === 'left' && (moves?.[name] ?? 0) > notice.moves
   if (latest.key !== key || hasMovedOn) throw denied(`another machine is ${name} now`)
+}
+
+/** The logins of a server end only with its removal. A node that was started by hand can only leave. */
+function mayAnnounce({ name, role }: Issued, { event }: HostNotice, servers: Draft['servers']) {
+  if (servers.some((server) => adminName(server) === name)) return event !== 'left'
+  if (servers.flatMap(loginsOf).some((each) => each.name === name)) return false
+  if (role === 'node' || role === 'master') return event === 'left'
+  return role === 'agent' || role === 'proxy'
 }

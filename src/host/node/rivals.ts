@@ -33,7 +33,8 @@ export async function watchRivals(
   }
 }
 
-async function collect(
+/** The answers of all who listen on the subject. */
+export async function collect(
   connection: Connection,
   subject: string,
   request: object,

@@ -1,5 +1,6 @@
 /** `meseta host leave`. Each step can be repeated, and the files go last. */
 import { existsSync } from 'node:fs'
+import type { NoticeAnswer } from '../../../protocol/hosts.ts'
 import { isUnknownLogin } from '../../../protocol/work/older-wording.ts'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
@@ -50,18 +51,20 @@ export async function leave(
   const agent_id = await teardown(host, progress)
   const moves = readRecord(host.directory)?.moves ?? 0
   let outcome = departure
+  let answer: NoticeAnswer | undefined
   if (departure === 'host' && existsSync(host.agentCredentials)) {
     const news = { event: 'left', moves, ...(agent_id !== undefined && { agent_id }) } as const
-    await sendNotice(host, host.agentCredentials, news).catch((error: CommandError) => {
+    answer = await sendNotice(host, host.agentCredentials, news).catch((error: CommandError) => {
       // Its key was replaced, or servers of an earlier release have restored a backup that lacks it.
       if (!isUnknownLogin(error)) explain(error)
       if (server === undefined) outcome = 'nothing'
       progress("The servers have no record of the agent's login, so it is not revoked.")
       if (agent_id !== undefined) progress(`On a server, run: meseta agent gone ${agent_id} --yes`)
+      return undefined
     })
   }
   if (departure === 'host') {
-    await revokeProxyLogin(host, progress)
+    if (answer?.proxy === undefined) await revokeProxyLogin(host, progress)
     await dropNodeLogins(host, progress)
   }
   wipe(host)

@@ -1,10 +1,13 @@
 /** The logins that `meseta join -` has saved on a host, for nodes that its daemon does not run. */
 import { dirname, join } from 'node:path'
+import type { NodeInfo } from '../../../protocol/node.ts'
 import { certificatesIn } from '../../adapters/nats/expiries.ts'
+import { withCluster } from '../../cluster/connection.ts'
 import { claimsOf } from '../../security/broker/tokens.ts'
 import type { Host } from '../files/host.ts'
 import { sendNotice } from '../files/notices.ts'
 import { isCopy, readRecord, recordPath } from '../machine/record.ts'
+import { collect } from '../node/rivals.ts'
 
 /** The files of those for the host's own cluster. Only the login of a node is bound to a machine. */
 export function nodeLoginsOf(host: Host): string[] {
@@ -23,11 +26,20 @@ export function nodeLoginsOf(host: Host): string[] {
     })
 }
 
-/** Revokes and deletes them. Only an agent or a proxy may end its own login, so others get a note. */
+/** Revokes and deletes them. A login that another host uses stays valid. */
 export async function dropNodeLogins(host: Host, note: (line: string) => void): Promise<void> {
   const { files } = host.ports
+  const remove = (path: string) => {
+    for (const each of [recordPath(path, host.ports), path]) files.remove(each)
+  }
   for (const path of nodeLoginsOf(host)) {
-    const { name } = claimsOf(files.read(path))
+    const name = String(claimsOf(files.read(path)).name)
+    const elsewhere = await otherHostsWith(host, path, name)
+    if (elsewhere.length > 0) {
+      note(`The login ${name} is not revoked, because it is in use on ${elsewhere.join(', ')}.`)
+      remove(path)
+      continue
+    }
     try {
       await sendNotice(host, path, { event: 'left', moves: 0 })
     } catch (error) {
@@ -36,7 +48,18 @@ export async function dropNodeLogins(host: Host, note: (line: string) => void): 
       )
       continue
     }
-    for (const each of [recordPath(path, host.ports), path]) files.remove(each)
+    remove(path)
     note(`The login ${name} is revoked. If its node still runs here, stop and disable its unit.`)
   }
+}
+
+/** A node has the name of its login. Empty also if the brokers refuse the login. */
+async function otherHostsWith(host: Host, path: string, name: string): Promise<string[]> {
+  const options = { ...host.connection, nats_credentials: path }
+  const answers = await withCluster(options, ({ connection, subjects }) =>
+    collect(connection, subjects.nodeActors(name), { actors_max: 0 }, new AbortController().signal),
+  ).catch(() => [])
+  return (answers as NodeInfo[])
+    .map((node) => node.host ?? 'a host with an older release')
+    .filter((each) => each !== host.ports.machine.hostname())
 }

@@ -30,6 +30,8 @@ export interface Issued {
   readonly revoked?: string
   /** The `loginTags` in its token. Members from release 0.3.0 have none. */
   readonly tags?: readonly string[]
+  /** For the proxy that a host's daemon runs: that host. The login ends when the host leaves. */
+  readonly host?: string
   /** The time of a restore. Brokers refuse the login until an administrator confirms it. */
   readonly waiting?: string
   /** The public key that signed it, if its role got another one in a restore (waiting.ts). */

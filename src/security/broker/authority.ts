@@ -58,6 +58,7 @@ export interface NewUser {
   readonly expires?: Date | undefined
   /** For a member. Default: the tags of her present login. */
   readonly tags?: readonly string[] | undefined
+  readonly host?: Issued['host'] | undefined
 }
 
 interface Holder extends NewUser {
@@ -331,11 +332,12 @@ export class Authority {
       }
       this.#revise(rotated, `the rotation of the role ${role}`)
       names.push(...holders.map(({ name }) => name))
-      return holders.map(({ name, account, expires, tags }) => ({
+      return holders.map(({ name, account, expires, tags, host }) => ({
         role,
         name,
         account,
         tags,
+        host,
         expires: expires === undefined ? undefined : new Date(expires),
       }))
     }, now)
@@ -387,7 +389,7 @@ export class Authority {
   }
 
   #credentialsOf(holder: Holder, now: Date): Files {
-    const { role, name, expires, tags = this.find(name)?.tags ?? [loginTags.member] } = holder
+    const { role, name, expires, host, tags = this.find(name)?.tags ?? [loginTags.member] } = holder
     const account = this.#accountOf(holder)
     const terms = {
       ...(account !== undefined && { account }),
@@ -401,7 +403,8 @@ export class Authority {
       now,
       this.ports.natsKeys,
     )
-    this.#keys = { ...this.#keys, issued: [...this.issued, { name, role, key, ...terms }] }
+    const login = { name, role, key, ...terms, ...(host !== undefined && { host }) }
+    this.#keys = { ...this.#keys, issued: [...this.issued, login] }
     const authority = this.ports.files.read(this.#certificates.certificate)
     return {
       [`credentials/${name}.creds`]: [...sections, authority].join('\n'),

@@ -18,7 +18,7 @@ export function issueProxy({ authority }: Draft, host: string, now: Date): void 
       `${name} is a login of the role ${role}`,
       `Revoke it with "meseta security revoke ${name}", or choose another name with --name.`,
     )
-  authority.issue({ role, name }, now)
+  authority.issue({ role, name, host }, now)
 }
 
 /**
@@ -48,4 +48,19 @@ export function dismissProxy({ authority }: Draft, host: string, isLost: boolean
   const stays = !isLost && authority.find(agentName(host)) !== undefined
   const proxy = authority.find(proxyName(host))
   if (!stays && proxy?.role === 'proxy') authority.revoke(proxy.name, now)
+}
+
+/**
+ * The name of the login that the servers have issued for the proxy on an agent's host, also if it is
+ * revoked. One that was issued by hand may serve other hosts, whatever its name.
+ */
+export function proxyBeside(
+  { authority, servers }: Pick<Draft, 'authority' | 'servers'>,
+  agent: string,
+): string | undefined {
+  const host = agent.slice(agentName('').length)
+  // A server keeps its proxy, even if another machine has joined under its name.
+  if (agentName(host) !== agent || servers.some(({ name }) => name === host)) return undefined
+  const latest = authority.issued.findLast(({ name }) => name === proxyName(host))
+  return latest?.host === host ? latest.name : undefined
 }

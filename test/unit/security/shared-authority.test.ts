@@ -13,7 +13,7 @@ import {
   pinOf,
   refusalOf,
 } from '../../../src/security/servers/join-tokens.ts'
-import { dismissProxy } from '../../../src/security/servers/proxies.ts'
+import { dismissProxy, issueProxy, proxyBeside } from '../../../src/security/servers/proxies.ts'
 import { pinsOf, replaceShared } from '../../../src/security/servers/replacement.ts'
 import { restoreShared } from '../../../src/security/servers/restore.ts'
 import {
@@ -179,6 +179,18 @@ test("a removed server keeps its proxy's login only if it goes on as an agent", 
   assert.ok(keepsProxy(['proxy', 'agent'], false))
   assert.not.ok(keepsProxy(['proxy', 'agent'], true))
   assert.not.ok(keepsProxy(['proxy'], false))
+})
+
+test("a host's proxy is known by its record, also after a rotation, and never by its name", () => {
+  after(first, (draft) => {
+    for (const host of ['a', 'b']) issueProxy(draft, host, now)
+    draft.authority.issue({ role: 'proxy', name: 'proxy-c' }, now)
+    draft.authority.rotate('proxy', now)
+    const proxies = ['agent-a', 'agent-b', 'agent-c', 'other-b'].map((agent) =>
+      proxyBeside(draft, agent),
+    )
+    assert.equal(proxies, [undefined, 'proxy-b', undefined, undefined])
+  })
 })
 
 test('the logins of agents and people are handed out, but not shared', () => {
