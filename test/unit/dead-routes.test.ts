@@ -38,12 +38,12 @@ test("the kernel's tables give the established connections of a port, in both fa
   ])
 })
 
-test('a route closes once, after its fifth retransmission, whichever side has dialled', () => {
+test('a route closes once, after its fourth retransmission, whichever side has dialled', () => {
   for (const connection of [dialled, accepted]) {
     const routes = new Routes(4324)
     const after = (retransmits) =>
       routes.newlySilent(peers, [connection('10.0.0.2', retransmits), accepted('10.0.0.3', 0)], 0)
-    assert.equal([4, 5, 6].map(after), [[], [peers[0]], []])
+    assert.equal([3, 4, 5].map(after), [[], [peers[0]], []])
   }
 })
 

@@ -12,8 +12,11 @@ import { type Address, isSamePlace, routePort } from '../../../src/security/serv
 import { periodic } from '../periodic.ts'
 import type { ServerState } from './state.ts'
 
-/** TCP repeats a packet for the fifth time after about 6 s, which is when clients give up a broker too. */
-const retransmitsMax = 5
+/**
+ * TCP repeats a packet for the fourth time after about 3 s. If that is lost too, the route stalls until the fifth
+ * at 6 s, which is longer than a leader's lease.
+ */
+const retransmitsMax = 4
 const checkMs = 1000
 const resolveMs = 60_000
 /** The kernel lists all sockets of the host, which takes long if there are very many. */
