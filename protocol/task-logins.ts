@@ -44,6 +44,8 @@ export const TaskLogin = Type.Object({
   actors: Type.Boolean(),
   /** The id of the framework that it may be. */
   framework: Type.Optional(Type.String()),
+  /** The id of the lease that it belongs to. Absent for a task's, and before 0.7.0. */
+  lease: Type.Optional(Type.String()),
 })
 export type TaskLogin = Static<typeof TaskLogin>
 
@@ -65,6 +67,8 @@ export const GetTaskLogins = member(
       certificate: Type.String(),
       /** The list that its broker has. */
       loaded: Type.Optional(Revision),
+      /** The leased logins in that list, if it is recent. They are not stored, so a new leader takes them over. */
+      leased: Type.Optional(Type.Array(TaskLogin)),
     }),
   },
   Type.Object({

@@ -20,12 +20,15 @@ async function cluster(options = {}) {
       issuer: issuerOf(1),
       logins: [],
       loaded: undefined,
+      /** Servers of release 0.6.0 do not. */
+      reportsLeases: false,
       /** Reports what it has loaded, and loads the answer. */
       async ask() {
         const { issuer, loaded } = server
-        const get_task_logins = { server: id, issuer, certificate: 'CERTIFICATE', loaded }
+        const leased = server.reportsLeases ? server.logins.filter(({ lease }) => lease) : undefined
+        const get_task_logins = { server: id, issuer, certificate: 'CERTIFICATE', loaded, leased }
         const call = { type: 'GET_TASK_LOGINS', get_task_logins }
-        const { revision, logins = server.logins } =
+        const { revision = server.loaded, logins = server.logins } =
           (await w.request('meseta.work.logins', call)) ?? {}
         Object.assign(server, { loaded: revision, logins })
         return true
@@ -93,6 +96,26 @@ test('a program keeps a leased login while it runs, also under a new leader', as
   assert.equal(server.keys(), [key])
   await w.crash(w.leaders()[0])
   await server.until(() => server.keys().length === 1 && server.keys()[0] !== key)
+  await w.world.run(actors.close())
+  await server.until(() => server.logins.length === 0, 35_000)
+})
+
+test('a new leader takes over the leases that servers report, so nobody is cut off', async () => {
+  const { w, serverOf } = await cluster({ schedulers: 3 })
+  const server = Object.assign(serverOf('one'), { reportsLeases: true })
+  await w.apply({ service: { web: { ...web, count: 0 } } })
+  await server.ask()
+  let actors: ActorsClient | undefined
+  void connectActors({ ports: w.world.ports('laptop'), service: 'web' }).then((connected) => {
+    actors = connected
+  })
+  await server.until(() => actors !== undefined)
+  const [key] = server.keys()
+  await w.crash(w.leaders()[0])
+  const endMs = w.world.clock.monotonic() + 90_000
+  const isLost = () => !server.keys().includes(key)
+  await server.until(() => isLost() || w.world.clock.monotonic() > endMs, 100_000)
+  assert.equal([isLost(), server.keys().length], [false, 2])
   await w.world.run(actors.close())
   await server.until(() => server.logins.length === 0, 35_000)
 })

@@ -3,8 +3,9 @@
  * While no scheduler answers, the broker keeps the logins that it has.
  */
 import type { Reply } from '../../../protocol/message.ts'
-import type { LoginsRevision } from '../../../protocol/task-logins.ts'
+import type { LoginsRevision, TaskLogin } from '../../../protocol/task-logins.ts'
 import { GetTaskLogins, loginsHoldMs } from '../../../protocol/task-logins.ts'
+import { leaseMs } from '../../../protocol/work/logins.ts'
 import { sleepUnless } from '../../../src/base/time.ts'
 import type { BrokerClient } from '../../../src/host/daemon/context.ts'
 import type { ChildSpec } from '../../../src/runtime/index.ts'
@@ -28,20 +29,27 @@ export function followTaskLogins({ daemon, host, copy, file }: ServerState): Chi
     // Only new keys change the issuer, and they restart the server.
     const issuer = issuerOf(keysOf(copy.shared), natsKeys)
     let loaded: LoginsRevision | undefined
+    let leased: readonly TaskLogin[] = []
+    let heardMs = 0
     let restUntilMs = 0
 
     /** The scheduler holds its answer until the logins change. */
     async function update({ request, subjects }: BrokerClient, signal: AbortSignal): Promise<void> {
+      // An older list may have logins that have ended.
+      const isRecent = clock.monotonic() - heardMs < leaseMs
       const server = {
         server: file.id,
         issuer,
         certificate: certificateOf(copy.shared),
         ...(loaded && { loaded }),
+        ...(isRecent && leased.length > 0 && { leased }),
       }
       const call = { type: GetTaskLogins.name, get_task_logins: server }
       const answer = await request(subjects.workLogins, call, timeoutMs)
       const { revision, logins } = answer as Reply<typeof GetTaskLogins>
+      heardMs = clock.monotonic()
       if (logins === undefined) return
+      leased = logins.filter(({ lease }) => lease !== undefined)
       if (!(await sleepUnless(signal, clock, Math.max(0, restUntilMs - clock.monotonic())))) return
       const startMs = clock.monotonic()
       await copy.acceptTaskLogins(logins)

@@ -32,9 +32,16 @@ interface Server {
   reply: string | undefined
 }
 
-interface Lease {
+interface Issued {
   readonly login: TaskLogin
   readonly credentials: string
+}
+
+interface Lease {
+  /** Undefined until its holder has asked this leader. */
+  own: Issued | undefined
+  /** The logins that earlier leaders have issued for it. Its programs are still connected with them. */
+  former: readonly TaskLogin[]
 }
 
 interface Launch {
@@ -53,6 +60,9 @@ const CHECK_MS = 500
 /** How long a lease waits until the scheduler has heard a server and the master. */
 const ISSUER_MS = 5000
 
+/** A program that stays connected through more changes of the leader logs in again. */
+const FORMER_LOGINS_MAX = 8
+
 /** For the state of a service or job. */
 export function loginsState(tasks: readonly TaskRecord[]): { readonly logins?: number } {
   const logins = tasks.filter(({ login }) => login !== undefined).length
@@ -70,7 +80,7 @@ export class Logins {
   readonly #leader: string
   /** By task id. */
   readonly #tasks = new Map<string, { readonly task: TaskRecord; readonly login: TaskLogin }>()
-  /** Not stored: their holders ask a new leader for new ones. */
+  /** By id. They are not stored: a new leader learns them from the servers. */
   readonly #leases = new Map<string, Lease>()
   readonly #countByRole = new Map<string, number>()
   readonly #servers = new Map<string, Server>()
@@ -109,20 +119,23 @@ export class Logins {
   }
 
   /** Undefined if it has ended, or is from before a replacement of the keys. */
-  leaseOf(id: string): Lease | undefined {
-    const lease = this.#leases.get(id)
-    return lease?.login.issuer === this.issuer?.issuer ? lease : undefined
+  leaseOf(id: string): Issued | undefined {
+    const { own } = this.#leases.get(id) ?? {}
+    return own?.login.issuer === this.issuer?.issuer ? own : undefined
+  }
+
+  /** Whether it counts toward the limit of its role already. */
+  hasLease(id: string): boolean {
+    return this.#leases.has(id)
   }
 
   /** Starts or extends a lease. */
-  lease(id: string, lease: Lease): void {
-    const before = this.#leases.get(id)
-    this.#leases.set(id, lease)
-    if (before !== lease) this.#changed(lease.login.role, before === undefined ? 1 : 0)
-    this.#cx.after(`lease ${id}`, leaseMs, () => {
-      this.#leases.delete(id)
-      this.#changed(lease.login.role, -1)
-    })
+  lease(id: string, issued: Issued): void {
+    const { role } = issued.login
+    const lease = this.#leases.get(id) ?? this.#begin(id, role)
+    if (lease.own !== issued) this.#changed(role, 0)
+    lease.own = issued
+    this.#extend(id, role)
   }
 
   /** Calls `then` as soon as logins can be issued, or with undefined when it has waited too long. */
@@ -154,12 +167,13 @@ export class Logins {
         const problem = call?.error ?? invalid('cannot be decoded')
         return cx.publish(reply, encode(errorReply(problem)))
       }
-      const { server: id, issuer, certificate, loaded } = call.value.get_task_logins
+      const { server: id, issuer, certificate, loaded, leased = [] } = call.value.get_task_logins
       const isFirst = this.issuer === undefined
       this.issuer = { cluster: cx.cluster, issuer, certificate }
       const outdated = [...this.#tasks.values()].filter(({ login }) => login.issuer !== issuer)
       if (isFirst || outdated.length > 0) onIssuer(outdated.map(({ task }) => task))
       const number = loaded?.leader === this.#leader ? loaded.number : -1
+      if (number === -1) for (const login of leased) this.#takeOver(login)
       const server = { loaded: number, askedMs: cx.monotonic(), reply }
       this.#servers.set(id, server)
       if (number === this.#revision)
@@ -167,6 +181,31 @@ export class Logins {
       else this.#answer(server)
       this.#settleLaunches()
     })
+  }
+
+  #begin(id: string, role: string): Lease {
+    const lease = { own: undefined, former: [] }
+    this.#leases.set(id, lease)
+    this.#changed(role, 1)
+    this.#extend(id, role)
+    return lease
+  }
+
+  #extend(id: string, role: string): void {
+    this.#cx.after(`lease ${id}`, leaseMs, () => {
+      this.#leases.delete(id)
+      this.#changed(role, -1)
+    })
+  }
+
+  /** Without this, the brokers would cut the login's programs off until they have a new one. */
+  #takeOver(login: TaskLogin): void {
+    const { lease: id, role, key } = login
+    if (id === undefined) return
+    const lease = this.#leases.get(id) ?? this.#begin(id, role)
+    if ([lease.own?.login, ...lease.former].some((each) => each?.key === key)) return
+    lease.former = [...lease.former, login].slice(-FORMER_LOGINS_MAX)
+    this.#changed(role, 0)
   }
 
   #changed(role: string, by: number): void {
@@ -183,8 +222,10 @@ export class Logins {
   #answer(server: Server): void {
     if (server.reply === undefined) return
     const revision: LoginsRevision = { leader: this.#leader, number: this.#revision }
-    const logins = () =>
-      [...this.#tasks.values(), ...this.#leases.values()].map(({ login }) => login)
+    const logins = () => [
+      ...[...this.#tasks.values()].map(({ login }) => login),
+      ...[...this.#leases.values()].flatMap(({ own, former }) => former.concat(own?.login ?? [])),
+    ]
     const answer = { revision, ...(server.loaded !== this.#revision && { logins: logins() }) }
     this.#cx.publish(server.reply, encode(answer))
     server.reply = undefined

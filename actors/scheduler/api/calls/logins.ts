@@ -53,9 +53,11 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
       const id = JSON.stringify([caller?.principal, role, wanted.framework, wanted.actors])
       const held = logins.leaseOf(id)
       if (held === undefined && renew) return answer.refused(notFound('lease', role))
-      const reached = held ? undefined : limitReached(state, logins.countByRole, role, 1)
+      const reached = logins.hasLease(id)
+        ? undefined
+        : limitReached(state, logins.countByRole, role, 1)
       if (reached !== undefined) return refuse(`No login is left: ${reached}.`)
-      const lease = held ?? issueTaskLogin(issuer, wanted, cx.random, cx.now())
+      const lease = held ?? issueTaskLogin(issuer, { ...wanted, lease: id }, cx.random, cx.now())
       logins.lease(id, lease)
       const done = () =>
         answer.done({ lease_login: { ...described, credentials: lease.credentials } })
