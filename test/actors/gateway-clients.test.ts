@@ -285,6 +285,18 @@ test('after a crash of the mirror, its readers start again, and schedulers notic
   await s.stop()
 })
 
+test('streams of events end within 15 s if their gateway is cut off from the master', async () => {
+  const s = await withBystander()
+  await s.w.advance(20_000)
+  assert.ok(s.watcher.isOpen)
+  s.w.broker.isolate('g')
+  await s.w.until(() => !s.watcher.isOpen, 15_000)
+  s.w.broker.heal()
+  await s.w.advance(12_000)
+  await (await s.subscribe('master')).next('SUBSCRIBED')
+  await s.stop()
+})
+
 test('a listener that throws is told that it has missed an event, and others get theirs', () => {
   const heard: string[] = []
   const mirror = new Mirror((error) => heard.push(String(error)))

@@ -27,6 +27,8 @@ const pauseMsMax = 60_000
 const idleMs = 60_000
 /** Readers that must see a recent change wait for a read of up to this duration. */
 const quickMs = 100
+/** After this long without a word from a master, listeners are told that they may have missed events. */
+const silenceMs = 5000
 /** Number of entries in a page. The master sends fewer if they do not fit. */
 const pageSize = 10_000
 
@@ -43,6 +45,8 @@ interface State extends FeedArgs {
   isAwake: boolean
   /** Monotonic time of the last access by a reader. */
   usedMs: number
+  /** Monotonic time of the first question since a master was last heard. */
+  silentSinceMs: number | undefined
   pauses: number
   readonly sequence: Sequence
   /** How often events got lost, and how many of these losses the contents have made up for. */
@@ -71,6 +75,7 @@ const behaviour = table<State, [], FeedArgs>({
       reading: undefined,
       isAwake: false,
       usedMs: 0,
+      silentSinceMs: undefined,
       pauses: 0,
       sequence: new Sequence(),
       losses: 0,
@@ -114,6 +119,7 @@ function wakeAndRead(state: State, cx: Context): void {
 function onClusterEvent(state: State, data: Uint8Array, cx: Context): void {
   const heard = documentIn<ClusterEvent>(data)
   if (heard === undefined) return
+  state.silentSinceMs = undefined
   const event = withActive(heard)
   if (state.sequence.skips(event)) onEventsLost(state, cx)
   if (event.type === 'LEADER_ELECTED') read(state, cx)
@@ -157,6 +163,7 @@ function read(state: State, cx: Context): void {
   const reading = { contents: new Contents(), begunMs: cx.monotonic(), events: [], losses }
   state.reading = reading
   cx.cancel('read')
+  cx.cancel('probe')
   readPage(state, reading, undefined, cx)
 }
 
@@ -170,11 +177,13 @@ function readPage(
 ): void {
   const { timeoutMs } = state
   const call = encode({ type: 'GET_STATE', page_size: pageSize, page_token })
+  state.silentSinceMs ??= cx.monotonic()
   cx.request(state.subjects.masterCall, call, { timeoutMs }, (outcome) => {
     if (state.reading !== reading) return
     if (!outcome.ok) redetectLeader(state.detector, outcome.error, cx)
     const answer = answerIn<Page>(outcome)
     if (!answer.ok) return fail(state, answer.error, cx)
+    state.silentSinceMs = undefined
     const { get_state, last_event, next_page_token } = answer.value
     state.sequence.read(last_event)
     reading.contents.add(get_state, state.mirror.contents)
@@ -188,7 +197,7 @@ function finish(state: State, reading: Reading, cx: Context): void {
   for (const event of events) contents.apply(event)
   const tookMs = cx.monotonic() - begunMs
   state.mirror.show(contents, tookMs < quickMs)
-  if (losses > state.repaired) state.mirror.repaired()
+  if (losses > state.repaired) state.mirror.missedEvents()
   state.repaired = losses
   if (state.losses > losses && !state.hasHurried) readEarly(state, cx)
   else pause(state, Math.min(Math.max(pauseMsMin, tookMs / readingShareMax), pauseMsMax), cx)
@@ -196,8 +205,26 @@ function finish(state: State, reading: Reading, cx: Context): void {
 
 function fail(state: State, problem: CallRefused, cx: Context): void {
   // Pages expire when the leader changes, or when others read many lists.
-  if (problem.code !== 'PAGE_EXPIRED') state.mirror.fail(problem)
+  if (problem.code === 'PAGE_EXPIRED') state.silentSinceMs = undefined
+  else state.mirror.fail(problem)
+  const nowMs = cx.monotonic()
+  if (nowMs - (state.silentSinceMs ?? nowMs) >= silenceMs) state.mirror.missedEvents()
   pause(state, pauseMsMin, cx)
+}
+
+/** A large cluster is read too rarely to notice that its master is out of reach. */
+function probeLeader(state: State, cx: Context): void {
+  cx.after('probe', silenceMs, () => {
+    const { pauses, subjects } = state
+    state.silentSinceMs ??= cx.monotonic()
+    cx.request(subjects.leader, encode({}), { timeoutMs: silenceMs }, (outcome) => {
+      if (pauses !== state.pauses || state.reading !== undefined) return
+      const answer = answerIn(outcome)
+      if (!answer.ok) return fail(state, answer.error, cx)
+      state.silentSinceMs = undefined
+      probeLeader(state, cx)
+    })
+  })
 }
 
 function pause(state: State, pauseMs: number, cx: Context): void {
@@ -211,7 +238,9 @@ function pause(state: State, pauseMs: number, cx: Context): void {
       if (state.sequence.lacks()) state.losses++
       read(state, cx)
     })
+    if (pauseMs > 2 * silenceMs) probeLeader(state, cx)
   } else {
+    state.silentSinceMs = undefined
     cx.unsubscribe(state.subjects.events())
     state.sequence.end()
     state.isAwake = false

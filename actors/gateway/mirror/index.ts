@@ -80,8 +80,8 @@ export class Mirror {
   /**
    * Calls the listener for each event of the cluster, right after the contents were updated.
    * Together with the result of `read` in the same turn, this is complete. Calls `missed` when
-   * events were lost and the contents include them again. A listener that throws has missed its
-   * event, and gets no more. Returns a function that stops this.
+   * events were lost and the contents include them again, and while no master is within reach. A
+   * listener that throws has missed its event, and gets no more. Returns a function that stops this.
    */
   listen(listener: (event: ClusterEvent) => void, missed: () => void = () => {}): () => void {
     this.#listeners.set(listener, missed)
@@ -150,8 +150,8 @@ export class Mirror {
     }
   }
 
-  /** Events were lost, and the contents have been read again since. */
-  repaired(): void {
+  /** Events were lost, and the contents have been read again since. Or the masters are out of reach. */
+  missedEvents(): void {
     for (const missed of this.#listeners.values()) this.#succeeds(missed)
   }
 
