@@ -1,5 +1,5 @@
 /** HTTP servers of Node, behind the `Http` port. */
-import type { RequestListener, Server, ServerOptions } from 'node:http'
+import type { IncomingMessage, RequestListener, Server, ServerOptions } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import {
   type Http,
@@ -65,8 +65,12 @@ export const systemHttp: Http = {
       tls,
       // The adapter must not replace this program's globals.
       listenerOf()(
-        (request, { incoming: { socket }, outgoing }) =>
-          handle(request, socket.remoteAddress, exchangeOf(socket, outgoing)),
+        (request, { incoming, outgoing }) =>
+          handle(
+            withJoinedChunks(request, incoming as IncomingMessage),
+            incoming.socket.remoteAddress,
+            exchangeOf(incoming.socket, outgoing),
+          ),
         { overrideGlobalObjects: false },
       ),
     )
@@ -90,6 +94,18 @@ export const systemHttp: Http = {
       close: (graceMs) => close(server, graceMs),
     }
   },
+}
+
+/**
+ * A web stream takes microseconds for each chunk, so a body in chunks of one byte would stop the
+ * process for seconds. Node's iterator joins all chunks that have arrived.
+ */
+function withJoinedChunks(request: Request, incoming: IncomingMessage): Request {
+  const isChunked = incoming.headers['transfer-encoding'] !== undefined
+  if (!isChunked || ['GET', 'HEAD', 'TRACE'].includes(request.method)) return request
+  const { url, method, headers, signal } = request
+  const body = ReadableStream.from(incoming.iterator({ destroyOnReturn: false }))
+  return new Request(url, { method, headers, signal, body, duplex: 'half' })
 }
 
 function exchangeOf(socket: Socket, answer: { readonly writableFinished: boolean }): HttpExchange {

@@ -36,6 +36,26 @@ test('beyond the limit, the connection that was idle for longest gives way', asy
   await server.close(0)
 })
 
+test('a body in tiny chunks arrives whole, and in few pieces', async () => {
+  const pieces: Uint8Array[] = []
+  const server = await systemHttp.listen(
+    { host: '127.0.0.1', port: 0 },
+    limits,
+    async ({ body }) => {
+      for await (const piece of body!) pieces.push(piece)
+      return new Response('read')
+    },
+  )
+  const client = new RawConnection(server.port)
+  const head = 'POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n'
+  client.send(`${head}${'1\r\na\r\n1\r\nb\r\n'.repeat(10_000)}0\r\n\r\n`)
+  await client.has('an answer', (received) => received.includes('read'))
+  assert.is(Buffer.concat(pieces).toString(), 'ab'.repeat(10_000))
+  assert.ok(pieces.length < 200, `${pieces.length} pieces`)
+  client.end()
+  await server.close(0)
+})
+
 test('invalid requests, and those with too large headers, are answered and counted', async () => {
   const server = await listen()
   const long = await exchange(server.port, 'GET /', '', { Long: 'x'.repeat(2000) })

@@ -136,6 +136,19 @@ test(
   },
 )
 
+test('a call in protobuf has the same limit of values as one in JSON', () => {
+  // The field `type` with the value 1, and then an unknown field.
+  for (const field of [
+    [0x08, 1],
+    [0xf8, 0x7f, 1],
+  ]) {
+    const read = (count: number) =>
+      fromProtobuf('master.Call', Buffer.alloc(count * field.length, Buffer.from(field)))
+    assert.ok(read(262_144).ok)
+    assert.equal(read(262_145), { ok: false, error: 'it holds more than 262144 values' })
+  }
+})
+
 test('limits, rlimits and refusals may be endless, in both formats', () => {
   const most = '18446744073709551615'
   const task = (limit: unknown) => ({

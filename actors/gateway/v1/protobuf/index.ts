@@ -4,6 +4,7 @@
  * The library reads and writes the bytes, because code of our own is no faster end to end.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { callLimits } from '../../../../protocol/codec.ts'
 import { toJson } from '../../../../protocol/json.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import { executorMessages, schedulerMessages } from './client-messages.ts'
@@ -61,7 +62,7 @@ export function toProtobuf(name: TopMessage | 'Offer' | 'AgentInfo', document: o
 /** The error is a sentence with the place. */
 export function fromProtobuf(name: TopMessage, bytes: Uint8Array): Result<Document> {
   try {
-    const reader = new BinaryReader(bytes)
+    const reader = new Reader(bytes, name.endsWith('.Call') ? callLimits.valuesMax : Infinity)
     return ok(readMessage(reader, bytes.length, typeOf(name), 0))
   } catch (error) {
     if (error instanceof Fault)
@@ -159,12 +160,28 @@ class Fault extends Error {
   }
 }
 
-function readMessage(
-  reader: BinaryReader,
-  end: number,
-  type: MessageType,
-  depth: number,
-): Document {
+/** Counts values, because two bytes make one, and millions would stop the gateway for seconds. */
+class Reader extends BinaryReader {
+  readonly #valuesMax: number
+  #values = 0
+
+  constructor(bytes: Uint8Array, valuesMax: number) {
+    super(bytes)
+    this.#valuesMax = valuesMax
+  }
+
+  count(): void {
+    if (++this.#values > this.#valuesMax)
+      throw new Error(`it holds more than ${this.#valuesMax} values`)
+  }
+
+  skipField(kind: WireType, number: number): void {
+    this.count()
+    this.skip(kind, number)
+  }
+}
+
+function readMessage(reader: Reader, end: number, type: MessageType, depth: number): Document {
   if (depth > depthMax) throw new Fault('nested too deeply')
   const document: Record<string, unknown> = {}
   let field: Field | undefined
@@ -172,7 +189,7 @@ function readMessage(
     while (reader.pos < end) {
       const [number, kind] = reader.tag()
       field = type.byNumber.get(number)
-      if (field === undefined) reader.skip(kind, number)
+      if (field === undefined) reader.skipField(kind, number)
       else readField(reader, kind, field, document, depth)
     }
     field = undefined
@@ -188,7 +205,7 @@ function readMessage(
 }
 
 function readField(
-  reader: BinaryReader,
+  reader: Reader,
   kind: WireType,
   { name, type, label }: Field,
   document: Record<string, unknown>,
@@ -224,21 +241,24 @@ function kindOf(type: FieldType): WireType {
   return type.kind === 'message' ? WireType.LengthDelimited : WireType.Varint
 }
 
-function readEntry(reader: BinaryReader, type: FieldType, depth: number) {
+const keyType: FieldType = { kind: 'scalar', scalar: 'string' }
+
+function readEntry(reader: Reader, type: FieldType, depth: number) {
   const end = reader.uint32() + reader.pos
   let key = ''
   let value: unknown
   while (reader.pos < end) {
     const [field, kind] = reader.tag()
-    if (field === 1) key = reader.string()
+    if (field === 1) key = readValue(reader, keyType, depth) as string
     else if (field === 2) value = readValue(reader, type, depth)
-    else reader.skip(kind, field)
+    else reader.skipField(kind, field)
   }
   return { key, value }
 }
 
 /** Undefined for an unknown enum name, which counts as not set. */
-function readValue(reader: BinaryReader, type: FieldType, depth: number): unknown {
+function readValue(reader: Reader, type: FieldType, depth: number): unknown {
+  reader.count()
   if (type.kind === 'message') {
     const length = reader.uint32()
     return readMessage(reader, reader.pos + length, type.message, depth + 1)
@@ -247,7 +267,7 @@ function readValue(reader: BinaryReader, type: FieldType, depth: number): unknow
   return readScalar(reader, type.scalar)
 }
 
-function readScalar(reader: BinaryReader, scalar: Scalar): unknown {
+function readScalar(reader: Reader, scalar: Scalar): unknown {
   switch (scalar) {
     case 'bool':
       return reader.bool()
