@@ -238,7 +238,8 @@ export async function makeTarget(
 /** Full path of a volume in the container. */
 export function targetOf({ container_path }: Volume, sandbox: string): Result<string> {
   if (posix.isAbsolute(container_path)) return ok(posix.normalize(container_path))
-  const target = posix.join(sandbox, posix.normalize(container_path))
+  // A link cannot be made at a path that ends with a slash.
+  const target = posix.join(sandbox, posix.normalize(container_path).replace(/(?<!^\.)\/$/, ''))
   return target.startsWith(`${sandbox}/`) ? ok(target) : err('must be inside the sandbox')
 }
 

@@ -1,9 +1,11 @@
 /** What the tasks of a team are refused, and which users a launch may have. */
+
 import { teamSettingsOf, teamUserProblem } from '../../../actors/agent/tasks/teams.ts'
 import type { TeamSettings } from '../../../actors/containers/config.ts'
 import { mappedPortProblem } from '../../../actors/containers/confinement.ts'
 import type { HostSupport } from '../../../actors/containers/host/support.ts'
 import type { PrivilegesConfig } from '../../../actors/containers/isolators/privileges.ts'
+import { targetOf } from '../../../actors/containers/isolators/volumes.ts'
 import { planOf } from '../../../actors/containers/pipeline.ts'
 import { isolatorConfig } from '../../../actors/containers/plan.ts'
 import { runsAs, teamConfigOf } from '../../../actors/containers/user.ts'
@@ -97,6 +99,12 @@ test('what Mesos accepts is planned, unless the rules of a team forbid it', () =
   assert.match(String(rightsOf(outside, { container: onHost })), /need a network of the task/)
   const unnamed = { type: 'MESOS' as const, network_infos: [{ port_mappings }] }
   assert.match(mappedPortProblem(unnamed, []) ?? '', /31000 is not among the ports/)
+})
+
+test("a volume's path may end with a slash", () => {
+  const target = (container_path: string) => targetOf({ mode: 'RW', container_path }, '/sandbox')
+  assert.equal(target('./data/'), { ok: true, value: '/sandbox/data' })
+  assert.not.ok(target('../').ok)
 })
 
 test("root in a team has only the team's capabilities", () => {
