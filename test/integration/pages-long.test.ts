@@ -92,6 +92,30 @@ if (chromium === undefined) {
       assert.equal(faults, [])
     },
   )
+
+  test(
+    'a page says that it is outdated while the cluster does not answer for it',
+    slow,
+    async () => {
+      const { page, faults } = await open(`${address}/#/jobs`)
+      const says = (word: string) =>
+        page.locator('.live').getByText(word, { exact: true }).waitFor()
+      await page.getByRole('heading', { name: 'Jobs' }).waitFor()
+      await says('live')
+      const pid = up.file.pids.scheduler!
+      process.kill(pid, 'SIGSTOP')
+      try {
+        await says('outdated')
+        await page.getByRole('alert').getByText('It shows the state at').waitFor()
+        assert.ok(await page.getByRole('heading', { name: 'Jobs' }).isVisible())
+      } finally {
+        process.kill(pid, 'SIGCONT')
+      }
+      await says('live')
+      assert.is(await page.getByRole('alert').count(), 0)
+      assert.equal(faults, [])
+    },
+  )
 }
 
 async function staysText(page: Page): Promise<void> {
