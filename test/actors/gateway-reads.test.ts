@@ -97,6 +97,7 @@ test("an agent's state contains its reservations, and its executors those of com
 test('an unknown agent is not found; a known one that does not answer is unavailable', async () => {
   const m = await masterWorld()
   const g = await gatewayWorld(m)
+  assert.is((await g.get(`/agents/${'a'.repeat(9000)}/state`)).status, 404)
   const unknown = await g.get('/agents/nope/state')
   assert.is(unknown.status, 404)
   assert.match(unknown.text, 'The agent nope is not registered.')

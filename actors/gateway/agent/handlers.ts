@@ -41,6 +41,9 @@ const agentsMax = 10_000
 type AgentHandlers = (path: string, request: Request) => Promise<Response | undefined>
 
 /** By gateway. */
+/** As in Mesos, where an id is the name of a folder. A much longer one does not fit into a subject. */
+const idLengthMax = 255
+
 const handlersByGateway = new WeakMap<GatewayContext, LRUCache<string, AgentHandlers>>()
 
 /** `/agents/ID/...`: answers the rest of the path like the agent. */
@@ -50,6 +53,8 @@ export async function handleAgentRequest(
   context: GatewayContext,
 ): Promise<Response> {
   const [agent = '', ...own] = rest.split('/')
+  const unknown = () => refusal(refused('UNKNOWN_AGENT', { agent_id: agent }), 404)
+  if (agent.length > idLengthMax) return unknown()
   const { path } = routeOf(own.join('/'))
   const agents = entryOf(handlersByGateway, context, () => new LRUCache({ max: agentsMax }))
   const pages = entryOf(agents, agent, () => handlersOf(agent, context))
@@ -57,8 +62,7 @@ export async function handleAgentRequest(
     return (await pages(path, request)) ?? text(404, `The page ${path} does not exist for agents.`)
   } catch (error) {
     if (!(error instanceof CallRefused)) throw error
-    if (error.code === 'NO_RESPONDERS' && !(await isKnown(agent, context)))
-      return refusal(refused('UNKNOWN_AGENT', { agent_id: agent }), 404)
+    if (error.code === 'NO_RESPONDERS' && !(await isKnown(agent, context))) return unknown()
     return refusal(error, agentStatus(error.code))
   }
 }

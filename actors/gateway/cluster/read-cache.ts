@@ -15,10 +15,18 @@ interface Reading {
   readonly answer: Promise<Record<string, unknown>>
 }
 
+/** A call that is under way, and the one that will follow it. */
+interface Batch {
+  readonly atMs: number
+  readonly body: Promise<Uint8Array>
+  next?: Promise<Uint8Array>
+}
+
 export class ReadCache {
   readonly #ask: Ask
   readonly #nowMs: () => number
   readonly #readings = new Map<string, Reading>()
+  readonly #batches = new Map<string, Batch>()
 
   /** @param nowMs monotonic */
   constructor(ask: Ask, nowMs: () => number) {
@@ -38,6 +46,28 @@ export class ReadCache {
       if (this.#readings.get(name) === reading) this.#readings.delete(name)
     })
     return reading.answer as Promise<Reply<M>>
+  }
+
+  /**
+   * For readers that must see all earlier changes. Those that arrive while an equal call is under
+   * way share the next one, so a crowd costs the master two calls.
+   */
+  current(key: string, read: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const running = this.#batches.get(key)
+    // An older call may be lost.
+    if (running === undefined || this.#nowMs() - running.atMs >= ttlMs)
+      return this.#begin(key, read)
+    const begin = () => this.#begin(key, read)
+    running.next ??= running.body.then(begin, begin)
+    return running.next
+  }
+
+  #begin(key: string, read: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const batch: Batch = { atMs: this.#nowMs(), body: read() }
+    const end = () => this.#batches.get(key) === batch && this.#batches.delete(key)
+    this.#batches.set(key, batch)
+    batch.body.then(end, end)
+    return batch.body
   }
 
   /** Something was changed through this gateway, whose client will look at the result. */

@@ -70,11 +70,13 @@ export function refusing(statusOf: (code: string) => number): (error: unknown) =
 
 /** A document in the format that the client accepts. */
 export function answerOf(message: TopMessage, document: object, wire: Wire): Response {
-  const body =
-    wire === 'application/json'
-      ? new TextEncoder().encode(toMesosJson(message, document))
-      : toProtobuf(message, document)
-  return withBody(200, body, { 'content-type': wire })
+  return withBody(200, bodyOf(message, document, wire), { 'content-type': wire })
+}
+
+export function bodyOf(message: TopMessage, document: object, wire: Wire): Uint8Array {
+  return wire === 'application/json'
+    ? new TextEncoder().encode(toMesosJson(message, document))
+    : toProtobuf(message, document)
 }
 
 /** The answer to an operator's call. Mesos' messages have no field for those to Meseta's own. */

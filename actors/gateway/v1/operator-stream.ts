@@ -10,6 +10,7 @@ import { type Context, child, table } from '../../../src/runtime/index.ts'
 import { noAcls } from '../../../src/security/acl/index.ts'
 import { ownerOfLogin } from '../../../src/security/acl/owners.ts'
 import type { GatewayContext } from '../context.ts'
+import { entryOf } from '../entry-of.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
 import { streamResponse } from '../http/responses.ts'
@@ -60,11 +61,7 @@ const behaviour = table<StreamArgs, [], StreamArgs>({
   init(args, cx) {
     const { mirror, output, wire } = args
     const write = (event: object) => output.write(encodeRecord(wire, 'master.Event', event))
-    const subscribed = {
-      get_state: stateOf(mirror.contents),
-      heartbeat_interval_seconds: heartbeatSeconds,
-    }
-    output.begin(encodeRecord(wire, 'master.Event', { type: 'SUBSCRIBED', subscribed }))
+    output.begin(subscribedRecord(mirror, wire))
     const hear = (event: ClusterEvent) => {
       if (event.type === 'LEADER_ELECTED') output.end()
       else if (mesosEvents.has(event.type)) write(toMesosEvent(event))
@@ -83,6 +80,19 @@ const behaviour = table<StreamArgs, [], StreamArgs>({
   },
   handlers: {},
 })
+
+/** After a failover all clients subscribe at once, and share the encoding of the state. */
+const lastRecords = new WeakMap<Contents, Map<Wire, { version: number; record: Uint8Array }>>()
+
+function subscribedRecord({ contents, version }: Mirror, wire: Wire): Uint8Array {
+  const records = entryOf(lastRecords, contents, () => new Map())
+  const last = records.get(wire)
+  if (last?.version === version) return last.record
+  const subscribed = { get_state: stateOf(contents), heartbeat_interval_seconds: heartbeatSeconds }
+  const record = encodeRecord(wire, 'master.Event', { type: 'SUBSCRIBED', subscribed })
+  records.set(wire, { version, record })
+  return record
+}
 
 function sendHeartbeat(output: ResponseStream, write: () => void, cx: Context): void {
   write()

@@ -9,7 +9,16 @@ import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'
 import { type Files, masterLog } from '../files/handlers.ts'
 import { logFiles } from '../files/logs.ts'
-import { answerOf, checked, empty, operatorAnswer, refusing, text } from '../http/responses.ts'
+import {
+  answerOf,
+  bodyOf,
+  checked,
+  empty,
+  operatorAnswer,
+  refusing,
+  text,
+  withBody,
+} from '../http/responses.ts'
 import { operatorStatus } from '../http/status-codes.ts'
 import { metricsDocument } from '../metrics/handlers.ts'
 import { type Document, mapField, operatorDocument } from './documents.ts'
@@ -26,6 +35,15 @@ const carriedOutLater: ReadonlySet<string> = new Set([
   'RESERVE_RESOURCES',
   'SHRINK_VOLUME',
   'UNRESERVE_RESOURCES',
+])
+
+/** Many of these at once would keep the master from its other work. */
+const largeLists: ReadonlySet<string> = new Set([
+  'GET_AGENTS',
+  'GET_EXECUTORS',
+  'GET_FRAMEWORKS',
+  'GET_STATE',
+  'GET_TASKS',
 ])
 
 export function handleOperatorCall(request: Request, context: GatewayContext): Promise<Response> {
@@ -62,6 +80,13 @@ async function answer(document: RawCall, headers: Headers, context: GatewayConte
   const { type } = call
   if (type === 'WATCH_OFFERS') return text(501, 'WATCH_OFFERS is not served over HTTP.')
   const wire = answerWire(headers)
+  if (largeLists.has(type)) {
+    const body = await context.reads.current(`${wire} ${JSON.stringify(call)}`, async () => {
+      const list = operatorDocument(await askMaster(call, context), context.address())
+      return bodyOf('master.Response', list, wire)
+    })
+    return withBody(200, body, { 'content-type': wire })
+  }
   const answer: Document =
     type === 'GET_METRICS' ? await metricsDocument(call, context) : await askMaster(call, context)
   if (answer.type === undefined) {

@@ -65,12 +65,18 @@ export const systemHttp: Http = {
       tls,
       // The adapter must not replace this program's globals.
       listenerOf()(
-        (request, { incoming, outgoing }) =>
-          handle(
-            withJoinedChunks(request, incoming as IncomingMessage),
-            incoming.socket.remoteAddress,
-            exchangeOf(incoming.socket, outgoing),
-          ),
+        (request, { incoming, outgoing }) => {
+          const { socket } = incoming
+          const serve = () =>
+            handle(
+              withJoinedChunks(request, incoming as IncomingMessage),
+              socket.remoteAddress,
+              exchangeOf(socket, outgoing),
+            )
+          // Node starts all pipelined requests at once. An answer gets the socket when those before it are sent.
+          if (outgoing.socket) return serve()
+          return new Promise((resolve) => outgoing.once('socket', resolve)).then(serve)
+        },
         { overrideGlobalObjects: false },
       ),
     )
@@ -98,14 +104,22 @@ export const systemHttp: Http = {
 
 /**
  * A web stream takes microseconds for each chunk, so a body in chunks of one byte would stop the
- * process for seconds. Node's iterator joins all chunks that have arrived.
+ * process for seconds.
  */
 function withJoinedChunks(request: Request, incoming: IncomingMessage): Request {
   const isChunked = incoming.headers['transfer-encoding'] !== undefined
   if (!isChunked || ['GET', 'HEAD', 'TRACE'].includes(request.method)) return request
   const { url, method, headers, signal } = request
-  const body = ReadableStream.from(incoming.iterator({ destroyOnReturn: false }))
+  const body = ReadableStream.from(piecesOf(incoming))
   return new Request(url, { method, headers, signal, body, duplex: 'half' })
+}
+
+/** Node's iterator joins all chunks that have arrived, but its parser wakes a waiting reader for each. */
+async function* piecesOf(incoming: IncomingMessage): AsyncGenerator<Uint8Array> {
+  for await (const piece of incoming.iterator({ destroyOnReturn: false })) {
+    yield piece
+    await new Promise(setImmediate)
+  }
 }
 
 function exchangeOf(socket: Socket, answer: { readonly writableFinished: boolean }): HttpExchange {

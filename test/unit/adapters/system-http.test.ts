@@ -56,6 +56,26 @@ test('a body in tiny chunks arrives whole, and in few pieces', async () => {
   await server.close(0)
 })
 
+test('pipelined requests are served one after the other', async () => {
+  const steps: string[] = []
+  const server = await systemHttp.listen(
+    { host: '127.0.0.1', port: 0 },
+    limits,
+    async (request) => {
+      steps.push('begin')
+      const body = await request.text()
+      steps.push(body)
+      return new Response(`got ${body}`)
+    },
+  )
+  const client = new RawConnection(server.port)
+  client.send(['a', 'b', 'c'].map((body) => rawRequest('POST /', body)).join(''))
+  await client.has('three answers', (received) => received.includes('got c'))
+  assert.equal(steps, ['begin', 'a', 'begin', 'b', 'begin', 'c'])
+  client.end()
+  await server.close(0)
+})
+
 test('invalid requests, and those with too large headers, are answered and counted', async () => {
   const server = await listen()
   const long = await exchange(server.port, 'GET /', '', { Long: 'x'.repeat(2000) })

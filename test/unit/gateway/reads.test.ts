@@ -66,6 +66,28 @@ test('simultaneous readers share an answer; a refusal is not kept', async () => 
   assert.is(calls, 3)
 })
 
+test('readers of the current state share the next call, and do not wait for a lost one', async () => {
+  const clock = virtualClock()
+  const reads = new ReadCache(assert.unreachable, () => clock.monotonic())
+  const answers: Array<() => void> = []
+  const read = async (key = 'state') => {
+    const ask = () =>
+      new Promise<Uint8Array>((resolve) => {
+        const call = answers.push(() => resolve(Uint8Array.of(call)))
+      })
+    return (await reads.current(key, ask))[0]
+  }
+  const [first, ...crowd] = Array.from({ length: 300 }, () => read())
+  answers[0]!()
+  assert.is(await first, 1)
+  answers[1]!()
+  assert.equal([...new Set(await Promise.all(crowd))], [2])
+  void [read(), read('tasks')]
+  await clock.advance(1000)
+  void read()
+  assert.is(answers.length, 5)
+})
+
 test('a rate-limited call is retried until it is accepted', async () => {
   const clock = virtualClock()
   let calls = 0
