@@ -208,13 +208,18 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
   const random = systemRandom()
   const requests = new Requests(connection, systemClock, random.uuid())
 
-  const carrier = (timeoutMs: number): Carrier => ({
+  const carrier = (timeoutMs: number, call: unknown): Carrier => ({
     request: (subject, data) =>
       new Promise((resolve, reject) => {
         requests.request(subject, data, timeoutMs, (outcome) => {
           if (outcome.ok) return resolve(outcome.value)
           const { code, message } = outcome.error
-          reject(transportError(code, message, subject, timeoutMs))
+          const error = transportError(code, message, subject, timeoutMs)
+          reject(
+            code === 'TIMEOUT' && isRead(call)
+              ? new CommandError(code, error.message, 'Try again.', { details: error.details })
+              : error,
+          )
         })
       }),
     refused: (code, message, advice, details) =>
@@ -223,7 +228,7 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
   const ask = async <M extends Message>(subject: string, call: M, fields?: object) => {
     const send = isList(call) ? askList : askOnce
     const document = withUnixUser({ type: call.name, ...fields }, unixUser)
-    return (await send(carrier(defaultTimeoutMs), subject, document)) as Reply<M>
+    return (await send(carrier(defaultTimeoutMs, document), subject, document)) as Reply<M>
   }
 
   return {
@@ -231,7 +236,7 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
     subjects: names,
     scheduler: new SchedulerCalls(systemClock, random, schedulerTimeoutMs),
     request: (subject, document, timeoutMs = defaultTimeoutMs) =>
-      askOnce(carrier(timeoutMs), subject, withUnixUser(document, unixUser)),
+      askOnce(carrier(timeoutMs, document), subject, withUnixUser(document, unixUser)),
     master: (call, fields) =>
       ask(names.masterCall, call, fields).catch((error) => {
         throw codeOf(error) === 'NO_RESPONDERS' ? commandError('NO_LEADER', { cluster }) : error
@@ -242,6 +247,10 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
       await connection.close()
     },
   }
+}
+
+function isRead(call: unknown): boolean {
+  return String((call as { type?: unknown } | undefined)?.type).startsWith('GET_')
 }
 
 function transportError(code: string, message: string, subject: string, timeoutMs: number) {
