@@ -6,7 +6,7 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('copied hosts')
-const onHosts = hostsProblem() === undefined ? test : test.skip
+const onHosts = test.skipIf(hostsProblem())
 const hosts = new Hosts()
 const slow = { timeoutMs: 400_000 }
 const patiently = { timeoutMs: 180_000, intervalMs: 1000 }
@@ -168,6 +168,18 @@ onHosts('a host that leaves names its volumes first, and leaves nothing behind',
   assert.not.match(await logins(), /^(agent-h2|proxy-h2|by-hand|worker)$/m)
   assert.match(await logins(), /^shared$/m)
   assert.is((await server.run('meseta agent ls -o name')).trim().split('\n').length, 1)
+})
+
+onHosts('after new keys, an agent with a proxy is told which line it needs', slow, async () => {
+  await original.run(await server.run('meseta join-token create agent --proxy'))
+  const steps = await server.run('meseta security replace-keys --yes')
+  assert.not.match(steps, 'security issue proxy proxy-h2')
+  const plain = await original.try(/meseta join \S+\.agent\..*/.exec(steps)?.[0] ?? steps)
+  assert.match(plain.stderr, /not ready: proxy-h2-\w+ has a login of the former keys/)
+
+  const create = /with a proxy \(h2-\w+\).*\n +(.*)/.exec(steps)?.[1] ?? steps
+  await original.run(`${(await server.run(create)).trim()} --yes`)
+  assert.match(await logins(), /^proxy-h2-\w+$/m)
 })
 
 test.run()

@@ -1,11 +1,13 @@
 /** The proxy of a host. It adopts the process of an earlier daemon, so a restart drops no connection. */
 import { dirname } from 'node:path'
+import { certificatesIn } from '../../../src/adapters/nats/expiries.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import { ProblemLog } from '../../../src/host/daemon/problem-log.ts'
 import { changeShared } from '../../../src/host/files/changes.ts'
 import type { Host, HostFile } from '../../../src/host/files/host.ts'
 import { defaultProxyListen } from '../../../src/host/files/programs.ts'
 import { saveProxyLogin } from '../../../src/host/files/proxy.ts'
+import type { Waiting } from '../../../src/host/files/waiting.ts'
 import type { ChildSpec } from '../../../src/runtime/index.ts'
 import { claimsOf } from '../../../src/security/broker/tokens.ts'
 import { isWaiting } from '../../../src/security/broker/waiting.ts'
@@ -54,10 +56,22 @@ export function hostProxy(daemon: Daemon, file: HostFile, outlivesActor: () => b
   })
   daemon.waiting.set('proxy', () =>
     hasLogin
-      ? proxy.waiting
+      ? (outdatedLogin(host, name) ?? proxy.waiting)
       : { reason: `${name} has no login yet${problems.last && `: ${problems.last}`}` },
   )
   return keepRunning('proxy', [proxy.spec, login, followServers(daemon, 'proxy', file, proxy)])
+}
+
+/** After new keys, an agent may have joined with a token that admits no proxies. */
+function outdatedLogin(host: Host, name: string): Waiting | undefined {
+  const { files, certificates } = host.ports
+  const { file, proxyCredentials } = host
+  if (host.server !== undefined || file === undefined || !files.exists(proxyCredentials))
+    return undefined
+  const pins = certificatesIn(files.read(proxyCredentials)).map((each) => certificates.pinOf(each))
+  if (pins.length === 0 || pins.includes(certificates.pinOf(file.certificate))) return undefined
+  const reason = `${name} has a login of the former keys, so join with the line from "meseta join-token create agent --proxy"`
+  return { reason, isLasting: true }
 }
 
 /** A server has all keys anyway, so it issues the login of its own proxy. */

@@ -166,13 +166,13 @@ function stepsFor(
   const others = servers.filter(({ id }) => id !== own.id).map(({ name }) => name)
   const logins = formerLogins(old, servers, now)
   const hasJoined = ({ role, name }: Issued) => role === 'agent' && name.startsWith(agentName(''))
-  const renewsItself = ({ name }: Issued) => servers.some((each) => proxyName(each.name) === name)
   const agents = logins
     .filter(hasJoined)
     .map(({ name }) => name.slice(agentName('').length))
     .filter((name) => !servers.some((each) => each.name === name))
-  const more = agents.length > namesMax ? ` and ${agents.length - namesMax} more` : ''
-  const hosts = agents.length === 0 ? '' : ` (${agents.slice(0, namesMax).join(', ')}${more})`
+  const proxies = agents.filter((name) => old.find(proxyName(name))?.role === 'proxy')
+  const ofHosts = [...servers.map(({ name }) => name), ...proxies].map(proxyName)
+  const hosts = namesText(agents.filter((name) => !proxies.includes(name)))
   const joinLine = (token = '') => `meseta join ${token} ${addressText(own)} --yes`
   const meseta = commandOn(host)
   return steps([
@@ -181,13 +181,17 @@ function stepsFor(
       others.length === 0 ? [] : [joinLine(ofServers)],
     ],
     [
-      `Within 30 minutes, on each agent${hosts}. Only tasks with a login restart`,
+      `Within 30 minutes, on each agent${proxies.length > 0 ? ' without a proxy' : ''}${hosts}. Only tasks with a login restart`,
       [joinLine(ofAgents)],
+    ],
+    [
+      `Here, create a line for the agents with a proxy${namesText(proxies)}. Run it on each of them, with --yes`,
+      proxies.length === 0 ? [] : [`meseta join-token create agent --proxy${dirFlag(host)}`],
     ],
     [
       'Here, issue new logins and hand them over. A thief may have added names, so leave out those that you do not know',
       loginLines(
-        logins.filter((each) => !hasJoined(each) && !renewsItself(each)),
+        logins.filter((each) => !hasJoined(each) && !ofHosts.includes(each.name)),
         formerTokens(old),
         { meseta, dir: dirFlag(host) },
       ),
@@ -195,4 +199,10 @@ function stepsFor(
     ['Check that all servers have the new keys', [`${meseta} doctor`]],
     ...afterwards(meseta),
   ])
+}
+
+/** In brackets, or empty. */
+function namesText(names: readonly string[]): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  return names.length === 0 ? '' : ` (${names.slice(0, namesMax).join(', ')}${more})`
 }
