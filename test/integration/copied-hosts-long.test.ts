@@ -157,6 +157,7 @@ onHosts('a host that leaves names its volumes first, and leaves nothing behind',
 
   const left = await clone.try('meseta host leave --yes')
   proxy.kill()
+  await original.run('hostname h2')
   assert.match(left.stdout, /h2 has left the cluster/, left.stderr)
   assert.equal(left.stderr.match(/.*not revoked.*/g), [
     'The login shared is not revoked, because it is in use on other.',
