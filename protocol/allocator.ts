@@ -250,6 +250,8 @@ export const AcquireResources = message(
     wait_ms: Type.Number(),
     /** The age of the oldest accepted offer. */
     answer_ms: Type.Number(),
+    /** How long ago the first of the offers was rescinded. 0: none was. */
+    rescinded_ms: Type.Number(),
   }),
   Type.Object({ acquired: Type.Boolean() }),
 )

@@ -217,7 +217,6 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     restsUntilMs: Number.NEGATIVE_INFINITY,
     waitingSinceMs: Number.POSITIVE_INFINITY,
     standing: 'prompt',
-    promptLaunches: 0,
     claims: 0,
     grantedMs: undefined,
     answerMs: 0,

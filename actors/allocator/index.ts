@@ -13,7 +13,6 @@ export {
   EXCLUSIVE_MS,
   PATIENCE_FACTOR,
   PATIENCE_MS_MAX,
-  TERM_MS,
 } from './tuning.ts'
 
 export interface AllocatorOptions extends AllocationOptions {

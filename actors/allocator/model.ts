@@ -163,8 +163,6 @@ export interface Client {
   // The following fields belong to lending/.
 
   standing: Standing
-  /** Number of its prompt launches since one of its offers was last lent. */
-  promptLaunches: number
   /** How often it has claimed protected offers since its last launch. */
   claims: number
   /** The time-out of the exclusive offers that the operator has granted. */
@@ -187,8 +185,8 @@ export interface Client {
 export type Standing =
   /** It answers in time. All its offers are exclusive. */
   | 'prompt'
-  /** It was launching promptly, and is late once. It gets no offers until it answers, or for `STALL_MS`. */
-  | 'stalled'
+  /** It has also launched in time, or requested a gang. Its offers are exclusive for longer. */
+  | 'working'
   /** Its offers are lent from the start. For a term after it has asked or launched, a few are protected. */
   | 'unprotected'
   /** It gets protected offers up to its fair share, and owes for those that it does not use. */
@@ -210,40 +208,34 @@ export interface Account {
   debtMs: number
   /** The time up to which the debt is computed. */
   chargedMs: number
-  /** How often its protection has ended since its last launch. */
-  misses: number
-  /** Launches of other frameworks until it became slow or its protection ended. */
-  rivalLaunches: number
-  /** The age of the offers of its last ACCEPT. */
-  acceptMs: number
+  termMs: number
   /** Since when it has had protected offers without a launch. Infinity: it has not. */
   unusedSinceMs: number
+  /** Launches of other frameworks until it first became slow, or until its protection ended. */
+  rivalLaunches: number
   /** When it was last late with an answer. */
   lateMs: number
-  /** When it last got a protected offer. */
-  offeredMs: number
-  /** The resources of its last launch, even if it lost it. */
+  /** The resources and the time of its last launch, even if it lost it. */
   launch: ArrayLike<number>
-  /** When a launch last succeeded, and when one was last lost. */
   launchedMs: number
-  lostMs: number
   /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
   needsWholeOffers: boolean
-  /** It declines two offers of one agent at once, as Aurora does. */
-  needsSingleOffers: boolean
+  /** It has accepted an offer long after its RESCIND, so it would lose launches with lent offers. */
+  ignoresRescinds: boolean
+  /** The fraction of an agent's ports that its lent offers leave out: see ports.ts. */
+  skippedPorts: number
 }
 
 /** The protected offers of one agent. */
 export interface ProtectedOffers {
   readonly millis: number[]
-  /** When the first and the latest of them were made. */
-  readonly firstMs: number
+  /** When the latest of them was made. */
   latestMs: number
 }
 
 /** A slow client gets only lent and protected offers. */
 export function isSlow({ standing }: Client): boolean {
-  return standing !== 'prompt'
+  return standing !== 'prompt' && standing !== 'working'
 }
 
 export function takesOffers({ subscribed, suppressed, framework }: Client): boolean {

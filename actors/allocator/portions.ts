@@ -8,6 +8,7 @@
  * lending each of them the whole cluster for every job would keep them slow.
  */
 import type { Cluster } from './cluster.ts'
+import { isSlow } from './model.ts'
 import type { Occasion } from './precedence.ts'
 import { PAUSE_MS_MAX, PORTION_PAUSE_MS } from './tuning.ts'
 
@@ -15,8 +16,9 @@ import { PAUSE_MS_MAX, PORTION_PAUSE_MS } from './tuning.ts'
 export function offersMax({ waiting }: Cluster, run: Occasion, portion: number): number {
   let most = Number.POSITIVE_INFINITY
   if (run.isGeneral) return most
-  for (const { requests, standing, askedRun, declinesLeft } of waiting) {
-    if (requests !== undefined || (standing !== 'prompt' && askedRun !== run.number)) continue
+  for (const client of waiting) {
+    const { requests, askedRun, declinesLeft } = client
+    if (requests !== undefined || (isSlow(client) && askedRun !== run.number)) continue
     // By declining the portion, this client would stop waiting before it has seen the other agents.
     if (declinesLeft <= portion) return Number.POSITIVE_INFINITY
     most = portion

@@ -134,17 +134,8 @@ export function updateWaiting({ waiting, tree }: Cluster, client: Client): void 
     tree.wake(client.leaf)
   } else {
     waiting.delete(client)
-    if (!mayLackResource(client)) client.waitingSinceMs = Number.POSITIVE_INFINITY
+    client.waitingSinceMs = Number.POSITIVE_INFINITY
   }
-}
-
-/**
- * A client that has revived and then only declined may need what none of its offers had, such as a
- * GPU. It counts as idle, but can still claim protected offers of such a resource.
- */
-function mayLackResource(client: Client): boolean {
-  const { askedMs, mayWantMore, requests } = client
-  return takesOffers(client) && Number.isFinite(askedMs) && !mayWantMore && requests === undefined
 }
 
 /**

@@ -7,9 +7,8 @@ import { add, filter, isShared, none, type Resources, subtract } from '../../src
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
 import type { Cluster } from './cluster.ts'
 import { availableOf, enter } from './ledger.ts'
-import { hasOnlyScraps } from './lending/lent.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
-import { hasRoom, noteProtectedOffer } from './lending/protected-offers.ts'
+import { hasRoom, noteProtectedOffer, replacesLent } from './lending/protected-offers.ts'
 import { exclusiveMsOf } from './lending/standing.ts'
 import { type Agent, type Client, isSlow, takesOffers, wantsMore } from './model.ts'
 import { type Coverage, lendingOrder, orderOf } from './order.ts'
@@ -90,7 +89,7 @@ export class Run implements Occasion {
     if (quotas.pending) stages.unshift(stageOf((agent) => this.guarantee(agent)))
     // Lent offers take nothing from others, so they come first. But protected offers are better.
     for (const client of lending.slow) {
-      if (client.standing === 'stalled' || !takesOffers(client)) continue
+      if (!takesOffers(client)) continue
       if (!this.isGeneral && client.askedRun !== this.number) continue
       const stage = {
         agents: lendingOrder(cluster, coverage, client, this),
@@ -187,7 +186,7 @@ export class Run implements Occasion {
   }
 
   #protect(agent: Agent, client: Client, offer: Bundle): void {
-    if (hasOnlyScraps(this.#cluster, client, agent)) this.replaced.push({ agent, client })
+    if (replacesLent(this.#cluster, client, agent)) this.replaced.push({ agent, client })
     noteProtectedOffer(this.#cluster, client, agent, offer, this.queuedMs)
   }
 

@@ -42,11 +42,6 @@ export class ShareNode implements Sibling {
     this.name = name
   }
 
-  /** The nodes from below the root down to this one. */
-  get path(): ShareNode[] {
-    return this.parent === undefined ? [] : [...this.parent.path, this]
-  }
-
   get isActive(): boolean {
     return this.#index !== INACTIVE
   }
@@ -142,12 +137,5 @@ export class ShareRanking implements Ranking<ShareNode> {
     const other = this.#nodes[id]!
     const difference = node.rank - other.rank || node.tie - other.tie || node.count - other.count
     return difference === 0 ? node.name < other.name : difference < 0
-  }
-
-  /** Whether the policy alone puts the node first. */
-  outranks(node: ShareNode, other: ShareNode): boolean {
-    this.evaluate(node)
-    this.evaluate(other)
-    return (node.rank - other.rank || node.tie - other.tie) < 0
   }
 }

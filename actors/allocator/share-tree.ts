@@ -194,14 +194,6 @@ export class ShareTree {
     return (id) => shareOf(this.#node(id))
   }
 
-  /** Whether the policy ranks one leaf strictly before another. Random draws go by weighted share. */
-  precedes(leaf: number, other: number): boolean {
-    const path = this.#node(leaf).path
-    const otherPath = this.#node(other).path
-    const depth = path.findIndex((node, at) => node !== otherPath[at])
-    return depth >= 0 && this.#ranking.outranks(path[depth]!, otherPath[depth]!)
-  }
-
   /** Thousandths of one resource, by its number: in the cluster, and in the subtree. */
   amounts(node: number, name: number): { readonly total: number; readonly held: number } {
     return { total: this.#totals[name] ?? 0, held: this.#node(node).held[name] ?? 0 }

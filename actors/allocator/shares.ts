@@ -10,7 +10,7 @@ import { refresh } from './frameworks.ts'
 import { release, use } from './ledger.ts'
 import { removeProtected } from './lending/account.ts'
 import { addLent, removeLent } from './lending/lent.ts'
-import { noteProtectedDecline } from './lending/protected-offers.ts'
+import { hasNewOffer, noteProtectedDecline } from './lending/protected-offers.ts'
 import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
 import { isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
@@ -81,17 +81,17 @@ export function recoverShares(
       const share = shares[at]!
       const agent = agentOfShare(cluster, share)
       if (agent === undefined) continue
-      if (isAnswer && !launched && !share.lent && client.account)
-        noteProtectedDecline(client.account, agent, nowMs)
+      if (isAnswer && !launched && !share.lent) noteProtectedDecline(client, agent, nowMs)
       const held = used
         ? release(cluster, agent, client, share.resources)
         : endOffer(cluster, client, agent, share, nowMs)
       if (held === EMPTY) continue
-      if (used) noteFreed(agent, nowMs)
+      const isPartial = isAnswer && !launched && hasNewOffer(client, agent, nowMs)
+      if (used || isPartial) noteFreed(agent, nowMs)
       if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)
       // Rescinded offers wait for the next run, because the master usually has a use for them.
-      const isDue = used ? !awaitsAnswer(agent) : isAnswer
+      const isDue = used ? !awaitsAnswer(agent) : isAnswer && !isPartial
       if (isDue && isWanted(cluster, agent, nowMs)) wanted.push(agent)
       const refused = isRefusing ? partOf(cluster, held, share.resources) : EMPTY
       if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })

@@ -8,12 +8,8 @@ import { invariant } from '../../src/base/invariant.ts'
 
 /** How long an offer is exclusive at least. A framework that takes longer to answer is slow. */
 export const EXCLUSIVE_MS = 500
-/** Each prompt launch earns this much more. Such a framework will probably use its offer after a pause. */
-export const EARNED_MS = 100
-/** The most that a prompt framework can earn. A requested gang has it at once, because it needs many accepts. */
-export const EXCLUSIVE_MS_MAX = 2000
-/** A framework at work may pause this long, as for garbage collection, without counting as slow. */
-export const STALL_MS = 3000
+/** How long it is exclusive for a framework at work, which will probably use it after a pause. */
+export const WORKING_MS = 2000
 
 // Protection: see lending/account.ts.
 
@@ -28,14 +24,10 @@ export const WASTE_MAX = 0.2
  * framework thinks would cost it a third of its tasks or more. With none, it would cost only others.
  */
 export const COUNTED_PART = 0.25
-/** An agent's protected offers are stale when the latest has this age, or twice the age of the last accepted offer. */
-export const STALE_MS = 2000
-/** For this long after a lost launch, a framework gets protected offers even if the cluster has room. */
-export const LOSS_MS = 5 * TERM_MS
-/** A requested gang ends if its request is not repeated for this long. The SDK repeats it every 10 s. */
-export const GANG_MS = 2 * TERM_MS
-/** A framework below its fair share waits this long before it claims stale offers. */
+/** A framework below its fair share waits this long before it claims protected offers. */
 export const CLAIM_MS = 1000
+/** Lent offers begin at one of this many ports: see lending/ports.ts. */
+export const PORT_STARTS = 16
 
 // When the master lends an offer: see master/offers/lending.ts.
 
@@ -81,9 +73,11 @@ export const PAUSE_MS_MIN = 4
 export const PAUSE_MS_MAX = 250
 
 invariant(EXCLUSIVE_MS + CHECK_MS < ACQUIRE_MS, 'an ACCEPT outwaits a borrower that never answers')
-invariant(EXCLUSIVE_MS_MAX <= STALL_MS, 'a framework may stall for as long as it may earn')
-invariant(PATIENCE_MS_MAX < TERM_MS, 'a protected offer outlasts any other exclusive offer')
-invariant(EXCLUSIVE_MS < STALE_MS && STALE_MS < TERM_MS, 'an offer turns stale during its term')
+invariant(EXCLUSIVE_MS < WORKING_MS, 'a launch earns time')
+invariant(
+  Math.max(WORKING_MS, PATIENCE_MS_MAX) < TERM_MS,
+  'a protected offer outlasts any other exclusive offer',
+)
 invariant(EXCLUSIVE_MS + CHECK_MS < CLAIM_MS, 'overdue offers are lent before protected ones')
 invariant(
   WASTE_MAX > 0 && WASTE_MAX < 1,

@@ -15,7 +15,7 @@ import {
   suits,
 } from './eligibility.ts'
 import { refusedUntil } from './filters.ts'
-import { besideLent, hasOnlyScraps } from './lending/lent.ts'
+import { besideLent } from './lending/lent.ts'
 import { protectedPart } from './lending/protected-offers.ts'
 import { type Agent, type Client, isSlow, NEVER } from './model.ts'
 import { isWanted, type Occasion, Tier, tierOf } from './precedence.ts'
@@ -268,9 +268,7 @@ export class Walk implements Visitor {
     const cluster = this.#cluster
     const agent = this.#agent!
     if (!isSlow(client)) return besideLent(cluster, client, agent, this.#portion)
-    const replacesLent = hasOnlyScraps(cluster, client, agent)
-    const free = besideLent(cluster, client, agent, this.#portion, replacesLent)
-    return protectedPart(cluster, client, agent, free, this.#run.queuedMs)
+    return protectedPart(cluster, client, agent, this.#portion)
   }
 
   #choppedPortion(): Bundle {

@@ -117,14 +117,15 @@ test('the offer lasts while the others only decline', async () => {
 })
 
 test('a launch rescinds it, and operators see who took what', async () => {
-  const { m, holder, held, other, borrowed } = await lent()
+  const { m, world, holder, held, other, borrowed } = await lent()
   await other.call('SUPPRESS')
   await run(other, 'quick', borrowed, 1)
   assert.equal(
     holder.of('RESCIND').map(({ rescind }) => rescind.offer_id),
     [held.id],
   )
-  assert.is(cpusOf([await holder.offer()]), 3)
+  await world.advance(3000)
+  assert.is(cpusOf(holder.offers), 3)
   const [{ lending }] = (await m.operate({ type: 'GET_FRAMEWORKS' })).get_frameworks.frameworks
   assert.equal([lending.offers_lent, lending.offers_taken], [1, 1])
   assert.equal([lending.taken[0].hostname, lending.taken[0].by.name], ['a0', 'other'])
@@ -200,34 +201,99 @@ test('if both want the same port, the prompt framework gets it', async () => {
   await m.stop()
 })
 
-test('frameworks that take the first port of their offers take different ones', async () => {
-  const { m, holder, held, other, borrowed, tasks } = await lent()
-  const rangesOf = ({ resources }) => resources.find(({ name }) => name === 'ports').ranges.range
-  const runOnFirstPort = (framework, id, offer) => {
-    const port = rangesOf(offer)[0].begin
-    return framework.accept(offer, [
-      launch(task(id, offer, documents(`cpus:1;ports:[${port}-${port}]`))),
-    ])
+const rangesOf = ({ resources }) => resources.find(({ name }) => name === 'ports').ranges.range
+const runOnLowestPort = (framework, id, offer) => {
+  const port = Math.min(...rangesOf(offer).map(({ begin }) => begin))
+  const needs = documents(`cpus:0.01;ports:[${port}-${port}]`)
+  return framework.accept(offer, [launch(task(id, offer, needs))])
+}
+
+/** `holder` has launched late with the port 31000. That task has ended, and `other` takes no offers. */
+async function portUser() {
+  const c = await lent()
+  await c.other.call('SUPPRESS')
+  await decline(c.other, [c.borrowed])
+  await runOnLowestPort(c.holder, 'first', c.held)
+  await c.agent.update(c.holder, 'first', 'TASK_FINISHED')
+  const nextOffer = async () => {
+    const offer = await c.holder.offer()
+    await c.world.advance(600)
+    return offer
   }
-  await decline(holder, [held])
-  const late = await holder.offer()
-  const [first, second] = rangesOf(late)
-  assert.equal([second.begin, second.end + 1, first.end], [31_000, first.begin, 31_099])
+  return { ...c, nextOffer }
+}
+
+test('frameworks that take the lowest port of their offers take different ones', async () => {
+  const { m, holder, other, nextOffer, tasks } = await portUser()
+  const late = await nextOffer()
+  const [{ begin }] = rangesOf(late)
+  assert.equal(rangesOf(late), [{ begin, end: 31_099 }])
+  await other.call('REVIVE')
+  const borrowed = await other.offer()
   await other.call('SUPPRESS')
-  await runOnFirstPort(other, 'quick', borrowed)
-  await runOnFirstPort(holder, 'late', late)
-  assert.equal([await tasks(), holder.fates], [['late', 'quick'], []])
+  await runOnLowestPort(other, 'quick', borrowed)
+  await runOnLowestPort(holder, 'late', late)
+  assert.equal([await tasks(), holder.fates], [['first', 'late', 'quick'], ['TASK_FINISHED']])
   await m.stop()
 })
 
-test('a task may repeat the ports of a lent offer as they are listed', async () => {
-  const { m, holder, held, other, borrowed, tasks } = await lent()
+test('a slow framework is offered all ports again when it stops launching', async () => {
+  const { m, world, holder, nextOffer } = await portUser()
+  const offer = await nextOffer()
+  await decline(holder, [offer], 3600)
+  await world.advance(20_000)
+  assert.equal(holder.offers, [])
+  await world.advance(5000)
+  assert.equal(holder.offers.map(rangesOf), [[{ begin: 31_000, end: 31_099 }]])
+  await m.stop()
+})
+
+test('a slow framework that keeps launching is offered all ports now and then', async () => {
+  const { m, agent, holder, nextOffer } = await portUser()
+  let offer = await nextOffer()
+  for (let i = 0; i < 80 && rangesOf(offer)[0].begin > 31_000; i++) {
+    await runOnLowestPort(holder, `t${i}`, offer)
+    await agent.update(holder, `t${i}`, 'TASK_FINISHED')
+    offer = await nextOffer()
+  }
+  assert.is(rangesOf(offer)[0].begin, 31_000)
+  await m.stop()
+})
+
+test('a slow framework that requests a certain port is offered it at once', async () => {
+  const { m, holder, nextOffer } = await portUser()
+  const resources = documents('cpus:1;ports:[31000-31000]')
+  await holder.call('REQUEST', { request: { requests: [{ resources }] } })
+  assert.is(rangesOf(await nextOffer())[0].begin, 31_000)
+  await m.stop()
+})
+
+test('a framework that has lost a launch over a port is offered other ports next', async () => {
+  const { m, holder, held, other, borrowed } = await lent()
   await other.call('SUPPRESS')
-  await decline(other, [borrowed])
-  await decline(holder, [held])
-  const offer = await holder.offer()
-  await holder.accept(offer, [launch(task('all', offer, offer.resources))])
-  assert.equal([await tasks(), holder.fates], [['all'], []])
+  await runOnLowestPort(other, 'quick', borrowed)
+  await runOnLowestPort(holder, 'late', held)
+  assert.equal(holder.fates, [DROPPED])
+  assert.ok(rangesOf(await holder.offer())[0].begin > 31_001)
+  await m.stop()
+})
+
+test('a framework that ignores RESCIND gets a few protected offers instead of lent ones', async () => {
+  const { m, world, holder, held, other } = await lent({ agents: 3 })
+  await other.call('SUPPRESS')
+  await run(
+    other,
+    'quick',
+    other.offers.find(({ agent_id }) => agent_id.value === held.agent_id.value),
+    1,
+  )
+  await decline(other, other.offers)
+  await world.advance(1000)
+  await run(holder, 'late', held, 1)
+  await decline(holder, holder.offers, 1)
+  await world.advance(8000)
+  const { offers } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
+  assert.equal([cpusOf(offers), offers.filter(({ lent }) => lent)], [2, []])
   await m.stop()
 })
 
@@ -286,23 +352,6 @@ test('a slow framework is not waited for again, until it has answered promptly',
   await m.stop()
 })
 
-test('a framework at work that stalls once gets exclusive offers again', async () => {
-  const { m, world, join } = await cluster()
-  const worker = await join('worker')
-  await run(worker, 'first', await worker.offer(), 1)
-  const rest = await worker.offer()
-  const other = await join('other')
-  const borrowed = await other.offer()
-  await other.call('SUPPRESS')
-  await decline(other, [borrowed])
-  await run(worker, 'second', rest, 1)
-  await worker.offer()
-  await other.call('REVIVE')
-  await world.advance(100)
-  assert.equal([cpusOf(worker.offers), cpusOf(other.offers)], [2, 0])
-  await m.stop()
-})
-
 test('on a full agent, a silent framework gathers its half, and loses it if it stays silent', async () => {
   const c = await lent()
   const work = churn(c)
@@ -346,15 +395,42 @@ test('a framework with a smaller share ends the protection of another', async ()
   await m.stop()
 })
 
-test('prompt launches earn a longer exclusive time', async () => {
+test('a prompt launch earns a longer exclusive time', async () => {
   const { m, world, join } = await cluster()
   const worker = await join('worker')
-  for (let i = 0; i < 10; i++) await run(worker, `t${i}`, await worker.offer(), 0.1)
+  await run(worker, 'first', await worker.offer(), 1)
   await worker.offer()
   const other = await join('other')
   await world.advance(1200)
   assert.equal(other.offers, [])
   assert.is(cpusOf([await other.offer()]), 3)
+  await m.stop()
+})
+
+test('a requested gang has the longer exclusive time at once', async () => {
+  const { m, world, join } = await cluster()
+  const gang = await join('gang')
+  const requests = [{ resources: [scalar('cpus', 1)], count: 2, together: true }]
+  await gang.call('REQUEST', { request: { requests, dry_run: true, waiting: true } })
+  await decline(gang, [await gang.offer()])
+  await gang.offer()
+  const other = await join('other')
+  await world.advance(1200)
+  assert.equal(other.offers, [])
+  await m.stop()
+})
+
+test('a framework that answers old and new offers together stays slow', async () => {
+  const { m, world, holder, other } = await lent({ agents: 2 })
+  await other.call('SUPPRESS')
+  await decline(other, other.offers)
+  const old = holder.offers
+  await decline(holder, [old[0]])
+  await world.until(() => holder.offers.length === 2, 3000)
+  for (const offer of holder.offers) await decline(holder, [offer])
+  await holder.offer()
+  const { offers } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
+  assert.equal(new Set(offers.map(({ lent }) => lent)), new Set([true]))
   await m.stop()
 })
 
@@ -391,6 +467,44 @@ test('a protected offer is not claimed for a task that would not fit anyway', as
   const huge = await join('huge')
   await huge.call('REQUEST', { request: { requests: [{ resources: [scalar('cpus', 5)] }] } })
   await decline(huge, huge.offers)
+  await world.advance(4000)
+  assert.is(await exclusiveCpus(), 2)
+  await m.stop()
+})
+
+const request = (framework, cpus, count) =>
+  framework.call('REQUEST', {
+    request: { requests: [{ resources: [scalar('cpus', cpus)], count }] },
+  })
+
+test('a framework that has its fair share claims no protected offer', async () => {
+  const { m, world, other, exclusiveCpus } = await protectedHalf()
+  await other.call('REVIVE')
+  await run(other, 'half', await other.offer(), 2)
+  await request(other, 1)
+  await world.advance(4000)
+  assert.is(await exclusiveCpus(), 2)
+  await m.stop()
+})
+
+test('a framework that has left CPUs unused claims no protected offer', async () => {
+  const { m, world, join, exclusiveCpus } = await protectedHalf()
+  const light = await join('light')
+  await run(light, 'small', await light.offer(), 0.5)
+  await decline(light, [await light.offer()], 60)
+  await world.advance(4000)
+  assert.is(await exclusiveCpus(), 2)
+  await m.stop()
+})
+
+test('a slow framework that has never asked for offers claims none', async () => {
+  const { m, world, join, other, exclusiveCpus } = await protectedHalf()
+  await (await join('frozen')).offer()
+  await world.advance(800)
+  await other.call('REVIVE')
+  const offer = await other.offer()
+  await other.call('SUPPRESS')
+  await run(other, 'half', offer, 2)
   await world.advance(4000)
   assert.is(await exclusiveCpus(), 2)
   await m.stop()

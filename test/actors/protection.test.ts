@@ -65,23 +65,13 @@ test('a frozen framework wastes a fifth of its fair share, plus one term', slow,
   await m.stop()
 })
 
-test('after their first term, frozen frameworks take turns', slow, async () => {
-  const { m, join, pass } = await busy()
-  const all = [await join('a', frozen), await join('b', frozen), await join('c', frozen)]
-  await pass(30)
-  const before = all.map(({ cpuMs }) => cpuMs.offered)
-  await pass(70)
-  const wastedMs = all.map(({ cpuMs }, index) => cpuMs.offered - before[index]!)
-  assert.is(wastedMs.filter((ms) => ms > 10_000).length, 1)
-  await m.stop()
-})
-
 test('a framework that launches little cannot keep its whole share', slow, async () => {
   const { m, join, pass } = await busy({ cpus: 16 }, { cpus: 2 })
   const light = await join('light', { kind: 'holds', holdMs: 1e9, everyMs: 10_000 })
-  await pass(40)
-  atLeast(7, light.offeredCpus, 'the limit of its offers')
-  await pass(30)
+  await pass(50)
+  const beforeMs = light.cpuMs.offered
+  await pass(20)
+  atLeast(6, (light.cpuMs.offered - beforeMs) / 20_000, 'the limit of its offers')
   atLeast(5000, Math.max(...light.waitsMs.slice(1)), 'the limit of its waits')
   await m.stop()
 })
@@ -120,6 +110,35 @@ test('a framework whose tasks need much memory gets offers that fit', async () =
   await join('heavy', { thinkMs: 1000, mem: 3072 })
   await pass(15)
   atLeast((await pass(20)).heavy, 1, 'its CPUs')
+  await m.stop()
+})
+
+test('a framework that keeps launching needs no protection while there is room', async () => {
+  const { m, join, pass, exclusiveCpus } = await contest()
+  await join('prompt', { everyMs: 1000 })
+  await join('thinks', { thinkMs: 1000, everyMs: 2000 })
+  await pass(10)
+  for (let second = 0; second < 10; second++) {
+    await pass(1)
+    assert.is(await exclusiveCpus('thinks'), 0)
+  }
+  await m.stop()
+})
+
+test('a framework that declines two offers of one agent gets them as one', async () => {
+  const { m, join, pass } = await busy()
+  const aurora = await join('aurora', { kind: 'compacts', cpus: 4, everyMs: 1e9 })
+  await pass(12, hasLaunched(aurora))
+  assert.is(aurora.running.size, 1)
+  await m.stop()
+})
+
+test('a framework that thinks for longer than a term gets a longer one', slow, async () => {
+  const { m, join, pass } = await busy()
+  const thinker = await join('thinks', { thinkMs: 15_000 })
+  await pass(120, hasLaunched(thinker))
+  await pass(30)
+  atLeast((await pass(40)).thinks, 0.7, 'its CPUs')
   await m.stop()
 })
 

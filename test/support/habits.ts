@@ -177,6 +177,8 @@ export interface Contest {
   readonly m: MasterWorld
   /** Adds a framework in the role of its name. */
   join(name: string, habits?: Partial<Habits>): Promise<Competitor>
+  /** The CPUs in the offers to this framework that are not lent. */
+  exclusiveCpus(name: string): Promise<number>
   /** Lets this many seconds pass, or fewer if `isDone`. Returns the mean CPUs of each framework's tasks. */
   pass(seconds: number, isDone?: () => boolean): Promise<Record<string, number>>
 }
@@ -220,6 +222,14 @@ export async function contest({
       )
       competitors.set(name, competitor)
       return competitor
+    },
+    async exclusiveCpus(name) {
+      const { offers = [] } = (await m.operate({ type: 'GET_OFFERS' })).get_offers
+      const own = offers.filter((each: Document) => !each.lent && each.framework_id.value === name)
+      return amountOf(
+        own.map((offer: Document) => ({ offer })),
+        'cpus',
+      )
     },
     async pass(seconds, isDone = () => false) {
       const beganMs = nowMs

@@ -11,10 +11,10 @@
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Account, Agent, Client, ProtectedOffers } from '../model.ts'
-import { COUNTED_PART, STALE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
+import { CLAIM_MS, COUNTED_PART, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
 import { addMillis } from './state.ts'
 
-export function newAccount(nowMs: number): Account {
+export function newAccount(rivalLaunches: number, nowMs: number): Account {
   return {
     offers: new Map(),
     cpus: 0,
@@ -22,17 +22,15 @@ export function newAccount(nowMs: number): Account {
     fairCpus: 0,
     debtMs: 0,
     chargedMs: nowMs,
-    misses: 0,
-    rivalLaunches: 0,
-    acceptMs: 0,
+    termMs: TERM_MS,
     unusedSinceMs: Number.POSITIVE_INFINITY,
-    lostMs: Number.NEGATIVE_INFINITY,
+    rivalLaunches,
     lateMs: Number.NEGATIVE_INFINITY,
-    offeredMs: Number.NEGATIVE_INFINITY,
     launch: [],
     launchedMs: Number.NEGATIVE_INFINITY,
     needsWholeOffers: false,
-    needsSingleOffers: false,
+    ignoresRescinds: false,
+    skippedPorts: 0,
   }
 }
 
@@ -41,14 +39,19 @@ export function accountOf({ account }: Client): Account {
   return account
 }
 
-/** Twice the time that the client takes to accept, and twice as long again after each miss. */
-export function termOf({ acceptMs }: Account, misses: number): number {
-  return Math.min(TERM_MS_MAX, Math.max(TERM_MS, 2 * acceptMs) * 2 ** misses)
+/** A term of twice this time, within the limits. */
+export function termFor(ms: number): number {
+  return Math.min(TERM_MS_MAX, Math.max(TERM_MS, 2 * ms))
+}
+
+/** Whether the client has launched within a term, or tried to. Its needs are then known. */
+export function isLaunching({ launchedMs, termMs }: Account, nowMs: number): boolean {
+  return nowMs - launchedMs < termMs
 }
 
 /** Whether the client would have used these offers by now, if it could. */
-export function isStale({ acceptMs }: Account, offers: ProtectedOffers, nowMs: number): boolean {
-  return nowMs - offers.latestMs >= Math.max(STALE_MS, Math.min(TERM_MS, 2 * acceptMs))
+export function isStale({ answerMs }: Client, offers: ProtectedOffers, nowMs: number): boolean {
+  return nowMs - offers.latestMs >= Math.min(TERM_MS, CLAIM_MS + 2 * answerMs)
 }
 
 /** Brings the debt up to date. `cpus` have been unused since the last call. */
@@ -61,8 +64,7 @@ export function charge(account: Account, cpus: number, nowMs: number): void {
 /** A launch repays twice what its CPUs have cost, so a client that uses half of its offers owes nothing. */
 export function repay(account: Account, cpus: number, ageMs: number): void {
   const part = cpus / Math.max(1, account.fairCpus)
-  account.debtMs = Math.max(0, Math.min(account.debtMs, termOf(account, 0)) - 2 * part * ageMs)
-  account.misses = 0
+  account.debtMs = Math.max(0, Math.min(account.debtMs, account.termMs) - 2 * part * ageMs)
 }
 
 export function addProtected(
@@ -73,7 +75,7 @@ export function addProtected(
   nowMs: number,
 ): void {
   const { offers } = accountOf(client)
-  const own = offers.get(agent) ?? { millis: [], firstMs: nowMs, latestMs: nowMs }
+  const own = offers.get(agent) ?? { millis: [], latestMs: nowMs }
   own.latestMs = nowMs
   offers.set(agent, own)
   change(cluster, client, own, millis, 1)

@@ -13,14 +13,16 @@ import { availableOf, hold } from '../ledger.ts'
 import { changeOffers } from '../preemption/demand.ts'
 import { unclaimed } from '../preemption/rooms.ts'
 import { addOffered } from '../requests.ts'
+import { EXCLUSIVE_MS } from '../tuning.ts'
 import { addProtected } from './account.ts'
 import { claimsForAccept, lendClaimed } from './claims.ts'
+import { noteAttempt } from './standing.ts'
 import type { Acquisition } from './state.ts'
 
 /** ACQUIRE_RESOURCES. The master sends one at a time for each framework. */
 export function acquire(
   cluster: Cluster,
-  { share, wait_ms, answer_ms }: Payload<typeof AcquireResources>,
+  { share, wait_ms, answer_ms, rescinded_ms }: Payload<typeof AcquireResources>,
   master: Pid,
   cx: Context,
 ): void {
@@ -32,17 +34,10 @@ export function acquire(
   if (agent === undefined || client === undefined) return void answer(false)
   const bundle = bundleOf(merge(share.resources), cluster.names)
   const acquisition = { client, agent, bundle, answer }
+  if (client.account && rescinded_ms >= EXCLUSIVE_MS) client.account.ignoresRescinds = true
   if (tryAcquire(cluster, acquisition)) return void answer(true)
   const refuse = () => {
-    const { account } = client
-    client.askedMs = cx.monotonic()
-    // The client has shown what it needs and how long it takes, so its next offers can fit both.
-    if (account !== undefined) {
-      account.launch = bundle.millis
-      account.lostMs = cx.monotonic()
-      account.needsWholeOffers = true
-      account.acceptMs = Math.max(account.acceptMs, answer_ms)
-    }
+    noteAttempt(cluster, client, agent, bundle, answer_ms, cx.monotonic())
     answer(false)
   }
   if (wait_ms <= 0) return void refuse()

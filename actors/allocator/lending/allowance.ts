@@ -1,11 +1,9 @@
 /** How many CPUs a slow client may have in protected offers. Amounts are thousandths. */
-import { EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Client, takesOffers } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
-import { LOSS_MS } from '../tuning.ts'
-import { accountOf, termOf } from './account.ts'
+import { accountOf, isLaunching } from './account.ts'
 import { isContended } from './standing.ts'
 
 /** Returns the fair share of a client. It is valid until the ledger changes. */
@@ -39,57 +37,38 @@ export function updateAllowance(
   nowMs: number,
 ): void {
   const account = accountOf(client)
-  account.allowance = 0
-  if (!takesOffers(client) || !hasProtection(cluster, client, nowMs)) return
   account.fairCpus = fairCpusOf(client)
-  account.allowance = allowanceOf(cluster, client)
+  account.allowance = takesOffers(client) ? allowanceOf(cluster, client, nowMs) : 0
 }
 
-function hasProtection(cluster: Cluster, client: Client, nowMs: number): boolean {
-  const { standing, askedMs } = client
-  if (standing === 'granted' || standing === 'gang') return true
-  if (standing === 'stalled' || !isContended(cluster, client)) return false
+function allowanceOf(cluster: Cluster, client: Client, nowMs: number): number {
+  const { standing, askedMs, gang } = client
   const account = accountOf(client)
-  const termMs = termOf(account, 0)
-  if (standing === 'unprotected' && nowMs - askedMs >= termMs) return false
-  // While it launches without losses, and there is room, protected offers would only cut up agents.
-  const isWellServed = nowMs - account.launchedMs < termMs && nowMs - account.lostMs >= LOSS_MS
-  return !isWellServed || !hasRoomForTwo(cluster, client)
+  const { fairCpus, launch, termMs, ignoresRescinds } = account
+  // One launch must fit even if it exceeds the fair share.
+  const needed = Math.max(1000, launch[cluster.names.number('cpus')] ?? 0)
+  // Offers rarely have the exact size of tasks, so a known need counts twice.
+  const few = Math.max(needed, Math.min(fairCpus, 2 * needed))
+  if (standing === 'granted') return fairCpus
+  if (standing === 'gang')
+    return gang ? Math.max(gang, Math.min(2 * gang, totalCpus(cluster) / 2)) : few
+  if (!isContended(cluster, client)) return 0
+  // While it launches, and there is room, protected offers would only cut up agents.
+  if (isLaunching(account, nowMs) && hasRoomFor(cluster, client)) return ignoresRescinds ? few : 0
+  if (standing === 'protected') return Math.max(needed, fairCpus)
+  return nowMs - askedMs < termMs ? few : 0
 }
 
-/** Whether the resources that nobody wants would be enough for two more launches like its last. */
-function hasRoomForTwo(cluster: Cluster, client: Client): boolean {
+/** Whether the resources that nobody wants would be enough for another launch like its last. */
+function hasRoomFor(cluster: Cluster, client: Client): boolean {
   const launch = Array.from(accountOf(client).launch)
-  if (launch.some((amount, i) => 2 * amount > cluster.quotas.room(client.quota, i))) return false
-  let places = 0
+  if (launch.some((amount, i) => amount > cluster.quotas.room(client.quota, i))) return false
   for (const agent of cluster.candidates) {
-    if (agent.available === EMPTY || agent.gone || !agent.active || !agent.listed) continue
+    if (agent.gone || !agent.active || !agent.listed) continue
     const { plain } = availableOf(cluster, agent)
-    const fits = (times: number) => launch.every((amount, i) => times * amount <= (plain[i] ?? 0))
-    if (fits(1) && (fits(2) || ++places === 2)) return true
+    if (launch.every((amount, i) => amount <= (plain[i] ?? 0))) return true
   }
   return false
-}
-
-/** Offers rarely have the exact size of tasks, so a known need counts twice. */
-function allowanceOf(cluster: Cluster, client: Client): number {
-  const { standing, gang = 0 } = client
-  const { fairCpus, launch } = accountOf(client)
-  const launchCpus = launch[cluster.names.number('cpus')] ?? 0
-  if (standing === 'granted') return fairCpus
-  if (standing === 'gang' && gang > 0)
-    return Math.max(gang, Math.min(2 * gang, totalCpus(cluster) / 2))
-  // One launch must fit even if it exceeds the fair share.
-  const needed = Math.max(1000, launchCpus, largestTaskOf(client))
-  return Math.max(needed, standing === 'protected' ? fairCpus : Math.min(fairCpus, 2 * needed))
-}
-
-function largestTaskOf({ requests }: Client): number {
-  let most = 0
-  for (const { amounts } of requests?.needs ?? []) {
-    for (const { name, millis } of amounts) if (name === 'cpus') most = Math.max(most, millis)
-  }
-  return most
 }
 
 export function totalCpus({ tree, names }: Cluster): number {

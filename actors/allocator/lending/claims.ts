@@ -8,13 +8,12 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
-import { type Agent, type Client, isSlow, takesOffers, wantsMore } from '../model.ts'
+import { type Agent, type Client, isSlow, type Requests, wantsMore } from '../model.ts'
 import { admits } from '../need.ts'
 import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
 import type { FairCpus } from './allowance.ts'
 import { hasRoom } from './protected-offers.ts'
-import { isSilent } from './standing.ts'
 import type { Acquisition } from './state.ts'
 
 /** A client's protected offers of one agent. */
@@ -26,9 +25,7 @@ export interface Claimable {
 
 /** Returns the protected offers that must be lent for waiting clients. */
 export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: number): Claimable[] {
-  const waiters = cluster.clients.filter(
-    (each): each is Client => each !== undefined && mayClaim(each, nowMs),
-  )
+  const waiters = [...cluster.waiting].filter((each) => mayClaim(each, nowMs))
   if (waiters.length === 0) return []
   const stale = new Set(staleOffers(cluster, nowMs))
   const claimed: Claimable[] = []
@@ -67,9 +64,10 @@ export function lendClaimed(claims: readonly Claimable[], master: Pid, cx: Conte
 
 /** The wait doubles after each claim without a launch, because nothing may ever fit this client. */
 function mayClaim(waiter: Client, nowMs: number): boolean {
-  const canUse = !isSlow(waiter) || (!isSilent(waiter) && hasRoom(waiter))
+  // A slow client that has never asked for offers or launched may be frozen itself.
+  const canUse = !isSlow(waiter) || (Number.isFinite(waiter.askedMs) && hasRoom(waiter))
   const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
-  return hasWaited && canUse && takesOffers(waiter) && wantsMore(waiter)
+  return hasWaited && canUse && wantsMore(waiter)
 }
 
 /** Most CPUs first. */
@@ -78,9 +76,8 @@ function staleOffers({ lending, names }: Cluster, nowMs: number): Claimable[] {
   const stale: Claimable[] = []
   for (const holder of lending.slow) {
     if (holder.standing === 'granted') continue
-    const account = accountOf(holder)
-    for (const [agent, offers] of account.offers) {
-      if (isStale(account, offers, nowMs)) stale.push({ holder, agent, millis: offers.millis })
+    for (const [agent, offers] of accountOf(holder).offers) {
+      if (isStale(holder, offers, nowMs)) stale.push({ holder, agent, millis: offers.millis })
     }
   }
   return stale.sort((a, b) => (b.millis[cpus] ?? 0) - (a.millis[cpus] ?? 0))
@@ -96,17 +93,15 @@ function claimsOf(
   const cpus = names.number('cpus')
   // The fair share is rounded up, so a client within one CPU of it has enough.
   const { held } = tree.amounts(waiter.leaf, cpus)
-  const isBelowShare = held === 0 || held + 1000 < fairCpus
+  if (held > 0 && held + 1000 >= fairCpus) return []
+  // A client without requests may need little, so it can only double what it has.
+  const wanted = waiter.requests ? requestedCpus(waiter.requests) : held
   // The last claim may have lacked another resource than CPUs.
-  let lacking =
-    Math.min(Math.max(1000, fairCpus - held), requestedCpus(waiter)) * 2 ** waiter.claims
+  let lacking = Math.max(1000, Math.min(fairCpus - held, wanted)) * 2 ** waiter.claims
   const claims: Claimable[] = []
   for (const offers of stale) {
     const { holder, millis } = offers
-    if (holder.framework === waiter.framework) continue
-    if (!isBelowShare && !tree.precedes(waiter.leaf, holder.leaf)) continue
-    if (!cluster.waiting.has(waiter) && !isRare(cluster, offers)) continue
-    if (!canUse(cluster, waiter, offers)) continue
+    if (holder.framework === waiter.framework || !canUse(cluster, waiter, offers)) continue
     claims.push(offers)
     lacking -= millis[cpus] ?? 0
     if (lacking <= 0) break
@@ -114,18 +109,7 @@ function claimsOf(
   return claims
 }
 
-/**
- * Whether the offers have a resource that most offers lack, such as a GPU. Only these are claimed by
- * a client that keeps declining, because it probably has no work at all.
- */
-function isRare({ names }: Cluster, { holder, millis }: Claimable): boolean {
-  const common = ['cpus', 'mem', 'disk']
-  const hasOther = millis.some((amount, i) => amount > 0 && !common.includes(names.name(i) ?? ''))
-  return hasOther && holder.standing !== 'gang'
-}
-
-function requestedCpus({ requests }: Client): number {
-  if (requests === undefined) return Number.POSITIVE_INFINITY
+function requestedCpus(requests: Requests): number {
   return requests.needs.reduce((sum, { amounts }, index) => {
     const cpus = amounts.find(({ name }) => name === 'cpus')
     return cpus === undefined ? sum : sum + Math.max(0, requests.left[index]!) * cpus.millis

@@ -7,9 +7,9 @@ import { refusedUntil } from '../filters.ts'
 import { type Agent, type Client, isSlow, takesOffers } from '../model.ts'
 import { unclaimed } from '../preemption/rooms.ts'
 import { addOffered, requestedOf } from '../requests.ts'
-import { TERM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
-import { addLent, besideLent, isScrap } from './lent.ts'
+import { addLent, besideLent } from './lent.ts'
+import { withoutSkippedPorts } from './ports.ts'
 
 /** Books and returns the client's next lent offer of the agent. EMPTY if there is none. */
 export function makeLentOffer(
@@ -21,19 +21,15 @@ export function makeLentOffer(
   const { names, settings, lending } = cluster
   const { requests, minimums = settings.minAllocatable } = client
   if (!isSlow(client) || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
-  const account = accountOf(client)
+  const { offers, allowance, ignoresRescinds } = accountOf(client)
+  if (ignoresRescinds && allowance > 0) return EMPTY
   // The rest of an agent follows a protected offer only if that alone was of no use.
-  const protectedOffers = account.offers.get(agent)
-  if (protectedOffers && !isStale(account, protectedOffers, queuedMs)) return EMPTY
-  const free = besideLent(
-    cluster,
-    client,
-    agent,
-    usableBy(client, unclaimed(cluster, agent), names),
-  )
-  if (!isAllocatable(free, minimums)) return EMPTY
-  const expectsBetter = !requests && !protectedOffers && queuedMs - account.offeredMs < TERM_MS
-  if (expectsBetter && isScrap(free, names)) return EMPTY
+  const protectedOffers = offers.get(agent)
+  if (protectedOffers && !isStale(client, protectedOffers, queuedMs)) return EMPTY
+  const usable = usableBy(client, unclaimed(cluster, agent), names)
+  const unseen = besideLent(cluster, client, agent, usable)
+  if (!isAllocatable(unseen, minimums)) return EMPTY
+  const free = withoutSkippedPorts(cluster, client, agent, unseen, queuedMs)
   if (missingCapability(agent, client) !== undefined || client.admits?.(agent) === false)
     return EMPTY
   const offer = requests ? requestedOf(requests, agent, free, names) : free

@@ -4,7 +4,7 @@
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { add, merge, subtract } from '../../../src/resources/index.ts'
-import { type Bundle, bundleOf, EMPTY, type ResourceNames, Trait } from '../bundle.ts'
+import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import { chop } from '../chop.ts'
 import { type Cluster, open } from '../cluster.ts'
 import { covers } from '../filters.ts'
@@ -73,21 +73,6 @@ export function besideLent(
   const { plain } = left
   const kept = plain.map((_, i) => Math.max(0, quotaRoom(cluster, client, i)))
   return plain.every((amount, i) => amount <= kept[i]!) ? left : chop(left, kept, names, random)
-}
-
-/**
- * Whether the framework's lent offers of the agent have no CPU. A protected offer replaces them,
- * because it would otherwise lack their memory and ports.
- */
-export function hasOnlyScraps({ names }: Cluster, { framework }: Client, agent: Agent): boolean {
-  if (agent.lenders === 0) return false
-  const own = [...framework.clients.values()].flatMap(({ lent }) => lent.get(agent) ?? [])
-  return own.length > 0 && own.every((bundle) => isScrap(bundle, names))
-}
-
-/** Reserved resources are of use even without a CPU, as a volume is. */
-export function isScrap({ millis, traits }: Bundle, names: ResourceNames): boolean {
-  return !millis[names.number('cpus')] && (traits & Trait.RESERVED) === 0
 }
 
 /** The agents whose lent offers to the client no longer fit into the quotas, youngest first. */

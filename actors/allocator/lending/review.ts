@@ -3,11 +3,10 @@ import { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
-import { accountOf } from './account.ts'
 import { fairCpusIn, updateAllowance } from './allowance.ts'
 import { claimOffers, lendClaimed } from './claims.ts'
 import { beyondQuota } from './lent.ts'
-import { hasRoom, reviewPairs } from './protected-offers.ts'
+import { hasRoom } from './protected-offers.ts'
 import { reviewStanding } from './standing.ts'
 
 /** Before each periodic run. */
@@ -16,10 +15,9 @@ export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void 
   if (lending.slow.size === 0) return
   const nowMs = cx.monotonic()
   const fairCpusOf = fairCpusIn(cluster)
-  for (const client of [...lending.slow]) {
+  for (const client of lending.slow) {
     if (reviewStanding(cluster, client, nowMs)) cx.send(master, EndProtection, nameOf(client))
     updateAllowance(cluster, client, fairCpusOf, nowMs)
-    reviewPairs(accountOf(client), nowMs)
     if (hasRoom(client)) open(cluster, client)
   }
   lendClaimed(claimOffers(cluster, fairCpusOf, nowMs), master, cx)

@@ -1,53 +1,40 @@
 /**
  * A client's standing says which of its offers are exclusive. Only this file changes it.
  *
- *     prompt            -> stalled, unprotected   one of its offers is lent
- *     stalled           -> unprotected            it stays silent
- *     unprotected       -> protected              it has no debt, and others launch
- *     protected         -> unprotected            it owes a term, or launches nothing for a term
- *     any slow standing -> gang                   it requests a gang, and others launch
- *     gang              -> unprotected            it stops repeating the request
- *     any slow standing -> prompt                 it answers in time, and keeps no offer
+ *     prompt            -> working       it launches in time, or requests a gang
+ *     prompt, working   -> unprotected   one of its offers is lent
+ *     unprotected       -> protected     it has no debt, and others launch
+ *     protected         -> unprotected   it owes a term, or launches nothing for a term
+ *     any slow standing -> gang          it requests a gang, and others launch
+ *     gang              -> unprotected   it has not repeated the request for two terms
+ *     any slow standing -> prompt        it answers in time, and keeps no offer
  *
  * Only the operator begins and ends `granted`.
  */
 import type { Request } from '../../../protocol/v1/framework.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { merge } from '../../../src/resources/index.ts'
-import { bundleOf, EMPTY } from '../bundle.ts'
+import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import { type Cluster, open } from '../cluster.ts'
-import { type Agent, type Client, isSlow, takesOffers } from '../model.ts'
+import { type Agent, type Client, isSlow, type Standing } from '../model.ts'
 import { needOf } from '../need.ts'
-import {
-  EARNED_MS,
-  EXCLUSIVE_MS,
-  EXCLUSIVE_MS_MAX,
-  GANG_MS,
-  STALL_MS,
-  TERM_MS,
-  WASTE_MAX,
-} from '../tuning.ts'
-import { accountOf, charge, newAccount, removeProtected, repay, termOf } from './account.ts'
+import { EXCLUSIVE_MS, TERM_MS, WORKING_MS } from '../tuning.ts'
+import { accountOf, charge, newAccount, removeProtected, repay, termFor } from './account.ts'
 import { setLent } from './lent.ts'
-
-/** Stands for "no term". */
-const DAY_MS = 86_400_000
+import { portsToSkip } from './ports.ts'
 
 /** How long a new exclusive offer to the client must not be lent. Undefined: `EXCLUSIVE_MS`. */
 export function exclusiveMsOf(client: Client): number | undefined {
-  const { standing, gang, promptLaunches } = client
-  switch (standing) {
+  switch (client.standing) {
     case 'prompt':
-    case 'stalled':
-      if (gang !== undefined) return EXCLUSIVE_MS_MAX
-      if (promptLaunches === 0) return undefined
-      return Math.min(EXCLUSIVE_MS_MAX, EXCLUSIVE_MS + EARNED_MS * promptLaunches)
+      return undefined
+    case 'working':
+      return WORKING_MS
     case 'unprotected':
-      return termOf(accountOf(client), 0)
     case 'protected':
-      return termOf(accountOf(client), accountOf(client).misses)
+      return accountOf(client).termMs
     case 'gang':
-      return gang === undefined ? TERM_MS : DAY_MS
+      return Number.MAX_SAFE_INTEGER
     case 'granted':
       return client.grantedMs
   }
@@ -56,51 +43,27 @@ export function exclusiveMsOf(client: Client): number | undefined {
 /** Applies the changes that time brings. Returns whether the client's protected offers must be lent now. */
 export function reviewStanding(cluster: Cluster, client: Client, nowMs: number): boolean {
   const account = accountOf(client)
-  const { standing } = client
-  const hasGang = nowMs - client.gangMs < GANG_MS
-  charge(account, standing === 'protected' ? account.cpus : 0, nowMs)
-  if (standing === 'granted') return false
-  if (standing === 'stalled' && nowMs - account.lateMs < STALL_MS) return false
-  if (hasGang && (standing === 'gang' || isContended(cluster, client))) {
-    client.standing = 'gang'
-    return false
-  }
-  if (standing === 'gang' || (standing === 'protected' && hasMissed(client, nowMs))) {
-    client.standing = 'unprotected'
-    account.rivalLaunches = rivalLaunches(cluster, client)
-    account.unusedSinceMs = Number.POSITIVE_INFINITY
-    account.misses++
-    if (isSilent(client)) passTurn(cluster, client, nowMs + account.debtMs / WASTE_MAX)
-    return true
-  }
-  if (standing === 'protected') return false
-  const takesTurns = account.misses > 0 && isSilent(client)
-  const hasTurn = !takesTurns || nowMs >= cluster.lending.nextTurnMs
-  const isDue =
-    account.debtMs === 0 && hasTurn && takesOffers(client) && isContended(cluster, client)
-  client.standing = isDue ? 'protected' : 'unprotected'
-  if (isDue && takesTurns)
-    passTurn(cluster, client, nowMs + termOf(account, account.misses) / WASTE_MAX)
-  return false
+  const before = client.standing
+  charge(account, before === 'protected' ? account.cpus : 0, nowMs)
+  client.standing = nextStanding(cluster, client, nowMs)
+  if (client.standing !== 'unprotected' || before === 'unprotected') return false
+  if (before === 'protected') account.termMs = termFor(account.termMs)
+  account.rivalLaunches = rivalLaunches(cluster, client)
+  account.unusedSinceMs = Number.POSITIVE_INFINITY
+  return true
 }
 
-/** It has never asked for offers or launched, so it may be frozen. */
-export function isSilent({ askedMs }: Client): boolean {
-  return askedMs === Number.NEGATIVE_INFINITY
-}
-
-/** After their first miss, silent clients wait for each other's debts, so many cost no more than one. */
-function passTurn({ lending }: Cluster, client: Client, nextTurnMs: number): void {
-  lending.nextTurnMs = nextTurnMs
-  lending.slow.delete(client)
-  lending.slow.add(client)
-}
-
-/** Whether the client owes a whole term, or has held a protected offer for a term without any launch. */
-function hasMissed(client: Client, nowMs: number): boolean {
-  const account = accountOf(client)
-  const termMs = termOf(account, account.misses)
-  return account.debtMs >= termMs || nowMs - account.unusedSinceMs >= termMs
+function nextStanding(cluster: Cluster, client: Client, nowMs: number): Standing {
+  const { standing, gangMs } = client
+  const { debtMs, termMs, unusedSinceMs } = accountOf(client)
+  if (standing === 'granted') return standing
+  // The SDK repeats the request every 10 s.
+  const hasGang = nowMs - gangMs < 2 * TERM_MS
+  if (standing === 'gang') return hasGang ? standing : 'unprotected'
+  if (hasGang && isContended(cluster, client)) return 'gang'
+  if (standing === 'protected')
+    return debtMs < termMs && nowMs - unusedSinceMs < termMs ? standing : 'unprotected'
+  return debtMs === 0 && isContended(cluster, client) ? 'protected' : 'unprotected'
 }
 
 /** Without launches of others, lent offers last, and the client needs no protection. */
@@ -115,18 +78,11 @@ function rivalLaunches({ launches }: Cluster, { framework }: Client): number {
 /** The master has lent an offer of the client. */
 export function noteLent(cluster: Cluster, client: Client, nowMs: number): void {
   if (isSlow(client)) return
-  const isNew = client.account === undefined
-  client.account ??= newAccount(nowMs)
+  client.account ??= newAccount(rivalLaunches(cluster, client), nowMs)
   const { account } = client
-  const isRare = nowMs - account.lateMs >= TERM_MS
-  const isStall = client.promptLaunches > 0 && client.gang === undefined && isRare
   charge(account, 0, nowMs)
-  // A single launch of another framework does not justify protecting a framework that may be frozen.
-  if (isNew && client.framework.launches === 0) account.debtMs = STALL_MS * WASTE_MAX
-  if (isRare) account.rivalLaunches = rivalLaunches(cluster, client)
   account.lateMs = nowMs
-  client.promptLaunches = 0
-  client.standing = isStall ? 'stalled' : 'unprotected'
+  client.standing = 'unprotected'
   cluster.lending.slow.add(client)
 }
 
@@ -137,35 +93,51 @@ export function noteAnswer(cluster: Cluster, client: Client, ageMs: number, nowM
   const account = accountOf(client)
   if (ageMs >= EXCLUSIVE_MS) account.lateMs = nowMs
   // A framework that answers all its offers every few seconds is prompt for the youngest of them.
-  if (nowMs - account.lateMs < EXCLUSIVE_MS && client.standing !== 'stalled') return
+  if (nowMs - account.lateMs < EXCLUSIVE_MS) return
   if (client.lent.size + account.offers.size === 0) becomePrompt(cluster, client)
 }
 
 /** The client has launched tasks with these resources, on offers of this age. */
 export function noteAccept(
-  { names }: Cluster,
+  cluster: Cluster,
   client: Client,
-  { total }: Agent,
+  agent: Agent,
   used: readonly Resource[],
   ageMs: number,
   nowMs: number,
 ): void {
   if (!isSlow(client)) {
-    if (ageMs < EXCLUSIVE_MS) client.promptLaunches++
+    if (ageMs < EXCLUSIVE_MS) client.standing = 'working'
     return
   }
   const account = accountOf(client)
-  const { millis } = bundleOf(merge(used), names)
-  const cpus = names.number('cpus')
-  const fraction = (millis[cpus] ?? 0) / (total.millis[cpus] ?? 1)
-  account.acceptMs = ageMs
+  const launch = bundleOf(merge(used), cluster.names)
+  noteAttempt(cluster, client, agent, launch, ageMs, nowMs)
   account.unusedSinceMs = Number.POSITIVE_INFINITY
-  account.launch = millis
+  repay(account, launch.millis[cluster.names.number('cpus')] ?? 0, ageMs)
+}
+
+/** Even a lost launch shows what the client needs and how long it takes, so its next offers can fit both. */
+export function noteAttempt(
+  cluster: Cluster,
+  client: Client,
+  { total }: Agent,
+  launch: Bundle,
+  ageMs: number,
+  nowMs: number,
+): void {
+  const { account } = client
+  client.askedMs = nowMs
+  if (account === undefined) return
+  const cpus = cluster.names.number('cpus')
+  const fraction = (launch.millis[cpus] ?? 0) / (total.millis[cpus] ?? 1)
+  account.launch = launch.millis
   account.launchedMs = nowMs
-  account.needsWholeOffers = millis.some(
+  account.termMs = termFor(ageMs)
+  account.skippedPorts = portsToSkip(cluster, launch)
+  account.needsWholeOffers = launch.millis.some(
     (amount, i) => amount > Math.ceil(fraction * (total.millis[i] ?? 0)),
   )
-  repay(account, millis[cpus] ?? 0, ageMs)
 }
 
 /** Records the gang that the client waits for, if any. */
@@ -180,6 +152,8 @@ export function setGang(
   const { amounts, atOnce } = needOf(request, names)
   client.gang = atOnce * (amounts.find(({ name }) => name === 'cpus')?.millis ?? 0)
   client.gangMs = nowMs
+  // A gang needs many accepts, and losing one of them wastes the others.
+  if (client.standing === 'prompt') client.standing = 'working'
 }
 
 /** Sets the time-out of the exclusive offers that the operator has granted. Undefined: no grant. */
@@ -195,7 +169,7 @@ export function setGrant(
     cluster.lending.granted.delete(client)
     return
   }
-  client.account ??= newAccount(nowMs)
+  client.account ??= newAccount(rivalLaunches(cluster, client), nowMs)
   client.standing = 'granted'
   cluster.lending.slow.add(client)
   cluster.lending.granted.add(client)

@@ -3,7 +3,7 @@ import type { Bundle } from '../bundle.ts'
 import type { Agent, Client } from '../model.ts'
 
 export interface Lending {
-  /** The clients whose standing is not `prompt`, in the order of their turns. */
+  /** The clients whose standing is slow. */
   readonly slow: Set<Client>
   /** Those of them whose standing is `granted`. */
   readonly granted: Set<Client>
@@ -13,8 +13,6 @@ export interface Lending {
   readonly acquisitions: Set<Acquisition>
   /** The value of `Cluster.launches` when lent offers were last compared with the quotas. */
   checkedLaunches: number
-  /** Until then, no silent client gets protection again: see standing.ts. */
-  nextTurnMs: number
 }
 
 export interface Acquisition {
@@ -31,7 +29,6 @@ export function newLending(): Lending {
     size: 0,
     acquisitions: new Set(),
     checkedLaunches: 0,
-    nextTurnMs: 0,
   }
 }
 

@@ -76,6 +76,7 @@ export function takeOffers(
     framework.losses = [...framework.losses.slice(1 - LOSSES_MAX), loss]
     open(state).taken.set(offer.id, {
       offer,
+      takenMs: cx.monotonic(),
       streamId: framework.streamId,
       agentInfo,
       unavailability,

@@ -103,6 +103,8 @@ export interface Offer {
 /** A lent offer that was rescinded for a conflict, and the circumstances in which it was made. */
 export interface TakenOffer {
   readonly offer: Offer
+  /** When it was taken, on the monotonic clock. */
+  readonly takenMs: number
   readonly streamId: string
   readonly agentInfo: AgentInfo
   readonly unavailability: Unavailability | undefined

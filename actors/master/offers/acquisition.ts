@@ -44,6 +44,11 @@ export function acquire(
   // The allocator has already forgotten the offers that were taken.
   const lent = resourcesOf(offers.filter(({ id, share }) => share.lent && state.offers.get(id)))
   const missing = subtract(neededBy(operations, resourcesOf(offers), first), exclusive)
+  const nowMs = cx.monotonic()
+  const takenMs = offers.reduce(
+    (first, { id }) => Math.min(first, state.taken.get(id)?.takenMs ?? first),
+    nowMs,
+  )
   acceptOffers(state, offers, cx)
   const answer_ms = framework.answerMs
 
@@ -69,10 +74,10 @@ export function acquire(
 
   const [share] = sharesOf(missing)
   if (share === undefined) return void finish(true)
-  const waitedMs = arrivedMs === undefined ? 0 : cx.monotonic() - arrivedMs
+  const waitedMs = arrivedMs === undefined ? 0 : nowMs - arrivedMs
   const wait_ms = fitsBesideTasks(agent, add(exclusive, missing)) ? ACQUIRE_MS - waitedMs : 0
   framework.acquiring = { agent, calls: [] }
-  const question = { share, wait_ms, answer_ms }
+  const question = { share, wait_ms, answer_ms, rescinded_ms: nowMs - takenMs }
   cx.ask(state.allocator, AcquireResources, question, { timeoutMs: TIMEOUT_MS }, (outcome) => {
     // Without the answer, the books of the master and the allocator may differ.
     if (!outcome.ok) throw new Error(`the allocator did not answer: ${outcome.error.message}`)

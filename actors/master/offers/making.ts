@@ -32,7 +32,6 @@ import {
   type OfferBatch,
 } from '../books/state.ts'
 import { awaitOverdue, backlogOf } from './lending.ts'
-import { withPortsRotated } from './port-order.ts'
 
 /** Maximum number of offers in one event: a few milliseconds of work. */
 const WHOLE_OFFERS_MAX = 128
@@ -128,9 +127,8 @@ function hasDestroyedVolume(share: Share, { total }: Agent): boolean {
 function publishOffers(state: MasterState, batch: OfferBatch, cx: Context): void {
   const { framework, agents, shares } = batch
   const stream = compactStreamOf(state, framework, cx)
-  const shown = withPortsRotated(batch, state.offers.nextSerial)
-  const compact = stream?.write(shown)
-  const data = compact ? encodeCompactOffers(state, framework, compact) : encodeWhole(state, shown)
+  const compact = stream?.write(batch)
+  const data = compact ? encodeCompactOffers(state, framework, compact) : encodeWhole(state, batch)
   if (data.length <= Math.min(cx.maxPayload, shares.length > 1 ? EVENT_BYTES_MAX : Infinity)) {
     addOffers(state, batch, cx)
     const subject = state.subjects.frameworkEvent(framework.id)
