@@ -57,7 +57,7 @@ const mixed: readonly Size[] = [
   { ...small, port: 31_000 },
 ]
 const roles = ['web', 'db', 'batch']
-/** New jobs arrive for this long. */
+/** New jobs arrive for this long, and twice as long beside a flood, where shares need time to show. */
 const workMs = 40_000
 
 export function drawOffersPlan(seed: string): OffersPlan {
@@ -99,7 +99,7 @@ export function drawOffersPlan(seed: string): OffersPlan {
     frameworks: [],
     weather: { ...calmWeather, latencyMs: pick(draw, [0.2, 2, 10]) },
     pendingBytesMax: 2 ** 26,
-    chaosMs: workMs,
+    chaosMs: isFlooded ? 2 * workMs : workMs,
     faults,
     orders: [],
     lost: [],
@@ -129,7 +129,7 @@ function drawFramework(
     habit,
     role: habit === 'flooding' ? `flood-${index + 1}` : pick(draw, roles),
     hasNeeds: draw.int(hasJobs || habit === 'flooding' ? 2 : 4) === 0,
-    thinkMs: hasJobs ? pick(draw, [0, 0, 0, 300, 3000, 10_000]) : 0,
+    thinkMs: hasJobs ? pick(draw, [0, 0, 0, 300, 3000, 15_000]) : 0,
     refuseSeconds: pick(draw, [0, 1, 5, 5]),
     ignoresRescinds: habit === 'working' && draw.int(3) === 0,
     offerCacheSize: pick(draw, [0, 1000]),

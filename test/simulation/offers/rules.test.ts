@@ -3,7 +3,16 @@ import { assert, suite } from '../../support/suite.ts'
 import { broken } from '../broken.ts'
 import { usableTogether } from '../offer-rules.ts'
 import { drawOffersPlan, type FrameworkPlan, type OffersPlan, type Size } from './plan.ts'
-import { checkIdle, checkRunning, Shares, type Task, type Waiting, Waits } from './rules.ts'
+import {
+  checkIdle,
+  checkRunning,
+  MeanShares,
+  Shares,
+  type Task,
+  type Waiting,
+  Waits,
+  Waste,
+} from './rules.ts'
 
 const test = suite('rules of competing frameworks')
 
@@ -31,7 +40,7 @@ function after(
   ms: number,
   waiting: Waiting[],
   running: Task[],
-  rule: Waits | Shares = new Waits(plan),
+  rule: Pick<Waits, 'look'> = new Waits(plan),
 ) {
   rule.look(waiting, running, 0)
   return broken(() => rule.look(waiting, running, ms))
@@ -93,6 +102,24 @@ test('floods share by weight, and one that thinks gets at least half of that', (
   const thinker = { ...flood, thinkMs: 3000 }
   assert.equal([check(flood, 3, 9, weighted), check(flood, 6, 6, weighted)], [undefined, 'O7'])
   assert.equal([check(thinker, 4, 8, plan), check(thinker, 2, 10, plan)], [undefined, 'O7'])
+})
+
+test('in the long run, a flood gets most of its weighted share', () => {
+  const other = { ...flood, role: 'other' }
+  const weighted = { ...plan, weights: new Map([['other', 3]]) }
+  const check = (ms: number, cpus: number, otherCpus: number) => {
+    const running = [...tasks(cpus, flood), ...tasks(otherCpus, other)]
+    return after(ms, [wants(1, flood), wants(1, other)], running, new MeanShares(weighted))
+  }
+  assert.equal([check(60_000, 3, 9), check(10_000, 1, 11)], [undefined, undefined])
+  assert.equal([check(60_000, 1, 11), check(60_000, 5, 7)], ['O8', 'O8'])
+})
+
+test('few cpus stay idle beside a flood, unless a gang gathers them', () => {
+  const check = (waiting: Waiting[], cpus: number) =>
+    after(120_000, waiting, tasks(cpus, flood), new Waste(plan))
+  assert.equal([check([wants(1, flood)], 3), check([wants(1, flood)], 2)], [undefined, 'O9'])
+  assert.is(check([wants(1, flood), wants(3, gatherer)], 2), undefined)
 })
 
 test('a lent offer may overlap only with the offers of other frameworks', () => {

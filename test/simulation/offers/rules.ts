@@ -32,6 +32,12 @@ const attemptsMax = 4
 const silentGangMs = 120_000
 /** Shares may differ by this many tasks, and by more for as long as three tasks of a flood take. */
 const unevenTasks = 2
+/** In the long run, a flood gets this part of what another gets, less half a task. */
+const owedPart = 0.7
+const longRunMs = 30_000
+/** Frameworks without work may keep this part of the cluster idle, and all of it for this long. */
+const idlePart = 0.25
+const idleMs = 15_000
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
@@ -108,6 +114,64 @@ export class Shares {
     if (nowMs - this.#fairMs <= 3 * floodRunMsMax) return
     const uses = floods.map(({ cpus, weight }) => `${cpus} cpus at weight ${weight}`)
     throw new Violation('O7', `two roles keep using ${uses.join(' and ')}`)
+  }
+}
+
+/** O8: over a long time, a flood gets most of its weighted share, even if it thinks about each offer. */
+export class MeanShares {
+  readonly #plan: OffersPlan
+  readonly #cpuMs = new Map<string, number>()
+  /** When the floods will have settled, after all of them began to wait. */
+  #settledMs = 0
+  #lastMs = 0
+
+  constructor(plan: OffersPlan) {
+    this.#plan = plan
+  }
+
+  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+    const roles = waiting.filter(isFlood).map(({ framework }) => framework.role)
+    const passedMs = nowMs - Math.max(this.#lastMs, this.#settledMs)
+    this.#lastMs = nowMs
+    if (roles.length < 2) {
+      this.#settledMs = nowMs + 2 * floodRunMsMax
+      this.#cpuMs.clear()
+    }
+    if (nowMs <= this.#settledMs) return
+    for (const role of roles)
+      this.#cpuMs.set(role, (this.#cpuMs.get(role) ?? 0) + cpusOf(role, running) * passedMs)
+    const forMs = nowMs - this.#settledMs
+    if (forMs < longRunMs) return
+    const floods = roles.map((role) => ({
+      cpus: this.#cpuMs.get(role)! / forMs,
+      weight: weightOf(this.#plan, role),
+    }))
+    const most = Math.max(...floods.map(({ cpus, weight }) => (cpus - 0.5) / weight))
+    if (floods.every(({ cpus, weight }) => (cpus + 0.5) / weight >= owedPart * most)) return
+    const uses = floods.map(({ cpus, weight }) => `${cpus.toFixed(1)} cpus at weight ${weight}`)
+    throw new Violation('O8', `for ${forMs} ms, two roles use ${uses.join(' and ')} on average`)
+  }
+}
+
+/** O9: few cpus stay idle while a flood waits, unless a framework that needs time waits too. */
+export class Waste {
+  readonly #plan: OffersPlan
+  #idleCpuMs = 0
+  #lastMs = 0
+
+  constructor(plan: OffersPlan) {
+    this.#plan = plan
+  }
+
+  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+    const passedMs = nowMs - this.#lastMs
+    this.#lastMs = nowMs
+    if (!waiting.some(isFlood) || !waiting.every(({ framework }) => isQuick(framework))) return
+    this.#idleCpuMs += spareCpus(this.#plan, running) * passedMs
+    const total = sum(this.#plan.cluster.agents, ({ cpus }) => cpus)
+    if (this.#idleCpuMs <= total * (idlePart * nowMs + idleMs)) return
+    const mean = (this.#idleCpuMs / nowMs).toFixed(1)
+    throw new Violation('O9', `${mean} of ${total} cpus are idle on average, and a flood waits`)
   }
 }
 

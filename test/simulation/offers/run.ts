@@ -8,7 +8,7 @@ import { isWhole } from '../views.ts'
 import { taskVariable } from '../workload.ts'
 import { Framework } from './framework.ts'
 import type { OffersPlan } from './plan.ts'
-import { checkIdle, checkRunning, Shares, type Task, Waits } from './rules.ts'
+import { checkIdle, checkRunning, MeanShares, Shares, type Task, Waits, Waste } from './rules.ts'
 
 /** Shorter than any task. */
 const lookMs = 250
@@ -23,7 +23,7 @@ class OffersRun {
   readonly #plan: OffersPlan
   readonly #cluster: Cluster
   readonly #waits: Waits
-  readonly #shares: Shares
+  readonly #rules: ReadonlyArray<Pick<Waits, 'look'>>
   #frameworks: readonly Framework[] = []
   readonly #frozen = new Set<string>()
 
@@ -31,7 +31,7 @@ class OffersRun {
     this.#plan = plan
     this.#cluster = cluster
     this.#waits = new Waits(plan)
-    this.#shares = new Shares(plan)
+    this.#rules = [new Shares(plan), new MeanShares(plan), new Waste(plan), this.#waits]
   }
 
   async phases(): Promise<void> {
@@ -102,8 +102,7 @@ class OffersRun {
       checkRunning(this.#plan, running)
       const awake = this.#frameworks.filter(({ plan }) => !this.#frozen.has(plan.name))
       const waiting = awake.flatMap((framework) => framework.waiting ?? [])
-      this.#shares.look(waiting, running, clock.monotonic())
-      this.#waits.look(waiting, running, clock.monotonic())
+      for (const rule of this.#rules) rule.look(waiting, running, clock.monotonic())
     }
   }
 
