@@ -52,7 +52,8 @@ export function agentOfShare<Agent extends { readonly id: string }>(
   { agent_id, agent_slot }: Share,
 ): Agent | undefined {
   const agent = agent_slot === undefined ? undefined : known.agentsBySlot[agent_slot]
-  return agent?.id === agent_id ? agent : known.agents.get(agent_id)
+  // Unlike `===`, this does not read the strings if they are the same one.
+  return Object.is(agent?.id, agent_id) ? agent : known.agents.get(agent_id)
 }
 
 const FrameworkOptions = Type.Object({

@@ -8,7 +8,7 @@ import { type Bundle, bundleOf, EMPTY } from './bundle.ts'
 import { type Cluster, touch } from './cluster.ts'
 import { profileOf } from './eligibility.ts'
 import { refresh, requireClient, requireFramework } from './frameworks.ts'
-import { hold, releaseAll } from './ledger.ts'
+import { hold, NO_HOLDINGS, releaseAll } from './ledger.ts'
 import { removeProtected } from './lending/account.ts'
 import { setLent } from './lending/lent.ts'
 import { planMaintenance } from './maintenance.ts'
@@ -39,7 +39,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     gone: false,
     profile: profileOf({ domain, capabilities }, total, cluster.settings),
     total,
-    holdings: [],
+    holdings: NO_HOLDINGS,
     available: total,
     emptied: undefined,
     emptiedPassedBy: NEVER,
@@ -78,7 +78,7 @@ function totalOf({ totals, names }: Cluster, list: readonly Resource[]): Bundle 
 export function removeAgent(cluster: Cluster, id: string): void {
   const agent = cluster.agents.get(id)
   if (agent === undefined) return
-  for (const { client } of [...agent.holdings]) {
+  for (const { client } of agent.holdings) {
     removeProtected(cluster, client, agent)
     releaseAll(cluster, agent, client)
     clearOffered(cluster, client, agent)

@@ -11,34 +11,34 @@ import { type Agent, type Client, isSlow } from './model.ts'
 
 /** The size of an agent that has nothing free. */
 const NONE = -1
+const SIZES = 32
 
 /** 0 without CPUs, and 1 for less than an eighth. Each further size starts at twice the amount of the last. */
 function sizeOf(cpuMillis: number): number {
   return cpuMillis === 0 ? 0 : 33 - Math.clz32(Math.min(cpuMillis / 125, 2 ** 29))
 }
 
-interface Entry {
-  agent: Agent | undefined
-  isChanged: boolean
-  // The rest is as of the last update.
-  free: Bundle
-  size: number
-  /** Its list in `#bySize` and its index there. Undefined: it has nothing free, or has lent offers. */
-  list: Entry[] | undefined
-  index: number
-}
-
+/**
+ * Holds only slots and columns by slot. An object for each agent would cost a cache miss whenever the
+ * agent is drawn, changes or is filed.
+ */
 export class Candidates {
   readonly #agentsBySlot: ReadonlyArray<Agent | undefined>
   readonly #names: ResourceNames
-  /** By slot. */
-  readonly #entries: Entry[] = []
   readonly #changedSlots: number[] = []
-  readonly #bySize: Entry[][] = Array.from({ length: 32 }, () => [])
-  /** By slot: the size of an agent with lent offers, and `NONE` for others. */
+  readonly #isChanged: boolean[] = []
+
+  // The rest is as of the last update.
+  readonly #free: Bundle[] = []
+  /** The slots of the agents that have free resources and no lent offers. */
+  readonly #bySize: number[][] = Array.from({ length: SIZES }, () => [])
+  /** The list that has the slot, or `NONE`, and the index there. */
+  readonly #list: number[] = []
+  readonly #index: number[] = []
+  /** The size of an agent with lent offers, and `NONE` for others. */
   readonly #lentSizes = new MaxTree()
   /** For slow clients: includes all agents with free resources beyond the client's lent offers. */
-  readonly #unlent = new Map<Client, Set<Entry>>()
+  readonly #unlent = new Map<Client, Set<number>>()
 
   constructor(agentsBySlot: ReadonlyArray<Agent | undefined>, names: ResourceNames) {
     this.#agentsBySlot = agentsBySlot
@@ -47,16 +47,15 @@ export class Candidates {
 
   /** The agent was added or removed, or its free resources have changed. */
   noteChange({ slot }: Agent): void {
-    while (this.#entries.length <= slot) this.#addSlot()
-    const entry = this.#entries[slot]!
-    if (!entry.isChanged) this.#changedSlots.push(slot)
-    entry.isChanged = true
+    while (this.#isChanged.length <= slot) this.#addSlot()
+    if (!this.#isChanged[slot]) this.#changedSlots.push(slot)
+    this.#isChanged[slot] = true
   }
 
   /** The client's lent offers of the agent have changed. */
   noteLent(agent: Agent, client: Client): void {
     this.noteChange(agent)
-    this.#unlent.get(client)?.add(this.#entries[agent.slot]!)
+    this.#unlent.get(client)?.add(agent.slot)
   }
 
   /** Files the agents that have changed. Earlier iterations must not continue afterwards. */
@@ -64,30 +63,30 @@ export class Candidates {
     for (const client of this.#unlent.keys()) {
       if (!isSlow(client) || !client.subscribed) this.#unlent.delete(client)
     }
-    if (this.#changedSlots.length === 0) return
-    const cpus = this.#names.number('cpus')
+    let last = EMPTY
+    let size = NONE
     for (const slot of this.#changedSlots) {
-      const entry = this.#entries[slot]!
       const agent = this.#agentsBySlot[slot]
       const free = agent === undefined ? EMPTY : freeOf(agent)
-      if (this.#unlent.size > 0 && (free !== entry.free || agent !== entry.agent))
-        for (const entries of this.#unlent.values()) entries.add(entry)
-      entry.agent = agent
-      entry.isChanged = false
-      entry.free = free
-      entry.size = free === EMPTY ? NONE : sizeOf(free.millis[cpus] ?? 0)
+      // Agents of a kind have the same bundle.
+      if (free !== last) size = this.#sizeOf(free)
+      last = free
+      if (this.#unlent.size > 0 && free !== this.#free[slot])
+        for (const slots of this.#unlent.values()) slots.add(slot)
+      this.#isChanged[slot] = false
+      this.#free[slot] = free
       const isLent = agent !== undefined && agent.lenders > 0
-      this.#lentSizes.set(slot, isLent ? entry.size : NONE)
-      move(entry, isLent || free === EMPTY ? undefined : this.#bySize[entry.size])
+      this.#lentSizes.set(slot, isLent ? size : NONE)
+      this.#move(slot, isLent ? NONE : size)
     }
     this.#changedSlots.length = 0
   }
 
   /** Includes all agents that have free resources now. */
   *[Symbol.iterator](): Iterator<Agent> {
-    for (const [slot, { isChanged, free }] of this.#entries.entries()) {
+    for (const [slot, free] of this.#free.entries()) {
       const agent = this.#agentsBySlot[slot]
-      if (agent !== undefined && (isChanged || free !== EMPTY)) yield agent
+      if (agent !== undefined && (this.#isChanged[slot] || free !== EMPTY)) yield agent
     }
   }
 
@@ -103,58 +102,66 @@ export class Candidates {
       let at = 0
       while (index >= undrawn[at]!) index -= undrawn[at++]!
       const list = lists[at]!
-      const entry = list[index]!
-      place(list[--undrawn[at]!]!, list, index)
-      place(entry, list, undrawn[at]!)
-      yield entry.agent!
+      const slot = list[index]!
+      this.#place(list[--undrawn[at]!]!, list, index)
+      this.#place(slot, list, undrawn[at]!)
+      const agent = this.#agentsBySlot[slot]
+      if (agent !== undefined) yield agent
     }
   }
 
   /** The agents with lent offers that may have this many free CPUs, from the highest slot down. */
   *lent(cpuMillis: number): Generator<Agent, void> {
-    for (const slot of this.#lentSizes.atLeast(sizeOf(cpuMillis))) yield this.#entries[slot]!.agent!
+    for (const slot of this.#lentSizes.atLeast(sizeOf(cpuMillis))) {
+      const agent = this.#agentsBySlot[slot]
+      if (agent !== undefined) yield agent
+    }
   }
 
   /** Whether `drawn` and `lent` leave out this agent for its few free CPUs. */
   isTooSmall({ slot }: Agent, cpuMillis: number): boolean {
-    return this.#entries[slot]!.size < sizeOf(cpuMillis)
+    return this.#sizeOf(this.#free[slot]!) < sizeOf(cpuMillis)
   }
 
   /** The agents with free resources that are not in a lent offer of this slow client. */
   unlent(client: Client): Agent[] {
-    const entries = this.#unlent.get(client) ?? new Set(this.#entries)
-    this.#unlent.set(client, entries)
+    const slots = this.#unlent.get(client) ?? new Set(this.#free.keys())
+    this.#unlent.set(client, slots)
     const agents: Agent[] = []
-    for (const entry of entries) {
-      const { agent, free } = entry
-      if (agent === undefined || covers(client.lent.get(agent) ?? EMPTY, free))
-        entries.delete(entry)
-      else agents.push(agent)
+    for (const slot of slots) {
+      const agent = this.#agentsBySlot[slot]
+      const lent = (agent && client.lent.get(agent)) ?? EMPTY
+      if (covers(lent, this.#free[slot]!)) slots.delete(slot)
+      else if (agent !== undefined) agents.push(agent)
     }
     return agents
   }
 
-  #addSlot(): void {
-    this.#entries.push({
-      agent: undefined,
-      isChanged: false,
-      free: EMPTY,
-      size: NONE,
-      list: undefined,
-      index: 0,
-    })
+  #sizeOf(free: Bundle): number {
+    return free === EMPTY ? NONE : sizeOf(free.millis[this.#names.number('cpus')] ?? 0)
   }
-}
 
-function move(entry: Entry, list: Entry[] | undefined): void {
-  if (entry.list === list) return
-  const last = entry.list?.pop()
-  if (last !== undefined && last !== entry) place(last, entry.list!, entry.index)
-  entry.list = list
-  if (list !== undefined) place(entry, list, list.length)
-}
+  #move(slot: number, size: number): void {
+    const before = this.#list[slot]!
+    if (before === size) return
+    this.#list[slot] = size
+    if (before !== NONE) {
+      const list = this.#bySize[before]!
+      const last = list.pop()!
+      if (last !== slot) this.#place(last, list, this.#index[slot]!)
+    }
+    if (size !== NONE) this.#place(slot, this.#bySize[size]!, this.#bySize[size]!.length)
+  }
 
-function place(entry: Entry, list: Entry[], index: number): void {
-  list[index] = entry
-  entry.index = index
+  #place(slot: number, list: number[], index: number): void {
+    list[index] = slot
+    this.#index[slot] = index
+  }
+
+  #addSlot(): void {
+    this.#isChanged.push(false)
+    this.#free.push(EMPTY)
+    this.#list.push(NONE)
+    this.#index.push(0)
+  }
 }

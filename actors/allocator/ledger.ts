@@ -19,6 +19,9 @@ import type { Agent, Client, Holding } from './model.ts'
 import { charge } from './quota-accounts.ts'
 import { NOWHERE } from './share-tree.ts'
 
+/** Lists of holdings are replaced, never changed. So an offer of a free agent reads no list from old memory. */
+export const NO_HOLDINGS: readonly Holding[] = []
+
 export function holdingOf(agent: Agent, client: Client): Holding | undefined {
   for (const holding of agent.holdings) if (holding.client === client) return holding
   return undefined
@@ -42,17 +45,16 @@ export function enter(
   const holding = holdingOf(agent, client)
   touch(cluster, agent)
   if (holding === undefined) {
-    agent.holdings.push(
-      client.agents.append({
-        member: agent,
-        previous: undefined,
-        next: undefined,
-        client,
-        bundle,
-        latest: bundle,
-        run,
-      }),
-    )
+    const added = client.agents.append({
+      member: agent,
+      previous: undefined,
+      next: undefined,
+      client,
+      bundle,
+      latest: bundle,
+      run,
+    })
+    agent.holdings = agent.holdings.length === 0 ? [added] : [...agent.holdings, added]
     if (client.leaf !== NOWHERE) cluster.tree.allocated(client.leaf, bundle.millis)
     return
   }
@@ -143,8 +145,9 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
     agent.passedBy = agent.emptiedPassedBy
   }
   if (left === EMPTY) {
-    const last = agent.holdings.pop()!
-    if (last !== holding) agent.holdings[agent.holdings.indexOf(holding)] = last
+    const { holdings } = agent
+    agent.holdings =
+      holdings.length === 1 ? NO_HOLDINGS : holdings.filter((each) => each !== holding)
     client.agents.remove(holding)
   } else holding.bundle = left
   if (client.leaf !== NOWHERE) cluster.tree.released(client.leaf, difference(before, left))

@@ -60,7 +60,7 @@ export interface Agent {
   profile: AgentProfile
   total: Bundle
   /** Holdings on the agent, offered or in use; one entry per client. */
-  readonly holdings: Holding[]
+  holdings: readonly Holding[]
   /** Free resources. Undefined: must be recomputed. */
   available: Bundle | undefined
   /**

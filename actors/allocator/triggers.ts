@@ -35,7 +35,7 @@ const SHARES_PER_SLICE = 8000
  * Frameworks should not wait for the first offers until the last are made. So the master gets the
  * shares when they fill an event for each framework, or after this much work, ms.
  */
-const GATHER_MS = 30
+const GATHER_MS = 60
 
 /** A run for quotas covers all agents, so it waits this long for each of them to bound its cost. */
 const QUOTA_RUN_MS_PER_AGENT = 0.05
@@ -150,8 +150,11 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
   for (const { agent, client } of run.replaced.splice(0))
     rescindReplaced(agent, client, state.master, cx)
   current.ms += cx.monotonic() - beganMs
-  const enough = Math.min(SHARES_PER_SLICE, SHARES_PER_EVENT * (state.cluster.frameworks.size - 1))
-  const isDue = over || run.made >= enough || current.ms - current.sentMs >= GATHER_MS
+  const { agents, frameworks } = state.cluster
+  const enough = SHARES_PER_EVENT * (frameworks.size - 1)
+  // If the agents cannot fill two events for each framework, the second would be small.
+  const isFull = run.made >= enough && agents.size >= 2 * enough
+  const isDue = over || isFull || current.ms - current.sentMs >= GATHER_MS
   const shares = isDue ? run.take() : []
   if (isDue) current.sentMs = current.ms
   const goOn = () => {
@@ -174,6 +177,7 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
 /** Continues until the deadline. Returns whether the run is complete. */
 function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolean {
   const { run, stages } = current
+  const madeMax = run.made + SHARES_PER_SLICE
   for (let walked = 0; stages.length > 0; stages.shift()) {
     const stage = stages[0]!
     for (let next = stage.agents.next(); !next.done; next = stage.agents.next()) {
@@ -186,7 +190,7 @@ function runUntil(current: RunUnderWay, deadlineMs: number, cx: Context): boolea
         break
       }
       if (++walked % AGENTS_PER_LOOK > 0) continue
-      if (run.made >= SHARES_PER_SLICE || cx.monotonic() >= deadlineMs) return false
+      if (run.made >= madeMax || cx.monotonic() >= deadlineMs) return false
     }
     current.offered = 0
   }
