@@ -108,7 +108,8 @@ export function encodeCompactOffers(
   }
   compact.changes = []
   const splicer = new Splicer()
-  splicer.put(withoutLastValue(encodeEvent(state, framework, { compact })))
+  // Without the last byte, which is the empty list of changes.
+  splicer.put(encodeEvent(state, framework, { compact }).subarray(0, -1))
   splicer.array(changes.length)
   for (const { index, agent, allocation } of changes) {
     splicer.map(allocation ? 3 : 2)
@@ -134,16 +135,19 @@ export function encodeOffers(
   const splicer = new Splicer()
   splicer.put(head)
   splicer.array(shares.length)
+  let last: Share | undefined
+  let fields!: Fields
+  let resources!: Fields
   for (let index = 0; index < shares.length; index++) {
     const agent = agents[index]!
     const share = shares[index]!
-    let rolePart = roles.get(share.role)
-    if (rolePart === undefined) {
-      rolePart = encodeRolePart(framework, share.role)
+    if (share.role !== last?.role || share.resources !== last.resources) {
+      const rolePart = roles.get(share.role) ?? encodeRolePart(framework, share.role)
       roles.set(share.role, rolePart)
+      fields = rolePart.fields
+      resources = encodedResources(framework, share, rolePart.variant)
     }
-    const { fields, variant } = rolePart
-    const resources = encodedResources(framework, share, variant)
+    last = share
     const running = executorIds(agent, framework)
     splicer.map(fields.count + running.count + agent.encoded.count + resources.count)
     splicer.put(fields.bytes)

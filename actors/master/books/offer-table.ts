@@ -91,6 +91,8 @@ export class OfferTable implements OpenOffers {
   #nextSerial = 0
   /** Offers from this one on are in no list yet. */
   #unlisted = 0
+  /** The last result of `#placeOf`. The offers of one call are usually in one batch. */
+  #place = 0
   #size = 0
   #lent = 0
 
@@ -204,6 +206,7 @@ export class OfferTable implements OpenOffers {
       this.#size -= taken.length - before
       batch.outstanding -= taken.length - before
       if (batch.outstanding === 0) this.#batches.splice(at--, 1)
+      if (batch.end >= end) break
     }
     return oldestMs
   }
@@ -238,6 +241,8 @@ export class OfferTable implements OpenOffers {
 
   /** The index of the first batch that does not end before this offer. */
   #placeOf(serial: number): number {
+    const last = this.#batches[this.#place]
+    if (last !== undefined && last.first <= serial && serial < last.end) return this.#place
     let low = 0
     let high = this.#batches.length
     while (low < high) {
@@ -245,6 +250,7 @@ export class OfferTable implements OpenOffers {
       if (this.#batches[middle]!.end <= serial) low = middle + 1
       else high = middle
     }
+    this.#place = low
     return low
   }
 }
