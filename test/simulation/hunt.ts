@@ -59,6 +59,8 @@ class Hunt {
   /** Whether a run passes without a mutant, by its command. Many mutants show in the same seeds. */
   readonly #passes = new Map<string, Promise<boolean>>()
   readonly #missed: ListedMutant[] = []
+  /** The number of runs that each search has made. */
+  readonly #tried = new Map<ListedMutant, number>()
   #replayed = 0
   #searched = 0
   #isProductBroken = false
@@ -71,7 +73,8 @@ class Hunt {
 
   async run(mutants: readonly ListedMutant[]): Promise<number> {
     await this.#each(mutants, (mutant) => this.#replay(mutant))
-    await this.#each(this.#missed, (mutant, waiting) => this.#search(mutant, waiting))
+    while (this.#missed.length > 0 && !this.#isInterrupted)
+      await this.#each(this.#missed.splice(0), (mutant, waiting) => this.#search(mutant, waiting))
     const found = this.#replayed + this.#searched
     const total = `${found} of ${mutants.length} bugs found, ${this.#replayed} by their recorded seeds`
     this.#print(this.#isInterrupted ? `interrupted; ${total}` : total)
@@ -107,19 +110,24 @@ class Hunt {
     this.#report(mutant, `${nameOf(recorded)}: ${finding?.rule ?? 'does not show it'}`)
   }
 
-  /** Each search gets an equal part of the remaining time, so that none uses up the others'. */
+  /**
+   * Each search gets an equal part of the remaining time, so that none uses up the others'. It
+   * goes on in the next round if they leave any.
+   */
   async #search(mutant: ListedMutant, waiting: number): Promise<void> {
     const nowMs = performance.now()
     const turns = Math.ceil((waiting + 1) / this.#options.jobs)
     const endMs = nowMs + (this.#endMs - nowMs) / turns
-    const { runs, finding }: Attempt =
-      nowMs < endMs
-        ? await this.#attempt(mutant, otherRuns(mutant, this.#options), endMs)
-        : { runs: 0 }
-    if (finding === undefined) {
+    const tried = this.#tried.get(mutant) ?? 0
+    const left = nowMs < this.#endMs ? [...otherRuns(mutant, this.#options)].slice(tried) : []
+    if (left.length === 0) {
       const advice = `search without a time limit: ${recordCommand(mutant)}`
-      return this.#report(mutant, `NOT found in ${runs} other runs\n  ${advice}`)
+      return this.#report(mutant, `NOT found in ${tried} other runs\n  ${advice}`)
     }
+    const { runs: more, finding } = await this.#attempt(mutant, left, endMs)
+    const runs = tried + more
+    this.#tried.set(mutant, runs)
+    if (finding === undefined) return void this.#missed.push(mutant)
     this.#searched++
     const { run, rule } = finding
     this.#report(
