@@ -47,6 +47,7 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     passedByUntilMs: 0,
     run: 0,
     freedMs: Number.NEGATIVE_INFINITY,
+    taskEndedMs: Number.NEGATIVE_INFINITY,
     hasUnoffered: false,
     declinedBy: undefined,
     lenders: 0,

@@ -81,6 +81,8 @@ export interface Agent {
   run: number
   /** Monotonic ms at which a task last ended here, or an offer was lent. */
   freedMs: number
+  /** The same for tasks alone. */
+  taskEndedMs: number
   /** No offer of the agent has been made since then. */
   hasUnoffered: boolean
   /** The waiting clients that have declined the agent since then, and the number of the run before. */

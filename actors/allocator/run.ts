@@ -186,7 +186,8 @@ export class Run implements Occasion {
   }
 
   #protect(agent: Agent, client: Client, offer: Bundle): void {
-    if (replacesLent(this.#cluster, client, agent)) this.replaced.push({ agent, client })
+    if (replacesLent(this.#cluster, client, agent, this.queuedMs))
+      this.replaced.push({ agent, client })
     noteProtectedOffer(this.#cluster, client, agent, offer, this.queuedMs)
   }
 

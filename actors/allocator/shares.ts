@@ -87,6 +87,7 @@ export function recoverShares(
         : endOffer(cluster, client, agent, share, nowMs)
       if (held === EMPTY) continue
       const isPartial = isAnswer && !launched && hasNewOffer(client, agent, nowMs)
+      if (used) agent.taskEndedMs = nowMs
       if (used || isPartial) noteFreed(agent, nowMs)
       if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)

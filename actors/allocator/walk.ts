@@ -268,7 +268,7 @@ export class Walk implements Visitor {
     const cluster = this.#cluster
     const agent = this.#agent!
     if (!isSlow(client)) return besideLent(cluster, client, agent, this.#portion)
-    return protectedPart(cluster, client, agent, this.#portion)
+    return protectedPart(cluster, client, agent, this.#portion, this.#run.queuedMs)
   }
 
   #choppedPortion(): Bundle {

@@ -274,7 +274,9 @@ test('a framework that has lost a launch over a port is offered other ports next
   await runOnLowestPort(other, 'quick', borrowed)
   await runOnLowestPort(holder, 'late', held)
   assert.equal(holder.fates, [DROPPED])
-  assert.ok(rangesOf(await holder.offer())[0].begin > 31_001)
+  const offer = await holder.offer()
+  assert.is(cpusOf([offer]), 3.99)
+  assert.ok(rangesOf(offer)[0].begin > 31_001)
   await m.stop()
 })
 

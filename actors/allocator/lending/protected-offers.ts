@@ -25,10 +25,12 @@ export function protectedPart(
   client: Client,
   agent: Agent,
   portion: Bundle,
+  nowMs: number,
 ): Bundle {
   const { names, random } = cluster
   const { requests } = client
-  const free = besideLent(cluster, client, agent, portion, replacesLent(cluster, client, agent))
+  const replaces = replacesLent(cluster, client, agent, nowMs)
+  const free = besideLent(cluster, client, agent, portion, replaces)
   const cpus = names.number('cpus')
   const reservedCpus = (free.millis[cpus] ?? 0) - (free.plain[cpus] ?? 0)
   const plainCpus = Math.min(free.plain[cpus] ?? 0, roomOf(cluster, client))
@@ -49,10 +51,16 @@ export function protectedPart(
 }
 
 /**
- * Whether the framework's lent offers of the agent have no CPU. A protected offer replaces them,
- * because it would otherwise lack their memory and ports.
+ * When a task frees CPUs, their protected offer replaces lent offers of the agent that have none. It
+ * would otherwise lack memory and ports. An idle cluster rescinds nothing.
  */
-export function replacesLent({ names }: Cluster, { framework }: Client, agent: Agent): boolean {
+export function replacesLent(
+  { names }: Cluster,
+  { framework }: Client,
+  agent: Agent,
+  nowMs: number,
+): boolean {
+  if (nowMs - agent.taskEndedMs >= EXCLUSIVE_MS) return false
   const own = [...framework.clients.values()].flatMap(({ lent }) => lent.get(agent) ?? [])
   return own.length > 0 && own.every(({ millis }) => !millis[names.number('cpus')])
 }

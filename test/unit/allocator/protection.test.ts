@@ -204,6 +204,22 @@ test('a protected offer joins a lent one only if it is larger', () => {
   assert.equal(pass(1), [3])
 })
 
+test('a protected offer replaces a lent one without CPUs only when a task has just ended', () => {
+  const memoryAfter = (delayMs) => {
+    const { b, free, pass, lentOffer } = full()
+    pass(1)
+    free(0, 'mem:8000')
+    lentOffer(0)
+    free(0, 'cpus:1;mem:64')
+    b.nowMs += delayMs
+    return told(b.run())
+  }
+  assert.equal(
+    [memoryAfter(0), memoryAfter(1000)],
+    [['slow a0 cpus:1 mem:1024'], ['slow a0 cpus:1 mem:64']],
+  )
+})
+
 test('one requested task may be larger than the fair share', () => {
   const { b, free, pass } = full()
   b.cluster.roles.setWeight('rival', 7)
