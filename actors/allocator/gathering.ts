@@ -13,6 +13,8 @@ const AGENTS_PART = 0.75
 /** Declines pour in at this rate, and may pause this long. */
 const DECLINES_PER_MS = 3
 const QUIET_MS = 10
+/** The wait delays offers, and saves at most a few events for each framework. */
+const WAIT_MS_PER_FRAMEWORK = 0.25
 /** The interval and the wait together are never longer. */
 const WAIT_MS_MAX = 250
 export const LOOK_MS = 2
@@ -35,7 +37,11 @@ export class Gathering {
     this.#atLook = declines
     this.#lookedMs = nowMs
     const enough = Math.min(AGENTS_PART * agents.size, SHARES_PER_EVENT * (frameworks.size - 1))
-    const hasTime = settings.allocationIntervalMs + nowMs - dueMs < WAIT_MS_MAX
+    const waitMs = Math.min(
+      WAIT_MS_PER_FRAMEWORK * frameworks.size,
+      WAIT_MS_MAX - settings.allocationIntervalMs,
+    )
+    const hasTime = nowMs - dueMs < waitMs
     if (hasTime && declines - this.#atRun < enough && nowMs - this.#pouredMs < QUIET_MS) return true
     this.#atRun = declines
     return false

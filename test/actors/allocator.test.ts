@@ -138,10 +138,10 @@ test('a run that took longer than the interval is followed by the next at once',
   await w.stop()
 })
 
-/** Ten frameworks have offers of 400 agents, with an interval of 10 ms. */
-async function withManyOffers() {
+/** The frameworks have offers of 400 agents, with an interval of 10 ms. */
+async function withManyOffers(frameworks = 100) {
   const { w, master, told } = await scene({ allocationIntervalMs: 10 })
-  for (let i = 0; i < 10; i++) await master.send(to, AddFramework, frameworkOf(`f${i}`))
+  for (let i = 0; i < frameworks; i++) await master.send(to, AddFramework, frameworkOf(`f${i}`))
   await master.send(to, AddAgents, agentsOf(...Array.from({ length: 400 }, (_, i) => `a${i}`)))
   const pending = told().flat()
   /** Each of the next milliseconds, declines as many offers. Returns the sizes of new allocations. */
@@ -164,6 +164,12 @@ test('while declines pour in, the periodic run waits for most of them', async ()
   const { w, decline } = await withManyOffers()
   assert.equal(await decline(10, 29), [])
   assert.equal(await decline(10, 1), [300])
+  await w.stop()
+})
+
+test('with few frameworks, it waits only briefly', async () => {
+  const { w, decline } = await withManyOffers(16)
+  assert.equal(await decline(10, 14), [140])
   await w.stop()
 })
 
