@@ -235,6 +235,13 @@ export interface ProtectedOffers {
   latestMs: number
 }
 
+/** What the policy knows of a run. */
+export interface Occasion {
+  readonly number: number
+  readonly queuedMs: number
+  readonly isGeneral: boolean
+}
+
 /** A slow client gets only lent and protected offers. */
 export function isSlow({ standing }: Client): boolean {
   return standing !== 'prompt' && standing !== 'working'

@@ -5,8 +5,8 @@
  */
 import type { Cluster } from './cluster.ts'
 import { drawn } from './draw.ts'
-import { type Agent, type Client, isSlow } from './model.ts'
-import { canTakeMore, type Occasion } from './precedence.ts'
+import { type Agent, type Client, isSlow, type Occasion } from './model.ts'
+import { canTakeMore } from './precedence.ts'
 
 /** The agents that a run covers. */
 export interface Coverage {

@@ -8,8 +8,7 @@
  * lending each of them the whole cluster for every job would keep them slow.
  */
 import type { Cluster } from './cluster.ts'
-import { isSlow } from './model.ts'
-import type { Occasion } from './precedence.ts'
+import { isSlow, type Occasion } from './model.ts'
 import { PAUSE_MS_MAX, PORTION_PAUSE_MS } from './tuning.ts'
 
 /** The number of offers after which each stage of a run stops. */

@@ -9,7 +9,7 @@
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Cluster } from './cluster.ts'
 import { hasRoom } from './lending/protected-offers.ts'
-import { type Agent, type Client, isSlow, takesOffers, wantsMore } from './model.ts'
+import { type Agent, type Client, isSlow, type Occasion, takesOffers, wantsMore } from './model.ts'
 import {
   DECLINES_AFTER_LAUNCH,
   FRESH_MS,
@@ -27,13 +27,6 @@ export const Tier = {
   /** The client gets nothing in this run. */
   NONE: 4,
 } as const
-
-/** What precedence depends on in a run. */
-export interface Occasion {
-  readonly number: number
-  readonly queuedMs: number
-  readonly isGeneral: boolean
-}
 
 export function tierOf(cluster: Cluster, client: Client, agent: Agent, run: Occasion): number {
   const declinedRun = agent.declinedBy?.get(client)

@@ -10,9 +10,9 @@ import { availableOf, enter } from './ledger.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
 import { hasRoom, noteProtectedOffer, replacesLent } from './lending/protected-offers.ts'
 import { exclusiveMsOf } from './lending/standing.ts'
-import { type Agent, type Client, isSlow, takesOffers, wantsMore } from './model.ts'
+import { type Agent, type Client, isSlow, type Occasion, takesOffers, wantsMore } from './model.ts'
 import { type Coverage, lendingOrder, orderOf } from './order.ts'
-import { isDemandMet, noteOffer, type Occasion } from './precedence.ts'
+import { isDemandMet, noteOffer } from './precedence.ts'
 import { changeOffers } from './preemption/demand.ts'
 import { unclaimed } from './preemption/rooms.ts'
 import { charge } from './quota-accounts.ts'
@@ -186,8 +186,7 @@ export class Run implements Occasion {
   }
 
   #protect(agent: Agent, client: Client, offer: Bundle): void {
-    if (replacesLent(this.#cluster, client, agent, this.queuedMs))
-      this.replaced.push({ agent, client })
+    if (replacesLent(this.#cluster, client, agent, this)) this.replaced.push({ agent, client })
     noteProtectedOffer(this.#cluster, client, agent, offer, this.queuedMs)
   }
 

@@ -8,8 +8,8 @@
  *     it rests, or is in another tier       `wakeForRun`
  */
 import type { Cluster } from './cluster.ts'
-import type { Agent, Client } from './model.ts'
-import { canTakeMore, isFresh, isIdle, isUnserved, type Occasion, Tier } from './precedence.ts'
+import type { Agent, Client, Occasion } from './model.ts'
+import { canTakeMore, isFresh, isIdle, isUnserved, Tier } from './precedence.ts'
 
 /** Kinds of walks, by the clients that they visit. */
 const Kind = {

@@ -17,8 +17,8 @@ import {
 import { refusedUntil } from './filters.ts'
 import { besideLent } from './lending/lent.ts'
 import { protectedPart } from './lending/protected-offers.ts'
-import { type Agent, type Client, isSlow, NEVER } from './model.ts'
-import { isWanted, type Occasion, Tier, tierOf } from './precedence.ts'
+import { type Agent, type Client, isSlow, NEVER, type Occasion } from './model.ts'
+import { isWanted, Tier, tierOf } from './precedence.ts'
 import { ALL, helpsGuarantee, NOTHING, type Quota, withinLimit } from './quota.ts'
 import { charge } from './quota-accounts.ts'
 import { requestedOf } from './requests.ts'
@@ -268,7 +268,7 @@ export class Walk implements Visitor {
     const cluster = this.#cluster
     const agent = this.#agent!
     if (!isSlow(client)) return besideLent(cluster, client, agent, this.#portion)
-    return protectedPart(cluster, client, agent, this.#portion, this.#run.queuedMs)
+    return protectedPart(cluster, client, agent, this.#portion, this.#run)
   }
 
   #choppedPortion(): Bundle {

@@ -6,7 +6,7 @@
 import { type Bundle, EMPTY } from '../bundle.ts'
 import { chop } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent, Client } from '../model.ts'
+import type { Agent, Client, Occasion } from '../model.ts'
 import { EXCLUSIVE_MS } from '../tuning.ts'
 import { accountOf, addProtected, isLaunching } from './account.ts'
 import { totalCpus } from './allowance.ts'
@@ -25,11 +25,11 @@ export function protectedPart(
   client: Client,
   agent: Agent,
   portion: Bundle,
-  nowMs: number,
+  run: Occasion,
 ): Bundle {
   const { names, random } = cluster
   const { requests } = client
-  const replaces = replacesLent(cluster, client, agent, nowMs)
+  const replaces = replacesLent(cluster, client, agent, run)
   const free = besideLent(cluster, client, agent, portion, replaces)
   const cpus = names.number('cpus')
   const reservedCpus = (free.millis[cpus] ?? 0) - (free.plain[cpus] ?? 0)
@@ -58,9 +58,9 @@ export function replacesLent(
   { names }: Cluster,
   { framework }: Client,
   agent: Agent,
-  nowMs: number,
+  { isGeneral, queuedMs }: Occasion,
 ): boolean {
-  if (nowMs - agent.taskEndedMs >= EXCLUSIVE_MS) return false
+  if (isGeneral || queuedMs - agent.taskEndedMs >= EXCLUSIVE_MS) return false
   const own = [...framework.clients.values()].flatMap(({ lent }) => lent.get(agent) ?? [])
   return own.length > 0 && own.every(({ millis }) => !millis[names.number('cpus')])
 }

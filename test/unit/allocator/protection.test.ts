@@ -10,6 +10,7 @@ import {
 import { makeLentOffer } from '../../../actors/allocator/lending/lent-offers.ts'
 import { reviewLending } from '../../../actors/allocator/lending/review.ts'
 import { noteAttempt, noteLent } from '../../../actors/allocator/lending/standing.ts'
+import { Run } from '../../../actors/allocator/run.ts'
 import { lendShare, recoverShares, useShare } from '../../../actors/allocator/shares.ts'
 import { merge, portRanges, subtract } from '../../../src/resources/index.ts'
 import { books, documents, told } from '../../support/allocation.ts'
@@ -212,7 +213,9 @@ test('a protected offer replaces a lent one without CPUs only when a task has ju
     lentOffer(0)
     free(0, 'cpus:1;mem:64')
     b.nowMs += delayMs
-    return told(b.run())
+    const run = new Run(b.cluster, b.nowMs, false)
+    run.allocate(b.cluster.agents.get('a0'))
+    return told(run.take())
   }
   assert.equal(
     [memoryAfter(0), memoryAfter(1000)],
