@@ -88,6 +88,18 @@ test('the first request of a command reaches the leader, whichever broker it tri
   for (let run = 0; run < 10; run++) assert.equal(await askAsCommand(urls().join()), {})
 })
 
+test('a client that starts on a lone broker during an election does not wait a whole pause', async () => {
+  const transport = natsTransport({ servers: urls(), search: { subject, pauseMs: 10_000 } })
+  // Several, because each tries the brokers in a random order.
+  const clients = await Promise.all(
+    Array.from({ length: 8 }, () => transport.connect({ name: 'command' })),
+  )
+  open.push(...clients)
+  await masterAt(brokers[1]!)
+  const allReach = async () => (await Promise.all(clients.map(reaches))).every(Boolean)
+  await until(allReach, { what: 'all to move', timeoutMs: 14_000 })
+})
+
 test('a command that knows one broker finds the leader through another that it announces', async () => {
   await masterAt(brokers[1]!)
   const config = `client_advertise: "127.0.0.1:${brokers[1]!.port}"`

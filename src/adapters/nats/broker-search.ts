@@ -51,6 +51,8 @@ export class BrokerSearch {
   #searchesLeft = 0
   /** When its broker last lost a route, by `performance.now()`. */
   #cutMs = Number.NEGATIVE_INFINITY
+  /** When it started on a broker that reaches at most half of the known ones. The others may still be electing. */
+  #beganCutOffMs = Number.NEGATIVE_INFINITY
   /** The brokers that it may fall back on. */
   readonly #announced = new Set<string>()
   #isChecking = false
@@ -75,7 +77,9 @@ export class BrokerSearch {
     const others = this.#others().length
     if (this.#reach <= others) this.#searchesLeft = 1
     // A majority waits with its search, because a visit to a dead broker would delay every start.
-    const isUrgent = this.#subject !== undefined || 2 * this.#reach <= others + 1
+    const isCutOff = 2 * this.#reach <= others + 1
+    const isUrgent = this.#subject !== undefined || isCutOff
+    if (others > 0 && isCutOff) this.#beganCutOffMs = performance.now()
     if (others > 0 && isUrgent) return this.#run(true)
     this.#runAfter(settling)
     return Promise.resolve()
@@ -139,8 +143,9 @@ export class BrokerSearch {
       () => false,
     )
     this.#isChecking = false
-    const isRecent = performance.now() - this.#cutMs < hurryPauses * this.#pauseMs
-    if (isRecent && this.#isMinority) this.#pace = hurried
+    const isRecent = (ms: number) => performance.now() - ms < hurryPauses * this.#pauseMs
+    const awaitsElection = !isFine && this.#subject !== undefined && isRecent(this.#beganCutOffMs)
+    if (awaitsElection || (isRecent(this.#cutMs) && this.#isMinority)) this.#pace = hurried
     else this.#pace = isFine ? 1 : Math.min(1.5 * this.#pace, slowest)
     this.#runAfter(this.#pace * (1 + Math.random()))
   }
