@@ -168,6 +168,12 @@ channels:
         $ref: "#/components/messages/masterCall.WATCH_OFFERS"
       EXPLAIN_OFFERS:
         $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS"
+      GET_OFFER_GRANTS:
+        $ref: "#/components/messages/masterCall.GET_OFFER_GRANTS"
+      UPDATE_OFFER_GRANT:
+        $ref: "#/components/messages/masterCall.UPDATE_OFFER_GRANT"
+      REMOVE_OFFER_GRANT:
+        $ref: "#/components/messages/masterCall.REMOVE_OFFER_GRANT"
       GET_MASTER:
         $ref: "#/components/messages/masterCall.GET_MASTER"
       GET_ACLS:
@@ -595,6 +601,12 @@ channels:
         $ref: "#/components/messages/masterCall.WATCH_OFFERS.reply"
       masterCall.EXPLAIN_OFFERS.reply:
         $ref: "#/components/messages/masterCall.EXPLAIN_OFFERS.reply"
+      masterCall.GET_OFFER_GRANTS.reply:
+        $ref: "#/components/messages/masterCall.GET_OFFER_GRANTS.reply"
+      masterCall.UPDATE_OFFER_GRANT.reply:
+        $ref: "#/components/messages/masterCall.UPDATE_OFFER_GRANT.reply"
+      masterCall.REMOVE_OFFER_GRANT.reply:
+        $ref: "#/components/messages/masterCall.REMOVE_OFFER_GRANT.reply"
       masterCall.GET_MASTER.reply:
         $ref: "#/components/messages/masterCall.GET_MASTER.reply"
       masterCall.GET_ACLS.reply:
@@ -1459,6 +1471,45 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/masterCall.EXPLAIN_OFFERS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.GET_OFFER_GRANTS:
+    action: "receive"
+    summary: "The grants of exclusive offers."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/GET_OFFER_GRANTS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.GET_OFFER_GRANTS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.UPDATE_OFFER_GRANT:
+    action: "receive"
+    summary: "Grants exclusive offers, or changes a grant. Rescinds the offers that this affects."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/UPDATE_OFFER_GRANT"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.UPDATE_OFFER_GRANT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.REMOVE_OFFER_GRANT:
+    action: "receive"
+    summary: "Ends a grant of exclusive offers, and rescinds its offers."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/REMOVE_OFFER_GRANT"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.REMOVE_OFFER_GRANT.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_MASTER:
     action: "receive"
@@ -5033,6 +5084,107 @@ components:
                   $ref: "#/components/schemas/OfferExplanation"
           next_page_token:
             type: "string"
+    masterCall.GET_OFFER_GRANTS:
+      name: "GET_OFFER_GRANTS"
+      summary: "The grants of exclusive offers."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_OFFER_GRANTS"
+          page_size:
+            type: "integer"
+            minimum: 1
+            maximum: 9007199254740991
+          page_token:
+            type: "string"
+    masterCall.GET_OFFER_GRANTS.reply:
+      name: "GET_OFFER_GRANTS reply"
+      summary: "Answers GET_OFFER_GRANTS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_offer_grants"
+        properties:
+          type:
+            type: "string"
+            const: "GET_OFFER_GRANTS"
+          get_offer_grants:
+            type: "object"
+            required:
+              - "grants"
+            properties:
+              grants:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/GetOfferGrants.Grant"
+          next_page_token:
+            type: "string"
+    masterCall.UPDATE_OFFER_GRANT:
+      name: "UPDATE_OFFER_GRANT"
+      summary: "Grants exclusive offers, or changes a grant. Rescinds the offers that this affects."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "update_offer_grant"
+        properties:
+          type:
+            type: "string"
+            const: "UPDATE_OFFER_GRANT"
+          update_offer_grant:
+            type: "object"
+            required:
+              - "role"
+              - "timeout_ms"
+            properties:
+              role:
+                type: "string"
+              framework:
+                type: "string"
+                minLength: 1
+              principal:
+                type: "string"
+                minLength: 1
+              timeout_ms:
+                type: "number"
+                exclusiveMinimum: 0
+    masterCall.UPDATE_OFFER_GRANT.reply:
+      name: "UPDATE_OFFER_GRANT reply"
+      summary: "Answers UPDATE_OFFER_GRANT."
+      payload:
+        $ref: "#/components/schemas/Accepted"
+    masterCall.REMOVE_OFFER_GRANT:
+      name: "REMOVE_OFFER_GRANT"
+      summary: "Ends a grant of exclusive offers, and rescinds its offers."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "remove_offer_grant"
+        properties:
+          type:
+            type: "string"
+            const: "REMOVE_OFFER_GRANT"
+          remove_offer_grant:
+            type: "object"
+            required:
+              - "role"
+            properties:
+              role:
+                type: "string"
+              framework:
+                type: "string"
+                minLength: 1
+    masterCall.REMOVE_OFFER_GRANT.reply:
+      name: "REMOVE_OFFER_GRANT reply"
+      summary: "Answers REMOVE_OFFER_GRANT."
+      payload:
+        $ref: "#/components/schemas/Accepted"
     masterCall.GET_MASTER:
       name: "GET_MASTER"
       summary: "The leading master, and when it was elected."
@@ -10689,6 +10841,30 @@ components:
                     type: "integer"
                     minimum: 0
                     maximum: 4294967295
+              leased:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "key"
+                    - "issuer"
+                    - "role"
+                    - "actors"
+                  properties:
+                    key:
+                      type: "string"
+                      pattern: "^A[A-Z2-7]{55}$"
+                    issuer:
+                      type: "string"
+                      pattern: "^A[A-Z2-7]{55}$"
+                    role:
+                      type: "string"
+                    actors:
+                      type: "boolean"
+                    framework:
+                      type: "string"
+                    lease:
+                      type: "string"
     workLogins.GET_TASK_LOGINS.reply:
       name: "GET_TASK_LOGINS reply"
       summary: "Answers GET_TASK_LOGINS."
@@ -10730,6 +10906,8 @@ components:
                 actors:
                   type: "boolean"
                 framework:
+                  type: "string"
+                lease:
                   type: "string"
     workFile.GET_SENT_FILE:
       name: "GET_SENT_FILE"
@@ -12510,6 +12688,39 @@ components:
                 type: "string"
               time:
                 $ref: "#/components/schemas/TimeInfo"
+    GetOfferGrants.Grant:
+      type: "object"
+      required:
+        - "role"
+        - "timeout_ms"
+        - "applies_to"
+      properties:
+        role:
+          type: "string"
+        framework:
+          type: "string"
+          minLength: 1
+        principal:
+          type: "string"
+          minLength: 1
+        timeout_ms:
+          type: "number"
+          exclusiveMinimum: 0
+        applies_to:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "framework_id"
+              - "name"
+              - "role"
+            properties:
+              framework_id:
+                $ref: "#/components/schemas/FrameworkID"
+              name:
+                type: "string"
+              role:
+                type: "string"
     HealthCheck:
       type: "object"
       properties:
