@@ -147,6 +147,16 @@ for (const [cpus, expected, fates] of [
   })
 }
 
+test("a late ACCEPT gets the resources of its framework's newer, protected offer", async () => {
+  const { m, world, holder, held, other, borrowed, tasks } = await lent()
+  await other.call('SUPPRESS')
+  await run(other, 'quick', borrowed, 1)
+  await world.advance(1500)
+  await run(holder, 'late', held, 3)
+  assert.equal([await tasks(), holder.fates, cpusOf(holder.offers)], [['late', 'quick'], [], 0])
+  await m.stop()
+})
+
 test('a late ACCEPT that reserves, creates a volume and launches needs only what it uses', async () => {
   const { m, agent, holder, held, other, borrowed, tasks } = await lent()
   await other.call('SUPPRESS')

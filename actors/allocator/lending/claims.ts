@@ -43,13 +43,14 @@ export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: numbe
 
 /**
  * Returns the protected offers that must be lent for the ACCEPT of an earlier, lent offer. That ACCEPT
- * proves a need, and losing a launch costs more than losing an offer.
+ * proves a need, and losing a launch costs more than losing an offer. They may be the client's own, if
+ * it accepts an offer that was rescinded.
  */
 export function claimsForAccept({ client, agent }: Acquisition): Claimable[] {
   return agent.holdings.flatMap(({ client: holder }) => {
     const offers = holder.account?.offers.get(agent)
     const isSpared =
-      holder === client || holder.standing === 'gang' || holder.standing === 'granted'
+      holder !== client && (holder.standing === 'gang' || holder.standing === 'granted')
     if (offers === undefined || isSpared) return []
     return { holder, agent, millis: offers.millis }
   })
