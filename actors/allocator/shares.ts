@@ -13,7 +13,7 @@ import { addLent, removeLent } from './lending/lent.ts'
 import { hasNewOffer, noteProtectedDecline } from './lending/protected-offers.ts'
 import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
-import { isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
+import { isFresh, isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/demand.ts'
 import { removeOffered } from './requests.ts'
 
@@ -86,11 +86,12 @@ export function recoverShares(
         ? release(cluster, agent, client, share.resources)
         : endOffer(cluster, client, agent, share, nowMs)
       if (held === EMPTY) continue
-      const isPartial = isAnswer && !launched && hasNewOffer(client, agent, nowMs)
+      const isPartial = isAnswer && !launched && sawOnlyPart(client, agent, nowMs)
       if (used) agent.taskEndedMs = nowMs
-      if (used || isPartial) noteFreed(agent, nowMs)
+      if (used) noteFreed(agent, nowMs)
+      if (isPartial) agent.hasUnoffered = true
       if (isAnswer) noteUnused(client, share.resources)
-      if (isAnswer && !launched) noteDecline(cluster, client, agent, nowMs)
+      if (isAnswer && !launched && !isPartial) noteDecline(cluster, client, agent, nowMs)
       // Rescinded offers wait for the next run, because the master usually has a use for them.
       const isDue = used ? !awaitsAnswer(agent) : isAnswer && !isPartial
       if (isDue && isWanted(cluster, agent, nowMs)) wanted.push(agent)
@@ -136,6 +137,11 @@ function settleProtected(
  */
 function awaitsAnswer({ holdings }: Agent): boolean {
   return holdings.some(({ run, client }) => run > 0 && !isSlow(client) && !client.requests)
+}
+
+/** Whether a decline says nothing about the agent as a whole, because another answer is about to free more. */
+function sawOnlyPart(client: Client, agent: Agent, nowMs: number): boolean {
+  return hasNewOffer(client, agent, nowMs) || (isFresh(agent, nowMs) && awaitsAnswer(agent))
 }
 
 /** The bundle of these resources. Most offers come back whole, and need no new one. */

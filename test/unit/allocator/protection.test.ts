@@ -223,6 +223,24 @@ test('a protected offer replaces a lent one without CPUs only when a task has ju
   )
 })
 
+test('a decline of freed resources does not count while the rest of the agent is on offer', () => {
+  const { b, free } = full(1)
+  b.framework('first', ['first'])
+  free(0, 'mem:8192')
+  const rest = b.run()
+  b.framework('large', ['large'])
+  free(0, 'cpus:8')
+  const part = b.run()
+  suppressOffers(b.cluster, 'first', [])
+  for (const shares of [part, rest]) recoverShares(b.cluster, { shares, answer_ms: 0 }, b.nowMs)
+  const run = new Run(b.cluster, b.nowMs, false)
+  run.allocate(b.cluster.agents.get('a0'))
+  assert.equal(
+    [...told(part), ...told(run.take())],
+    ['large a0 cpus:8', 'large a0 cpus:8 mem:8192'],
+  )
+})
+
 test('one requested task may be larger than the fair share', () => {
   const { b, free, pass } = full()
   b.cluster.roles.setWeight('rival', 7)
