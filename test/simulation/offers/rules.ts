@@ -37,7 +37,7 @@ const owedPart = 0.7
 const longRunMs = 30_000
 /** Frameworks without work may keep this part of the cluster idle, and all of it for this long. */
 const idlePart = 0.25
-const idleMs = 15_000
+const idleMs = 10_000
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
