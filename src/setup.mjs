@@ -61,7 +61,10 @@ function checkRoot() {
     )
   const command = script === undefined ? 'node src/setup.mjs --all' : `npm run ${script}`
   // sudo has its own PATH, which may lack the user's Node.
-  fail(`this needs root, on a machine that you can discard. Type: sudo env "PATH=$PATH" ${command}`)
+  const withSudo = `sudo env "PATH=$PATH" ${command}`
+  // npm does not show the arguments of a script to the one that prepares it.
+  const rest = script === undefined ? '' : '\nAdd the same arguments as now, if you gave any.'
+  fail(`this needs root, on a machine that you can discard. Type: ${withSudo}${rest}`)
 }
 
 function installDependencies() {
