@@ -222,8 +222,8 @@ export interface Account {
   launchedMs: number
   /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
   needsWholeOffers: boolean
-  /** It has accepted an offer long after its RESCIND, so it would lose launches with lent offers. */
-  ignoresRescinds: boolean
+  /** When it last accepted an offer long after its RESCIND. Such a client loses launches on lent offers. */
+  ignoredRescindMs: number
   /** The fraction of an agent's ports that its lent offers leave out: see ports.ts. */
   skippedPorts: number
 }

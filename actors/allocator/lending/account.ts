@@ -29,7 +29,7 @@ export function newAccount(rivalLaunches: number, nowMs: number): Account {
     launch: [],
     launchedMs: Number.NEGATIVE_INFINITY,
     needsWholeOffers: false,
-    ignoresRescinds: false,
+    ignoredRescindMs: Number.NEGATIVE_INFINITY,
     skippedPorts: 0,
   }
 }

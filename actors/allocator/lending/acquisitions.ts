@@ -34,7 +34,8 @@ export function acquire(
   if (agent === undefined || client === undefined) return void answer(false)
   const bundle = bundleOf(merge(share.resources), cluster.names)
   const acquisition = { client, agent, bundle, answer }
-  if (client.account && rescinded_ms >= EXCLUSIVE_MS) client.account.ignoresRescinds = true
+  if (client.account && rescinded_ms >= EXCLUSIVE_MS)
+    client.account.ignoredRescindMs = cx.monotonic()
   if (tryAcquire(cluster, acquisition)) return void answer(true)
   const refuse = () => {
     noteAttempt(cluster, client, agent, bundle, answer_ms, cx.monotonic())

@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Client, takesOffers } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
+import { TERM_MS } from '../tuning.ts'
 import { accountOf, isLaunching } from './account.ts'
 import { isContended } from './standing.ts'
 
@@ -44,7 +45,7 @@ export function updateAllowance(
 function allowanceOf(cluster: Cluster, client: Client, nowMs: number): number {
   const { standing, askedMs, gang } = client
   const account = accountOf(client)
-  const { fairCpus, launch, termMs, ignoresRescinds } = account
+  const { fairCpus, launch, termMs, ignoredRescindMs } = account
   // One launch must fit even if it exceeds the fair share.
   const needed = Math.max(1000, launch[cluster.names.number('cpus')] ?? 0)
   // Offers rarely have the exact size of tasks, so a known need counts twice.
@@ -54,7 +55,10 @@ function allowanceOf(cluster: Cluster, client: Client, nowMs: number): number {
     return gang ? Math.max(gang, Math.min(2 * gang, totalCpus(cluster) / 2)) : few
   if (!isContended(cluster, client)) return 0
   // While it launches, and there is room, protected offers would only cut up agents.
-  if (isLaunching(account, nowMs) && hasRoomFor(cluster, client)) return ignoresRescinds ? few : 0
+  if (isLaunching(account, nowMs) && hasRoomFor(cluster, client))
+    return Number.isFinite(ignoredRescindMs) ? few : 0
+  // It may be behind with its events, and each further offer would delay it more.
+  if (nowMs - ignoredRescindMs < TERM_MS) return few
   if (standing === 'protected') return Math.max(needed, fairCpus)
   return nowMs - askedMs < termMs ? few : 0
 }

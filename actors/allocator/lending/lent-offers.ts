@@ -21,8 +21,8 @@ export function makeLentOffer(
   const { names, settings, lending } = cluster
   const { requests, minimums = settings.minAllocatable } = client
   if (!isSlow(client) || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
-  const { offers, allowance, ignoresRescinds } = accountOf(client)
-  if (ignoresRescinds && allowance > 0) return EMPTY
+  const { offers, allowance, ignoredRescindMs } = accountOf(client)
+  if (Number.isFinite(ignoredRescindMs) && allowance > 0) return EMPTY
   // The rest of an agent follows a protected offer only if that alone was of no use.
   const protectedOffers = offers.get(agent)
   if (protectedOffers && !isStale(client, protectedOffers, queuedMs)) return EMPTY

@@ -137,6 +137,13 @@ test('during the pause, a few offers are protected after REVIVE', () => {
   assert.equal(pass(1), [2])
 })
 
+test('a framework that has just ignored a RESCIND gets only a few protected offers', () => {
+  const { b, slow, pass } = roomy()
+  slow.account.ignoredRescindMs = b.nowMs - 10_000
+  assert.equal(pass(1), [2])
+  assert.ok(pass(1)[0] >= 16)
+})
+
 test('a requested gang may exceed the fair share', () => {
   const { b, pass } = roomy()
   setWaiting(b.cluster, 'slow', [{ resources: documents('cpus:8'), count: 3, together: true }])
