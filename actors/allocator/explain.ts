@@ -130,7 +130,7 @@ function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): 
     (each) => each.run > 0 && isSlow(each.client) && each.client !== client,
   )
   if (held === undefined || !SHORTAGES.has(verdict.reason)) return verdict
-  const note = 'a slow framework has a protected offer of this agent'
+  const note = 'another framework, which is slow, has a protected offer of this agent'
   return { ...verdict, message: `${verdict.message}; ${note}` }
 }
 
@@ -162,6 +162,11 @@ function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number):
   const own = given.find((holding) => holding.client === client)
   if (own !== undefined) {
     return { reason: 'HELD', message: `the framework was offered ${amounts(own.latest)}` }
+  }
+  const kept = client.account?.offers.get(agent)?.millis[cluster.names.number('cpus')]
+  if (kept) {
+    const message = `the framework has protected offers of cpus:${kept / 1000}`
+    return { reason: 'HELD', message }
   }
   const lent = client.lent.get(agent)
   if (lent !== undefined) {

@@ -17,7 +17,7 @@ export function lendingFacts(
     .reverse()
     .map(({ time, hostname, resources, by }) => {
       const taker = by ? oneLine(by.name || by.framework_id.value) : 'other tasks'
-      return `${age(timeMs(time))} ago by ${taker} on ${hostname}: ${amountsText(resources)}`
+      return `${age(timeMs(time))} ago by ${taker} on ${hostname}: all or part of ${amountsText(resources)}`
     })
   return [
     ['lent', `${counted(offers_lent, 'offer')} that others may use, because it was slow to answer`],

@@ -474,6 +474,14 @@ test('a protected offer replaces a lent one without CPUs, and has memory of its 
   await m.stop()
 })
 
+test('an explanation names the protected CPUs of the framework', async () => {
+  const { m } = await protectedHalf()
+  const explain_offers = { framework_id: { value: 'holder' } }
+  const answer = await m.operate({ type: 'EXPLAIN_OFFERS', explain_offers })
+  assert.match(JSON.stringify(answer), /protected offers of cpus:2/)
+  await m.stop()
+})
+
 test('a protected offer is not claimed for a task that would not fit anyway', async () => {
   const { m, world, join, exclusiveCpus } = await protectedHalf()
   const huge = await join('huge')
