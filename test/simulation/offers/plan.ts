@@ -109,8 +109,14 @@ export function drawOffersPlan(seed: string): OffersPlan {
   const floods = frameworks.filter(({ habit }) => habit === 'flooding')
   const weights = new Map(floods.slice(1).map(({ role }) => [role, pick(draw, [1, 3, 3])]))
   const thinker = floods.length > 1 && draw.int(2) === 0 ? floods[0] : undefined
+  // What frozen frameworks waste shows only after minutes.
+  const isLong =
+    floods.length === 1 &&
+    habits.includes('holding') &&
+    guaranteed.length === 0 &&
+    draw.int(2) === 0
   return {
-    cluster,
+    cluster: isLong ? { ...cluster, chaosMs: 5 * workMs } : cluster,
     frameworks: frameworks.map((each) => (each === thinker ? { ...each, thinkMs: 3000 } : each)),
     guarantees,
     weights,
