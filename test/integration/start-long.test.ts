@@ -17,7 +17,9 @@ const waiting = /waiting for the broker/
 
 /** Runs `meseta start` until it ends, or begins to wait for the broker. */
 async function start(module: string, ...options: string[]) {
-  const directory = ['--work-dir', join(temporaryDirectory('start'), 'work')]
+  const directory = options.includes('--work-dir')
+    ? []
+    : ['--work-dir', join(temporaryDirectory('start'), 'work')]
   const running = new Running(['start', module, ...directory, ...options], nowhere)
   running.child.stderr?.on('data', () => {
     if (waiting.test(running.stderr)) running.child.kill('SIGKILL')
