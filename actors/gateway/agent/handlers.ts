@@ -40,10 +40,10 @@ const agentsMax = 10_000
 
 type AgentHandlers = (path: string, request: Request) => Promise<Response | undefined>
 
-/** By gateway. */
 /** As in Mesos, where an id is the name of a folder. A much longer one does not fit into a subject. */
 const idLengthMax = 255
 
+/** By gateway. */
 const handlersByGateway = new WeakMap<GatewayContext, LRUCache<string, AgentHandlers>>()
 
 /** `/agents/ID/...`: answers the rest of the path like the agent. */
