@@ -8,12 +8,10 @@ export const RecoverReply = Type.Object({
   status: Status,
   /** How far all replicas have voted, including the sender, as other replicas reported. */
   votes: Type.Optional(Votes),
-  /**
-   * From a VOTING replica only: its first position that is not truncated, its highest position in
-   * use, and its promise for all positions.
-   */
+  /** From a VOTING replica only: its first position that is not truncated, and its highest one in use. */
   begin: Type.Optional(Uint64),
   end: Type.Optional(Uint64),
+  /** Its promise for all positions, if it is VOTING. Since 0.7.0 also if it is RETURNING. */
   promised: Type.Optional(Uint64),
   ballot: Type.Optional(Ballot),
   /** Older releases report them only while VOTING. */

@@ -30,7 +30,9 @@ export const leaseHandlers: Handlers<ReplicaState, Messages> = {
   },
 
   RELEASE(state, { proposal }) {
-    if (state.lease.proposal === proposal) state.lease = noLease
+    // A forgotten lease may be of an earlier proposal, if the sender has lost its election.
+    const { lease } = state
+    if (lease.holder !== undefined && lease.proposal === proposal) state.lease = noLease
   },
 
   CANVASS(state, { holder, version }, cx) {

@@ -9,7 +9,7 @@ import type { Replica } from './replica.ts'
 export interface HeldLease {
   /** Undefined for a lease from before a restart, whose holder is forgotten. */
   readonly holder: string | undefined
-  /** The proposal for which it was granted. */
+  /** The proposal for which it was granted. For a forgotten lease, the highest that is possible. */
   readonly proposal: number
   readonly untilMs: number
   /** It was extended, so its holder was elected. */
@@ -21,6 +21,15 @@ export const noLease: HeldLease = { holder: undefined, proposal: 0, untilMs: 0 }
 /** A lease that this replica may have granted before it started at `nowMs`, of at most `ms`. */
 export function forgotten(nowMs: number, ms: number): HeldLease {
   return { holder: undefined, proposal: 0, untilMs: nowMs + ms * (1 + CLOCK_DRIFT) }
+}
+
+/**
+ * A replica extends the lease of a writer whose election it has missed, so its own promise may be a former
+ * writer's. But every quorum has a replica that took part in that election.
+ * @param promises of a quorum
+ */
+export function forgottenUpTo(lease: HeldLease, promises: readonly number[]): HeldLease {
+  return { ...lease, proposal: Math.max(...promises) }
 }
 
 /** How long `holder` must still wait for another's lease, ms. */

@@ -42,9 +42,10 @@ export const recoveryHandlers: Handlers<
     const voting = replica.status === 'VOTING'
     if (voting && isShared) noteGeneration(replica, node, generation)
     const { status, begin, end, promised, generations, ballot } = replica
-    const known = voting && { begin, end, promised, ...(ballot && { ballot }) }
+    const known = voting && { begin, end, ...(ballot && { ballot }) }
+    const promise = (voting || status === 'RETURNING') && { promised }
     const votes = { ...replica.votes, [node]: heardOf(replica, node) }
-    const reply = { status, votes, generations, ensemble, ...known }
+    const reply = { status, votes, generations, ensemble, ...known, ...promise }
     const held = cx.hold()
     whenDurable(state, cx, () => cx.answer(held, reply))
   },

@@ -9,6 +9,7 @@ import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askOthers } from '../members/comparing.ts'
 import { Tally } from '../quorum.ts'
 import { markCorrupt, whenDurable } from './journal.ts'
+import { forgottenUpTo } from './lease.ts'
 import { collects } from './replica.ts'
 import { hear, isBehind, ownVotes } from './stale-disk.ts'
 import { membersOf, type ReplicaState, randomDuration, timing } from './state.ts'
@@ -35,6 +36,8 @@ export function verifyOwnVotes(
   const ensemble = membersOf(state)
   const vote = () => {
     invariant(agreeing.verdict === 'ACCEPTED', 'a returning replica first hears from a quorum')
+    const promises = agreeing.accepts.map(({ promised = 0 }) => promised)
+    state.lease = forgottenUpTo(state.lease, [replica.promised, ...promises])
     replica.status = 'VOTING'
     cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
     cx.raise({ type: 'VOTING' })
