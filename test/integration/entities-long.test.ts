@@ -34,8 +34,8 @@ async function refused(line: string, expected: number, text: RegExp): Promise<vo
   assert.is(code, expected, line)
 }
 
-/** The state of a lone node has that node's name. */
-async function start(name: string): Promise<void> {
+/** Returns the path of a module whose state is in the folder of that name. */
+function moduleOn(name: string): string {
   const path = join(project, `${name}-node.mjs`)
   writeFileSync(
     path,
@@ -49,7 +49,12 @@ async function start(name: string): Promise<void> {
     export default nodeModule({ name: 'shop', summary: 'Sells.', options: Type.Object({}),
       children: () => [entities([Order, Note], { path: ${JSON.stringify(join(project, name))} })] })`,
   )
-  const node = new Running(['start', '--name', name, path], env())
+  return path
+}
+
+/** The state of a lone node has that node's name. */
+async function start(name: string): Promise<void> {
+  const node = new Running(['start', '--name', name, moduleOn(name)], env())
   nodes.push(node)
   await node.says(/is up/)
 }
@@ -197,6 +202,15 @@ test('a watcher in another process follows an entity through a kill', slow, asyn
   } finally {
     await orders.close()
   }
+})
+
+test("a node refuses another's folder, and does not say that it is up", slow, async () => {
+  for (const { child } of nodes) child.kill('SIGKILL')
+  await Promise.all(nodes.map(({ ended }) => ended))
+  const { code, stdout, stderr } = await attempt(`start --name other ${moduleOn('shop')}`)
+  assert.match(stderr, 'holds the replica of shop, and this node is called other')
+  assert.not.match(stdout + stderr, 'is up')
+  assert.is.not(code, 0)
 })
 
 test('an older state lists its variables, and is too old to be saved', slow, async () => {

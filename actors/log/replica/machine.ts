@@ -51,7 +51,7 @@ export const lifecycle = setup({
       entry: 'load',
       initial: 'opening',
       states: {
-        opening: { on: { DISK_FAILED: 'waitingForDisk' } },
+        opening: { tags: 'opening-store', on: { DISK_FAILED: 'waitingForDisk' } },
         waitingForDisk: { meta: { accepts: ['POSITIONS'] } },
       },
       on: {

@@ -43,6 +43,7 @@ import {
   retryTimeoutMs,
 } from './host.ts'
 import { HotRestart } from './hot-restart.ts'
+import { storesOpened } from './opening.ts'
 import { Parent, takeTurns } from './parent.ts'
 import { reportReadiness } from './ready-file.ts'
 import { watchRivals } from './rivals.ts'
@@ -210,11 +211,15 @@ async function runNode(
     throw issued ? withNameOfLogin(error, name, claimsOf(login).name) : error
   })
   if (typeof hosted === 'string') return
-  log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
+  const watching = new AbortController()
+  // Only the line waits, because systemd and the daemon limit the time of a start, and a log may be large.
+  void storesOpened(hosted.node, watching.signal).then((isOpen) => {
+    if (isOpen)
+      log.write('info', `${name} is up`, { module: module.name, cluster, pid: process.pid })
+  })
   onUp(hosted.node)
   checks.push(() => takeTurns(hosted.node))
   for (const check of checks) parent.checks.add(check)
-  const watching = new AbortController()
   if (settings.ready_file) reportReadiness(hosted.node, settings.ready_file, watching.signal)
   const replaced = watchRivals(hosting, once!, watching.signal).then((problem) =>
     problem === undefined ? undefined : { problem, isLasting: true },
