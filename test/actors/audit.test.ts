@@ -195,7 +195,10 @@ test('members may not read records, and no login may report any', async () => {
   await w.request(master, { type: 'ADD_TEAM', add_team: { name: 'shop', settings: {} } })
   await w.request(master, { type: 'ADD_MEMBER', add_member: { team: 'shop', name: 'ann' } })
   const { error } = await w.request(master, { type: 'GET_AUDIT' }, 'ann')
-  assert.match(error.message, 'only operators and admins read it')
+  assert.match(
+    error.message,
+    /^ann may not read the audit log: .* only operators and admins read it/,
+  )
   assert.ok((await w.request(master, { type: 'GET_AUDIT' }, 'ops')).get_audit.records.length > 0)
   const report = { type: 'REPORT_AUDIT', report_audit: { records: [], sent_ms: 0 } }
   assert.is((await w.request(master, report, 'ops')).error.code, 'DENIED')

@@ -191,7 +191,10 @@ test('no rule lets a team grant or revoke, and it cannot change the rules', asyn
   for (const call of [granting({ role: 'eng/x', ...minute }), revoking({ role: 'eng' })]) {
     const { error } = await m.operateAs('ann', call)
     assert.is(error?.code, 'DENIED')
-    assert.match(error.message, 'only operators grant them')
+    assert.is(
+      error.message,
+      'ann may not grant or revoke exclusive offers: they affect all teams, so only operators and admins may do that.',
+    )
   }
   const { error } = await m.operateAs('ann', { type: 'SET_ACLS', set_acls: {} })
   assert.is(error?.code, 'DENIED')

@@ -151,13 +151,14 @@ export function requiredPermissions(
       return [['change_teams_and_rules', undefined, 'only nodes report their health']]
     case 'REPORT_AUDIT':
       return [['change_teams_and_rules', undefined, 'only nodes and admins report records']]
-    case 'GET_AUDIT': {
-      const why = 'the audit log shows all teams, so only operators and admins read it'
+    case 'GET_AUDIT':
       return [
-        ['use_role', undefined, why],
+        inAllRoles(
+          'read the audit log',
+          'it shows all teams, so only operators and admins read it',
+        ),
         ['access_mesos_logs', undefined],
       ]
-    }
     case 'GET_METRICS':
       return permissionsForMetrics(state.access.acls, caller)
     case 'ADD_TEAM':
@@ -218,9 +219,17 @@ export function requiredPermissions(
 /** A rule may let a team set the weights of its own roles. Exclusive offers cost other teams, so no rule allows them. */
 function permissionsForGrant(role: string): Permission[] {
   return [
-    ['use_role', undefined, 'exclusive offers affect all teams, so only operators grant them'],
-    ['update_weights', role],
+    inAllRoles(
+      'grant or revoke exclusive offers',
+      'they affect all teams, so only operators and admins may do that',
+    ),
+    ['update_weights', role, 'granting or revoking exclusive offers needs that permission'],
   ]
+}
+
+/** A permission that no member of a team has. */
+function inAllRoles(words: string, reason: string): Permission {
+  return ['use_role', undefined, reason, undefined, words]
 }
 
 const frameworkWithoutPrincipal = 'the framework has no principal, or does not exist'

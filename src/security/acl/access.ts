@@ -28,13 +28,14 @@ export type Asked = Action | 'use_role' | 'change_teams_and_rules' | 'use_operat
 /**
  * One action of a call. Objects without a name are undefined. The reason tells a refused caller why
  * the call needs the action, where that is not obvious. Where the object is the owner of a reservation
- * or a volume, `role` is the role of that.
+ * or a volume, `role` is the role of that. `words` name what is refused, where the action would not.
  */
 export type Permission = readonly [
   action: Asked,
   object: string | undefined,
   reason?: string | undefined,
   role?: string | undefined,
+  words?: string,
 ]
 
 export interface Access {
@@ -297,11 +298,13 @@ export function refusalOf(
 ): Failure | undefined {
   for (const permission of permissions) {
     if (mayDo(access, asker, permission)) continue
-    const [action, object, reason = reasonForTask(asker, permission)] = permission
+    const [action, object, reason = reasonForTask(asker, permission), , words] = permission
     const refusal = denied(asker.principal, action, objectOf(action, object), cx)
+    const { message } =
+      words === undefined ? refusal : failure('DENIED', { ...refusal.details, action: words })
     const isForAll = object === undefined && actions.get(action)?.endsWith('_principals')
     const explanation = `${isForAll ? ' for all principals' : ''}${reason ? `: ${reason}` : ''}`
-    return { ...refusal, message: `${refusal.message.slice(0, -1)}${explanation}.` }
+    return { ...refusal, message: `${message.slice(0, -1)}${explanation}.` }
   }
   return undefined
 }
