@@ -192,6 +192,38 @@ test('the name of a former member can do nothing until it is forgotten', slow, a
   await server.answers(token, 200)
 })
 
+test('commands name the flags that the state of the host makes useless', slow, async () => {
+  const warns = async (host: Server, line: string, ...warnings: readonly string[]) => {
+    const { code, stderr } = await host.try(line)
+    assert.is(code, 0, stderr)
+    assert.equal(stderr.match(/(?<=^warning: ).* ignored .*/gm), warnings)
+  }
+  const joinAs = async (role: string) =>
+    /meseta (join .*)/.exec(await server.run(`join-token create ${role}`))?.[1]
+  await warns(
+    server,
+    `init --dir ${server.host.directory} --cluster other --port 1 --no-agent --foreground`,
+    '--cluster, --port, --no-agent are ignored because this host already is a server',
+    '--foreground is ignored because the daemon already runs',
+  )
+  await warns(
+    server,
+    `${await joinAs('server')} --port 1 --no-start`,
+    '--port is ignored because this host already is a server',
+  )
+  await warns(
+    new Server('idle', await freePorts()),
+    `${await joinAs('agent')} --name idle --port 1 --no-start`,
+    '--port is ignored with the token of an agent',
+  )
+  await warns(
+    server,
+    'team member add shop robot --no-login --ttl 1d',
+    '--ttl is ignored because robot gets no new login',
+  )
+  await server.run('team member rm shop robot')
+})
+
 test('security ls shows tokens, without their secrets', slow, async () => {
   const token = await server.run('security token screen --read-only --ttl 1d')
   const table = await server.run('security ls')

@@ -1,6 +1,7 @@
 /** A command that ignores a part of its input says so on standard error, before it needs a cluster. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { encodeBackup } from '../../../src/backup/file.ts'
 import { freePort } from '../../../src/host/up/occupied.ts'
 import { runHere } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -23,6 +24,8 @@ async function warningsOf(line: string, env: NodeJS.ProcessEnv = {}): Promise<st
 const service = { web: { command: 'true' } }
 const job = { invoices: { command: 'true' }, report: { command: 'true' } }
 const app = file('app.json', { id: '/web', cmd: 'true' })
+const backup = join(folder, 'backup')
+writeFileSync(backup, encodeBackup({ cluster: 'shop', saved: '2030-01-01T00:00:00Z', parts: [] }))
 
 /** Each command ends at once, for lack of a broker or for a mistake in its line. */
 const cases: Readonly<Record<string, RegExp>> = {
@@ -53,6 +56,10 @@ const cases: Readonly<Record<string, RegExp>> = {
     /--passphrase-file is ignored without --from-backup/,
   [`up --nats ${noBroker.MESETA_NATS_URL} --port 1 --brokers 3 --cluster a.b*`]:
     /--brokers, --port are ignored with --nats/,
+  [`init --from-backup ${backup} --cluster other --peers p --dir ${folder}`]:
+    /--cluster is ignored because the backup is of shop/,
+  [`security replace-keys --timeout 1m --dir ${folder}/none`]:
+    /--timeout is ignored because this host is not a server/,
   'up --nats-ca ca.pem --cluster a.b*': /--nats-ca is ignored without --nats/,
   [`start agent --watch --work-dir ${folder} --cgroups-pids-max 9`]:
     /--cgroups-pids-max is ignored without --isolation cgroups\/pids/,
