@@ -66,10 +66,11 @@ export class Search {
       const key = addressText(place)
       if ((this.#dueMs.get(key) ?? 0) > clock.monotonic()) return
       this.#dueMs.set(key, Number.POSITIVE_INFINITY)
+      const askedMs = clock.monotonic()
       const answer = await exchangeNotices(host, place, this.meet([]))
       const isSought =
         !present.some((each) => isSamePlace(each, place)) && this.#mayStillRun(answer)
-      this.#dueMs.set(key, isSought ? 0 : clock.monotonic() + askMs)
+      this.#dueMs.set(key, isSought ? 0 : askedMs + askMs)
       this.meet(answer ?? [])
     }
     await Promise.all([...present, ...old_servers, ...this.#named].map(askAt))
