@@ -6,10 +6,10 @@ import type { Resource } from '../../protocol/v1/index.ts'
 import { contains, resources as resourcesOf } from '../../src/resources/index.ts'
 import { Violation } from './history.ts'
 
-/** Maximum age of the information that an allocation is based on, ms. */
+/** A framework can count on a decline or a SUPPRESS after one second. */
 const underWayMs = 1000
-/** If there are more filters for one agent, the allocator forgets some. */
-const filtersMax = 16
+/** The manual promises that the 16 filters of an agent that end last apply. */
+const filtersMin = 16
 
 /** Resources of an agent for a framework in a role. */
 export interface Shown {
@@ -31,9 +31,7 @@ export class Refusals {
   readonly #suppressed = new Map<string, Map<string, number>>()
 
   refused(share: Shown, refuseMs: number, nowMs: number): void {
-    const alive = this.#filters.filter(({ untilMs }) => untilMs > nowMs)
-    const own = alive.filter((each) => isFor(each, share))
-    this.#filters = own.length < filtersMax ? alive : alive.filter((each) => !isFor(each, share))
+    this.#filters = this.#filters.filter(({ untilMs }) => untilMs > nowMs)
     this.#filters.push({ ...share, fromMs: nowMs, untilMs: nowMs + refuseMs })
   }
 
@@ -62,9 +60,11 @@ export class Refusals {
     if (nowMs - suppressedMs > underWayMs)
       throw new Violation('A6', `${framework_id} has suppressed ${role}, and gets ${agent_id}`)
     const offered = resourcesOf(share.resources)
-    for (const { resources, fromMs, untilMs, ...to } of this.#filters) {
-      if (!isFor(to, share) || nowMs >= untilMs || nowMs - fromMs <= underWayMs) continue
-      if (contains(resourcesOf(resources), offered))
+    const own = this.#filters.filter((each) => isFor(each, share))
+    for (const { resources, fromMs, untilMs } of own) {
+      if (nowMs >= untilMs || nowMs - fromMs <= underWayMs) continue
+      if (!contains(resourcesOf(resources), offered)) continue
+      if (own.filter((each) => each.untilMs >= untilMs).length <= filtersMin)
         throw new Violation('A6', `${framework_id} has refused what it is offered of ${agent_id}`)
     }
   }

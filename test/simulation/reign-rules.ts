@@ -3,12 +3,13 @@
  * lease for the whole time of the pings may not give up agents (E3), and agents that are gone do
  * not return (M1).
  */
-import { timing } from '../../actors/log/replica/state.ts'
-import { CLOCK_DRIFT } from '../../protocol/log.ts'
 import { Violation } from './history.ts'
 
-/** How long a leader may wait for its lease, ms of true time. Two clocks may disagree on this. */
-const leaseGraceMs = timing.leaseGraceMs * (1 + 2 * CLOCK_DRIFT)
+/**
+ * A master that was without its lease for longer has not heard its agents, and must ping them anew. It is
+ * 3 s, plus 5 % for each of two clocks, in ms of true time.
+ */
+const lapseMsMax = 3300
 
 interface Epochs {
   readonly epoch: number
@@ -31,7 +32,7 @@ export class ReignHistory {
   leases(holder: string | undefined, nowMs: number): void {
     if (holder === undefined) return
     const { master, lastMs } = this.#reign
-    const goesOn = holder === master && nowMs - lastMs <= leaseGraceMs
+    const goesOn = holder === master && nowMs - lastMs <= lapseMsMax
     this.#reign = { master: holder, sinceMs: goesOn ? this.#reign.sinceMs : nowMs, lastMs: nowMs }
   }
 

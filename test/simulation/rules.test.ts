@@ -19,6 +19,7 @@ import {
 import { Refusals } from './refusal-rules.ts'
 import { ReignHistory } from './reign-rules.ts'
 import { checkAtRest, checkQuiet, keptMax } from './rest-rules.ts'
+import { StagingHistory } from './staging-rules.ts'
 import { UpdateHistory } from './update-rules.ts'
 
 const test = suite('rules of the simulation')
@@ -284,6 +285,33 @@ test('declined or suppressed resources are not offered', () => {
   assert.is(
     broken(() => refusals.allocated(share(1), 4000)),
     'A6',
+  )
+})
+
+test('of many filters for one agent, the 16 that end last apply', () => {
+  const share = (name: string) => ({
+    framework_id: 'F',
+    role: 'eng',
+    agent_id: 'a',
+    resources: [{ ...cpus(1), name }],
+  })
+  const refusals = new Refusals()
+  for (let at = 0; at <= 16; at++) refusals.refused(share(`r${at}`), 5000 + at, 0)
+  refusals.allocated(share('r0'), 2000)
+  assert.is(
+    broken(() => refusals.allocated(share('r1'), 2000)),
+    'A6',
+  )
+})
+
+test('a task stays staging for at most two minutes', () => {
+  const staging = new StagingHistory()
+  const task = { task_id: { value: 'T' }, agent_id: { value: 'a' } } as Task
+  staging.look([task], 0)
+  staging.look([task], 120_000)
+  assert.is(
+    broken(() => staging.look([task], 120_001)),
+    'T6',
   )
 })
 

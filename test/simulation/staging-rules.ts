@@ -2,7 +2,7 @@
 import type { Task } from '../../protocol/v1/index.ts'
 import { Violation } from './history.ts'
 
-/** Longer than a master needs to give up an agent that only seems healthy. */
+/** The tasks of a simulation download nothing, so a framework must hear of each within two minutes. */
 const stagingMsMax = 120_000
 
 export class StagingHistory {

@@ -1,6 +1,5 @@
 /** Watches the message log for the rules, and keeps their data for one run. */
 
-import type { MasterState } from '../../actors/master/books/state.ts'
 import type { Calls } from '../../actors/master/intake/messages.ts'
 import type { RegistrarState } from '../../actors/registrar/state.ts'
 import type {
@@ -9,7 +8,6 @@ import type {
   RunTasks,
   ShutdownFramework,
 } from '../../protocol/agent.ts'
-import { CLOCK_DRIFT } from '../../protocol/log.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { ApplyRegistry, Registry } from '../../protocol/registrar.ts'
 import type { AcknowledgeStream, CleanUpStreams, ForwardUpdate } from '../../protocol/updates.ts'
@@ -31,6 +29,8 @@ import { agentStateOf, isIn, stateOf } from './views.ts'
 
 /** Longer than any run, s. */
 const dayS = 86_400
+/** The manual lets a clock run 5 % fast. */
+const clockSpeedMax = 1.05
 
 /** Of one run. */
 export interface Watched {
@@ -84,10 +84,11 @@ function healthWatcher(turnedUnhealthy: Set<string>): Watcher {
 }
 
 function registryWatchers(
-  { clock }: Cluster,
+  { clock, plan }: Cluster,
   registry: RegistryHistory,
   reigns: ReignHistory,
 ): Array<[string, Watcher]> {
+  const windowMs = settingsOf(plan).pingsMs / clockSpeedMax
   return [
     ['RECOVER_REGISTRY', () => (value) => registry.recovered(value as Registry)],
     [
@@ -101,19 +102,11 @@ function registryWatchers(
         const write = registry.asked(epoch, operations)
         for (const operation of operations)
           if (operation.type === 'MARK_UNREACHABLE')
-            reigns.givesUp(host.name, operation.agent_id.value, clock.monotonic(), pingsMsOf(host))
+            reigns.givesUp(host.name, operation.agent_id.value, clock.monotonic(), windowMs)
         return write && (() => registry.answered(epoch, write))
       },
     ],
   ]
-}
-
-/** Minimum time for which a master pings an agent before it gives up, ms of true time. */
-function pingsMsOf(host: SimulatedHost): number {
-  const options = stateOf<MasterState>(host, 'master')?.options
-  if (options === undefined) return 0
-  const { agent_ping_timeout_ms, max_agent_ping_timeouts } = options
-  return (agent_ping_timeout_ms * max_agent_ping_timeouts) / (1 + CLOCK_DRIFT)
 }
 
 function agentWatchers(updates: UpdateHistory, reigns: ReignHistory): Array<[string, Watcher]> {

@@ -6,10 +6,10 @@ import type { Computer } from './computer.ts'
 import { secretMark } from './twins/cryptography.ts'
 import type { World } from './world.ts'
 
-/** A probe's rest and its limit, the look for a resolver, and some slack. */
-const hungMsMax = 40_000
-/** A question that was lost in a cut must time out first. */
-const meetingMsMax = 16_000
+/** The manual promises a probe every 10 s, and a kill after 20 s without an answer. */
+const hungMsMax = 30_000
+/** The manual promises that an old server retires within this time, once a new one can reach it. */
+const meetingMsMax = 15_000
 
 export interface EndedLogin {
   readonly name: string
