@@ -3,7 +3,8 @@ import type { AnyMachineSnapshot } from 'xstate'
 import { poll, realTime } from '../../base/time.ts'
 import type { Node } from '../../runtime/index.ts'
 
-const LOOK_MS = 10
+/** Shorter than an election, so that the node is up before its actors use a store. */
+const LOOK_MS = 2
 
 /**
  * Waits until each statechart with the tag `opening-store` has left that state. One that has ended
