@@ -13,9 +13,14 @@ const shop = `
 [service.database]
 command = '''
 bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
-if [ ! -s data/PG_VERSION ]; then
-  "$bin/initdb" -D data -U postgres -A scram-sha-256 --pwfile=keys/postgres -E UTF8 --no-locale || exit 1
-  echo 'host all all all scram-sha-256' >>data/pg_hba.conf && sync data/pg_hba.conf
+if [ ! -s data/PG_VERSION ]; then    # that file arrives last, so an interrupted setup continues
+  if [ ! -d data/ready ]; then
+    rm -rf data/new
+    "$bin/initdb" -D data/new -U postgres -A scram-sha-256 --pwfile=keys/postgres -E UTF8 --no-locale || exit 1
+    [ "$MESETA_RESTORING" ] || echo 'host all all all scram-sha-256' >>data/new/pg_hba.conf
+    sync data/new/pg_hba.conf && mv data/new data/ready
+  fi
+  chmod 700 data && mv -n data/ready/[!P]* data/ready/PG_VERSION data && rmdir data/ready
 fi
 "$bin/postgres" -D data -p "$PORT" -c listen_addresses='*' -c unix_socket_directories= & server=$!
 trap 'kill -INT $server' TERM INT

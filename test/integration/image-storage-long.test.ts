@@ -32,7 +32,9 @@ async function meseta(...args) {
 function postgresImage() {
   const version = readdirSync(servers).at(-1)
   const [bin, lib] = ['bin', 'lib'].map((name) => `${servers}/${version}/${name}`)
-  const programs = [`${bin}/initdb`, `${bin}/postgres`, '/bin/chown', '/bin/setpriv']
+  const programs = [`${bin}/initdb`, `${bin}/postgres`]
+  for (const name of ['chmod', 'chown', 'mv', 'rm', 'rmdir', 'setpriv', 'sync'])
+    programs.push(`/bin/${name}`)
   programs.push(`${lib}/plpgsql.so`, `${lib}/dict_snowball.so`)
   const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \()/g)
   const layer = temporaryDirectory('layer')

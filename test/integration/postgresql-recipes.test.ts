@@ -1,0 +1,93 @@
+/** The scripts for PostgreSQL in docs/run/databases.md, run by a team's user without a cluster. */
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parse } from 'smol-toml'
+import { freePort } from '../../src/host/up/occupied.ts'
+import { exampleOf } from '../support/hosts/up.ts'
+import { programProblem, rootProblem } from '../support/needs.ts'
+import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
+import { until } from '../support/wait.ts'
+
+const test = suite('the recipes for PostgreSQL')
+const servers = '/usr/lib/postgresql'
+const withServer = test.skipIf(programProblem(servers) ?? rootProblem())
+const slow = { timeoutMs: 240_000 }
+const nobody = 65_534
+const password = 'open sesame'
+
+interface Recipe {
+  readonly command: string
+  readonly backup: { readonly dump: string; readonly restore: string }
+}
+
+function recipeOf(name: string): Recipe {
+  const { service } = parse(exampleOf('run/databases.md', name))
+  return (service as unknown as Record<string, Recipe>)[name] as Recipe
+}
+
+/** A sandbox with an empty volume. */
+async function sandbox(command: string, variables: object = {}) {
+  const cwd = temporaryDirectory('postgresql')
+  for (const folder of ['data', 'keys']) mkdirSync(join(cwd, folder))
+  writeFileSync(join(cwd, 'keys/postgres'), password)
+  for (const folder of ['.', 'data']) chownSync(join(cwd, folder), nobody, nobody)
+  const PATH = `${servers}/${readdirSync(servers).at(-1)}/bin:/usr/bin:/bin`
+  const env = { PATH, PORT: `${await freePort(0)}`, PASSWORD: password, ...variables }
+  const options = { cwd, env, uid: nobody, gid: nobody }
+  const run = (script: string, input = '') =>
+    `${execFileSync('bash', ['-e', '-o', 'pipefail', '-c', script], { ...options, input, stdio: 'pipe' })}`
+  const psql = 'PGPASSWORD=$PASSWORD psql -h 127.0.0.1 -p $PORT -U postgres -qAt -v ON_ERROR_STOP=1'
+  const sql = (text: string) => run(psql, text).trim()
+  /** Sends the signal to all processes of the script when `use` has ended. */
+  const during = async <T>(signal: string, use: () => Promise<T>): Promise<T> => {
+    const script = command.replace("listen_addresses='*'", 'listen_addresses=127.0.0.1')
+    const shell = spawn('sh', ['-c', script], { ...options, detached: true, stdio: 'ignore' })
+    const ended = once(shell, 'exit')
+    try {
+      return await use()
+    } finally {
+      if (shell.exitCode === null) process.kill(-(shell.pid as number), signal)
+      await ended
+    }
+  }
+  const serving = <T>(use: () => T) =>
+    during('SIGINT', async () => {
+      await until(() => sql('select 1'), { what: 'a login', timeoutMs: 90_000, intervalMs: 250 })
+      return use()
+    })
+  return { run, sql, during, serving }
+}
+
+const inTeam = (command: string) => command.replace(/^chown .*\nas=.*/m, 'as=""')
+
+for (const name of ['postgresql', 'db'])
+  withServer(`${name} lets clients in after a kill during its first start`, slow, async () => {
+    const { run, sql, during, serving } = await sandbox(inTeam(recipeOf(name).command))
+    const hasBegun = () => run('find data -name PG_VERSION')
+    await during('SIGKILL', () => until(hasBegun, { what: 'initdb', timeoutMs: 60_000 }))
+    const rules = "select count(*) from pg_hba_file_rules where address = 'all'"
+    assert.is(await serving(() => sql(rules)), '1')
+  })
+
+withServer('a read-only database is restored, and stays read-only', slow, async () => {
+  const { command, backup } = recipeOf('postgresql')
+  const live = await sandbox(command)
+  const dump = await live.serving(() => {
+    live.sql(`create database archive;
+      \\c archive
+      create table words as select 'kept';
+      alter database archive set default_transaction_read_only = on;`)
+    return live.run(backup.dump)
+  })
+  const copy = await sandbox(command, { MESETA_RESTORING: '1' })
+  const found = await copy.serving(() => {
+    copy.run(backup.restore, dump)
+    return copy.sql('\\c archive\ntable words; show default_transaction_read_only;')
+  })
+  assert.is(found, 'kept\non')
+})
+
+test.run()
