@@ -35,7 +35,7 @@ export function reportOf(record: RestoreRecord): string {
   if (absent.length > 0)
     lines.push(
       `the tasks of these agents are adopted when they return: ${absent.join(', ')}`,
-      'If one is lost, run "meseta agent gone HOST --yes". Until then, its instances count as running.',
+      'If one is lost, run "meseta host lost HOST --yes", or "meseta agent gone HOST --yes" in a cluster that was started by hand. Until then, its instances count as running.',
     )
   for (const doubt of record.doubts ?? []) lines.push(`Warning: ${doubt}.`)
   if (newer_count === 0) return `${lines.join('\n')}\n`

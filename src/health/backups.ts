@@ -13,7 +13,7 @@ import { stepsOn } from './steps.ts'
 const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT)$/
 
 export function unrestoredAdvice(service: string): string {
-  return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}". To keep the data as it is, run "meseta backup accept ${service}".`
+  return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}", or the command with --as that made this service. To keep the data as it is, run "meseta backup accept ${service}".`
 }
 
 export function restoreProblems({ name, unrestored }: ServiceState): Problem[] {

@@ -180,7 +180,7 @@ async function destroy(
   const agent = agentWith(await agentsOf(client), location)
   if (agent === undefined || !(await isListening(client, idOf(agent)))) {
     terminal.note(
-      `${location.hostname} is unreachable: when it is back, delete the data with "meseta volume rm ${Object.keys(location.volumes).join(' ')}"`,
+      `${location.hostname} is unreachable or gone: if it comes back, delete the data with "meseta volume rm ${Object.keys(location.volumes).join(' ')}"`,
     )
     return
   }

@@ -124,7 +124,7 @@ export function afterRestore(host: Host, { servers }: SharedAuthority): string {
       : 'Agents that were revoked after the backup work again. Revoke them again; "meseta security ls" lists them.'
   return `
 After this restore:
-- Run the line for agents on each old agent, unless a new server has the address of an old one. They keep their tasks.
+- Old agents return by themselves if a server has the address of an old one. Otherwise run the line for agents on each. They keep their tasks.
 - Name the hosts that are lost, to end their agents and logins: meseta host lost HOST... --yes${dirFlag(host)}
 - When new agents have joined, restore the data of the lost ones: meseta backup restore-data FILE
 - ${logins}
