@@ -48,6 +48,11 @@ export const StartRestore = answered(
       source: Type.Enum(['storage', 'dump', 'state', 'replaced']),
       /** The instances that get a dump. Default: all. */
       indexes: Type.Optional(Type.Array(Uint32, { maxItems: 10_000 })),
+      /**
+       * For a state that has lost most of its replicas, and so cannot answer on a copy. The volume
+       * `data` of each instance starts empty.
+       */
+      empty: Type.Optional(Type.Boolean()),
       /** Of the replaced data. Default: the last. */
       number: Type.Optional(Uint32),
       /** Takes replaced data although some of its volumes are gone. Those keep their present data. */

@@ -223,6 +223,22 @@ test('a copy into which nothing was loaded keeps the writes that it has got', as
   await cluster.w.stop()
 })
 
+test('a state without a quorum gets empty replicas, and its other volumes stay', async () => {
+  const cluster = await started({ count: 2, storage: { data: 10, logs: 10 } })
+  await cluster.write('old')
+  const old = await cluster.contents()
+  const emptied = { ...old, '0/data': [], '1/data': [] }
+  await cluster.step(await cluster.switchTo('state', { empty: true }), 'revert')
+  await cluster.settle()
+  assert.equal(await cluster.contents(), old)
+  await cluster.step(await cluster.switchTo('state', { empty: true }), 'commit')
+  await cluster.settle()
+  assert.equal(await cluster.contents(), emptied)
+  await cluster.step(await cluster.switchTo('replaced'), 'commit')
+  assert.equal(await cluster.contents(), old)
+  await cluster.w.stop()
+})
+
 test('without room for a copy, a dump is restored in place, and no instance stops', async () => {
   const cluster = await started({ backup: dump })
   const instances = await cluster.w.instances('db')

@@ -102,6 +102,36 @@ test('data that exists is replaced only with --force', slow, async () => {
   assert.is(await run('store get greeting --service shop'), 'saved')
 })
 
+test(
+  'a state comes back beside the live one, and after the loss of most replicas',
+  slow,
+  async () => {
+    await run(`backup restore-data ${file} shop --as old-shop`)
+    assert.is(await run('store get greeting --service old-shop'), 'saved')
+    await run('service rm old-shop')
+
+    const three = { count: 3, state_replicas: 3, cpus: 0.1 }
+    await apply({ trio: { ...common, ...three, module: './shop.mjs', backup: 'state' } })
+    await run('store set greeting later --service trio')
+    await run('service scale trio 0')
+    const homes = JSON.parse(await run('service storage trio -o json'))
+    for (const { paths } of homes.slice(1))
+      await until(() => run(`volume rm ${Object.keys(paths)[0]} --yes`), {
+        what: 'the loss of a replica',
+        timeoutMs: 60_000,
+        intervalMs: 500,
+      })
+    await run('service scale trio 3')
+    const restore = `backup restore-data ${file} shop --as trio`
+    const { code, stderr } = await attempt(restore)
+    assert.match(stderr, /lost most of its replicas.*--force/)
+    assert.is(code, 1)
+    assert.match(await run(`${restore} --force`), /start empty.*trio keeps replaced data/s)
+    assert.is(await run('store get greeting --service trio'), 'saved')
+    await run('service rm trio')
+  },
+)
+
 test('replaced data is named, and can be brought back or deleted', slow, async () => {
   assert.match(await run('status'), 'files keeps the data that a restore has replaced')
   for (const name of ['files', 'shop']) await run(`backup undo ${name}`)

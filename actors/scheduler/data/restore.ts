@@ -30,7 +30,7 @@ export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' |
   readonly stop_problem?: string | undefined
   /** Why it must not switch. */
   readonly refusal?: string | undefined
-  /** A dump goes into empty storage, and not into a copy. */
+  /** The data goes into empty storage, and not into a copy. */
   readonly is_empty: boolean
   /** The volumes are replicas of one log, so none may run beside one with the other contents. */
   readonly is_replicated: boolean

@@ -6,7 +6,7 @@ import { namedMounts } from '../../../src/workloads/storage.ts'
 import { admit } from '../data/admit.ts'
 import { claimsOn } from '../data/claims.ts'
 import { explainClaim } from '../data/explain.ts'
-import { bindingOf, tasksOfHolders, usersOf } from '../data/holders.ts'
+import { bindingOf, isReplica, tasksOfHolders, usersOf } from '../data/holders.ts'
 import { holdersOfTask } from '../data/mounts.ts'
 import type { OpenRestore } from '../data/restore.ts'
 import { restorerOf } from '../data/restores.ts'
@@ -28,7 +28,11 @@ export function* dataToKeep(state: DataState, name: string, open: OpenRestore): 
   const agents = yield* agentsNow(state)
   const workload = serviceOf(state, name)
   if (workload === undefined) throw new TransferFailure('the service was removed')
-  const holders = holdersToKeep(state, workload, open)
+  // Only the volumes that may have a replica are emptied. The backup has nothing for the others.
+  const emptiesState = open.is_empty && open.source === 'state'
+  const holders = emptiesState
+    ? holdersOfState(state, workload)
+    : holdersToKeep(state, workload, open)
   requireUndisturbed(state, holders, open)
   const all = holders.flatMap((holder) => {
     const binding = bindingOf(state, holder)
@@ -41,7 +45,8 @@ export function* dataToKeep(state: DataState, name: string, open: OpenRestore): 
     if (agent === undefined) throw new TransferFailure(`${binding.host} does not answer`)
     if (!agent.active && tasksOfHolders(state, [holder]).length > 0)
       throw new CannotKeep(`${binding.host} is out of service, so no task could start there again`)
-    return { holder, binding: presentOn(agent, binding) }
+    const volumes = emptiesState ? { data: binding.volumes.data ?? 0 } : binding.volumes
+    return { holder, binding: presentOn(agent, { ...binding, volumes }) }
   })
   if (all.length === 0) throw new CannotKeep('it has no storage of its own')
   if (open.stop_problem !== undefined) throw new CannotKeep(open.stop_problem)
@@ -65,6 +70,13 @@ export function requireUndisturbed(
     throw new TransferFailure(`a transfer (${transfer.record.kind}) of its data is under way`)
   const claim = admit(claimsOn(state, holders), { to: 'copy' })
   if (claim?.by === 'doubt') throw new CannotKeep(explainClaim(claim).message)
+}
+
+/** The replicas, and the other instances that have run: they may have been replicas once. */
+function holdersOfState(state: DataState, { document: service }: ServiceWorkload): Holder[] {
+  return indexesOf(service)
+    .map((index) => ({ service: service.name, index }))
+    .filter((holder) => isReplica(state, holder) || bindingOf(state, holder)?.used)
 }
 
 /** Storage that others write to is left out: they would lose their writes with it. */

@@ -58,7 +58,9 @@ export function startRestore(
   const snapshots = found ? usableSnapshots(state, name, found.value) : []
   record.open = {
     ...{ id, source, ...asker, ...defined({ indexes, number: found?.value.number }) },
-    is_empty: source === 'dump' && service.document.backup?.empty === true,
+    is_empty:
+      (source === 'dump' && service.document.backup?.empty === true) ||
+      (source === 'state' && request.empty === true),
     is_replicated: found?.value.is_replicated ?? source === 'state',
     phase: 'preparing',
     swaps: snapshots.map(({ name: take, ...data }) => ({ ...swapOf({ id }, data), take })),
@@ -167,7 +169,7 @@ export function revert(state: DataState, restore: Restore, failure: string): voi
   if (open === undefined) return
   for (const transfer of transfersOf(state, open.id)) transfer.cancelled = failure
   // Nothing was loaded into the copy, and it may have got writes that the original lacks.
-  const isCopy = open.source === 'state' || (open.source === 'dump' && !open.is_empty)
+  const isCopy = (open.source === 'state' || open.source === 'dump') && !open.is_empty
   const staysOnCopy = isCopy && open.phase === 'switched'
   const { is_replicated } = open
   for (const swap of open.swaps) {

@@ -185,8 +185,8 @@ class Switch {
     } catch (error) {
       if (!(error instanceof CannotKeep)) throw error
       this.#check()
-      if (open.is_empty)
-        throw new TransferFailure(`it asks for empty storage, but ${error.message}`)
+      const need = open.source === 'state' ? 'its state needs' : 'it asks for'
+      if (open.is_empty) throw new TransferFailure(`${need} empty storage, but ${error.message}`)
       const { swaps } = open
       restore.record.garbage.push(
         ...swaps.map(({ take: name, keep: _, ...data }) => ({ ...data, name })),

@@ -17,6 +17,8 @@ import type { Subject } from './part.ts'
 interface Place extends Location {
   /** Absent for named storage. */
   readonly index?: number
+  /** A task has it. */
+  readonly used?: boolean
   /** Makes the scheduler create empty volumes elsewhere. It refuses while a task may use these. */
   forget(): Promise<unknown>
 }
@@ -44,7 +46,8 @@ export async function survey({ client, service, index }: Subject, force: boolean
     const location = locationOf(storage)
     const forget_named_storage = { name: storage.name, keep: true }
     const forget = () => callScheduler(client, ForgetNamedStorage, { forget_named_storage })
-    if (location && mounted.includes(storage.name)) places.push({ ...location, forget })
+    if (location && mounted.includes(storage.name))
+      places.push({ ...location, used: storage.used, forget })
   }
   for (const { id, state } of (await readAgents(client.master)).agents) {
     const host = places.find(({ agent_id }) => agent_id === id)?.hostname
@@ -57,7 +60,10 @@ export async function survey({ client, service, index }: Subject, force: boolean
   }
   const agents = await agentsOf(client)
   const existing = new Set(volumesOf(agents).map(({ id }) => id))
-  const exists = ({ volumes }: Place) => Object.keys(volumes).some((id) => existing.has(id))
+  // The master lists the volumes of a first task only when its agent has created them.
+  const exists = ({ volumes, used, agent_id }: Place) =>
+    Object.keys(volumes).some((id) => existing.has(id)) ||
+    (used === true && agents.some((each) => idOf(each) === agent_id))
   const lost = places.filter((each) => !exists(each))
   const isHere = ({ agent_id, hostname }: Place) =>
     agents.some((each) => idOf(each) === agent_id || each.agent_info.hostname === hostname)

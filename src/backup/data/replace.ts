@@ -7,6 +7,7 @@ import { findCommand, restoreDump } from './dump.ts'
 import { areAvailable, awaitInstances, startMs, warnIfUnhealthy, watchTrial } from './instances.ts'
 import { OpenRestore, type Restorer } from './open-restore.ts'
 import type { Frames, SavedData, Subject } from './part.ts'
+import { hasLostQuorum } from './quorum.ts'
 import { restoreServiceState } from './state.ts'
 import { type Rename, restoreStorage } from './storage.ts'
 import { markRestore, unfinishedRestore } from './unrestored.ts'
@@ -40,18 +41,23 @@ export async function replaceData(steps: readonly Step[], loss: Loss): Promise<v
     )
     .map(({ index }) => index)
   if (saved.source !== 'storage') await prepareLoad(steps, described.service.count, document, loss)
+  const replicas = saved.source === 'state' ? (document.state_replicas ?? 0) : 0
+  const empty = !isLost && replicas > 1 && (await hasLostQuorum(first, replicas))
+  if (empty) note(`${service} has lost most replicas of its state, so all of them start empty`)
   const restore = await OpenRestore.start(first, {
     source: saved.source,
+    ...(empty && { empty }),
     ...defined({ indexes: indexes.length > 0 ? indexes : undefined }),
   })
   if (restore === undefined)
     note(
       `${service}: warning: it is restored in place, with no way back: the scheduler runs an older release`,
     )
+  const awaited = empty ? [...Array(replicas).keys()] : isLost ? [] : working
   const work = () =>
     saved.source === 'storage'
-      ? replaceFiles(steps, restore, document, isLost ? [] : working)
-      : load(steps, restore, document, isLost ? [] : working)
+      ? replaceFiles(steps, restore, document, awaited)
+      : load(steps, restore, document, awaited)
   await (restore?.run(work, isLost) ?? work())
   for (const step of steps) await markRestore(step, 'done')
   if (saved.source === 'dump' && document.health !== undefined)

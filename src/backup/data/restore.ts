@@ -8,7 +8,6 @@
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { realTime, retry } from '../../base/time.ts'
-import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { describeService, listInstances, unlessMissing } from '../../submit/client.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
@@ -18,6 +17,7 @@ import { checkSection, readSection } from '../sections.ts'
 import { startMs } from './instances.ts'
 import { type Survey, survey } from './losses.ts'
 import { type SavedData, type Subject, serviceData } from './part.ts'
+import { hasQuorum } from './quorum.ts'
 import { type Loss, replaceData, type Step } from './replace.ts'
 import type { Rename } from './storage.ts'
 import { markRestore, unfinishedRestore } from './unrestored.ts'
@@ -96,7 +96,7 @@ export async function restoreData(parts: readonly Part[], restore: DataRestore):
   const ofStorage = groups.filter(([step]) => step?.saved.source === 'storage')
   const others = groups.filter((steps) => !ofStorage.includes(steps))
   for (const steps of ofStorage) await attempt(steps, () => replace(steps))
-  for (const steps of others)
+  for (const steps of into?.isNew ? [] : others)
     await attempt(steps, async () => {
       for (const step of steps) await forgetLostVolumes(step, restore.force)
     })
@@ -124,7 +124,9 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   const isOwn = saved.source !== 'state' && ownStorage(document) !== undefined
   const step = { ...given, index: saved.index ?? (isOwn ? 0 : undefined) }
   const unfinished = await unfinishedRestore(step)
-  if (!force && !into?.isNew && unfinished === undefined && (await hasQuorum(step, document)))
+  const replicas = saved.source === 'state' ? (document.state_replicas ?? 0) : 0
+  // Then a replica that is away or lost does not call for a restore of the state.
+  if (!force && !into?.isNew && unfinished === undefined && (await hasQuorum(step, replicas)))
     return leaveOut(`most replicas of its state run. To replace it, add: ${saved.service} --force`)
   const places = await survey(step, force)
   if (!(await hasInstance(step, found.service.count, document, places)))
@@ -132,6 +134,11 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   const obstacle = into?.isNew ? undefined : reasonToKeep(step, places)
   const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
   if (obstacle !== undefined && !force && !resumes) {
+    if (places.lost.filter(({ index = replicas }) => index < replicas).length > replicas / 2)
+      throw new CommandError(
+        'CONFLICT',
+        `its state has lost most of its replicas, and cannot answer, but ${obstacle}`,
+      )
     if (unfinished === undefined) return leaveOut(obstacle)
     throw new CommandError('CONFLICT', `an earlier restore has not finished, but ${obstacle}`)
   }
@@ -140,21 +147,6 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   if (obstacle === undefined) await markRestore(step, 'lost')
   const loss = obstacle === undefined ? 'all' : places.lost.length > 0 ? 'some' : 'none'
   return [{ ...step, loss }]
-}
-
-/** Then a replica that is away or lost does not call for a restore of the state. */
-async function hasQuorum(
-  { client, service, saved }: Step,
-  { state_replicas = 0 }: ServiceDocument,
-): Promise<boolean> {
-  if (saved.source !== 'state') return false
-  // The scheduler may not have heard yet that an agent is lost.
-  const active = (await agentsOf(client)).filter((agent) => agent.active).map(idOf)
-  const replicas = (await listInstances(client, service)).filter(
-    ({ index, state, agent_id }) =>
-      index < state_replicas && state === 'available' && active.includes(agent_id),
-  )
-  return replicas.length > state_replicas / 2
 }
 
 /** The volumes of an instance that was scaled away can get files, but nothing can load a dump there. */
@@ -186,10 +178,16 @@ async function nameReplaced({ client, service, note }: Step): Promise<void> {
   )
 }
 
-async function forgetLostVolumes(subject: Subject, force: boolean): Promise<void> {
-  const { signal } = subject
+async function forgetLostVolumes(step: Step, force: boolean): Promise<void> {
+  const { service, signal, note } = step
+  let refusals = 0
   // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
-  const mayPass = (error: unknown) => ['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))
-  for (const { forget } of (await survey(subject, force)).lost)
+  const mayPass = (error: unknown) => {
+    if (!['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))) return false
+    if (++refusals === 1)
+      note(`waiting to give up the lost volumes of ${service}: ${(error as Error).message}`)
+    return true
+  }
+  for (const { forget } of (await survey(step, force)).lost)
     await retry(realTime, { everyMs: lookMs, forMs: startMs, signal, mayPass }, forget)
 }
