@@ -326,6 +326,8 @@ test('data on a host in maintenance is not lost', slow, async () => {
     intervalMs: 500,
   })
   assert.is(JSON.parse(await run('service storage notes -o json'))[0].hostname, hostname)
+  // It ends with 1, which would count as a fault while the cluster stops.
+  await cluster().ended('agent-1')
 })
 
 test.run()
