@@ -4,6 +4,7 @@
 import { formatScalar } from '../../src/resources/index.ts'
 import type { Cluster } from './cluster.ts'
 import type { Client } from './model.ts'
+import { isIdle } from './precedence.ts'
 
 /**
  * The current shares by which the policy orders the two.
@@ -18,7 +19,9 @@ export function explainOrder(cluster: Cluster, first: Client, other: Client): st
     const whole = index === 0 ? ' of the cluster now' : ''
     return `${name} has ${share}${whole}${weight === 1 ? '' : ` at weight ${formatScalar(weight)}`}`
   })
-  return `by policy ${settings.policy.name}: ${sides.join(', ')}`
+  const shares = `by policy ${settings.policy.name}: ${sides.join(', ')}`
+  const isOutranked = !settings.exclusiveOffers && isIdle(other) && !isIdle(first)
+  return isOutranked ? `${shares}; it waits, and this one has been declining offers` : shares
 }
 
 /** The siblings at which the paths of the two clients diverge. */

@@ -41,7 +41,7 @@ import {
   type Verdict,
 } from './preemption/explain.ts'
 import { unclaimed } from './preemption/rooms.ts'
-import { ALL, type Allowance, NOTHING } from './quota.ts'
+import { ALL, type Allowance, NOTHING, withinLimit } from './quota.ts'
 import { requestedOf } from './requests.ts'
 import type { AllocatorState } from './state.ts'
 
@@ -111,7 +111,7 @@ function verdictWithPreemption(
   const { cluster } = state
   const { preemption } = cluster
   const plain = withSlowHolder(verdictOn(state, client, agent, nowMs), client, agent)
-  const verdict = withHeadroom(plain, cluster, client, agent)
+  const verdict = withLimit(withHeadroom(plain, cluster, client, agent), cluster, client)
   if (preemption === undefined) return verdict
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
@@ -154,6 +154,14 @@ function withHeadroom(
   return { ...verdict, message: `${verdict.message}; ${note}` }
 }
 
+/** A framework whose offers are too small for its tasks then waits in vain for more. */
+function withLimit(verdict: Verdict, { names }: Cluster, { quota, lentPlain }: Client): Verdict {
+  const cpus = names.number('cpus')
+  if (verdict.reason !== 'HELD' || withinLimit(quota, cpus) > (lentPlain[cpus] ?? 0)) return verdict
+  const note = `the offers and tasks of role '${quota!.role}' have reached its limit of cpus`
+  return { ...verdict, message: `${verdict.message}; ${note}` }
+}
+
 function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number): Verdict {
   const { cluster } = state
   const barred = barrierOf(state, client, agent, nowMs)
@@ -180,8 +188,12 @@ function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number):
     return { reason: 'OFFERABLE', message }
   }
   if (given.length > 0) return rivals(cluster, client, agent, given, nowMs) ?? obstacle
-  const holding = obstacle.reason === 'NOTHING_FREE' ? holdingOf(agent, client) : undefined
+  const holding = holdingOf(agent, client)
   if (holding === undefined) return obstacle
+  if (obstacle.reason !== 'NOTHING_FREE') {
+    const note = holding.run > 0 ? `; the framework was offered ${amounts(holding.latest)}` : ''
+    return { ...obstacle, message: obstacle.message + note }
+  }
   const message = `the framework holds ${amounts(holding.bundle)}, and no other resources are free`
   return { reason: 'HELD', message }
 }

@@ -9,7 +9,7 @@ import {
   suppressOffers,
 } from '../../../actors/allocator/frameworks.ts'
 import { random } from '../../../actors/allocator/policies.ts'
-import { useShare } from '../../../actors/allocator/shares.ts'
+import { recoverShares, useShare } from '../../../actors/allocator/shares.ts'
 import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/offer-reasons.ts'
 import { type Books, books, documents } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -94,6 +94,41 @@ test('which framework was served first, and why', () => {
     reason(b, 'f3', { agent_id: 'a2' }),
     "NOT_NEXT: framework f2 in role 'r2' came first by policy drf: it has 50 % of the cluster now, this one has 0 %",
   )
+})
+
+test('a framework that has been declining hears that others wait', () => {
+  const b = books()
+  b.framework('idle', ['idle'])
+  b.agent('a', 'cpus:1;mem:64')
+  recoverShares(b.cluster, { shares: b.run(), used: false, answer_ms: 1 }, b.nowMs)
+  b.framework('busy', ['busy'])
+  b.run()
+  assert.match(
+    reason(b, 'idle'),
+    /^NOT_NEXT: .*; it waits, and this one has been declining offers$/,
+  )
+})
+
+test('a framework hears of its offer beside resources that are reserved for others', () => {
+  const b = books()
+  b.framework('f')
+  b.agent('a', 'cpus:7;cpus(db):1;mem:64')
+  b.run()
+  b.framework('g')
+  b.run()
+  assert.is(
+    reason(b, 'f'),
+    'RESERVED: the free resources are reserved for db; the framework was offered cpus:7; mem:64',
+  )
+})
+
+test('a framework hears that its offers have reached the limit of its role', () => {
+  const b = books()
+  b.quota('mpi', '', 'cpus:3')
+  b.framework('f', ['mpi'])
+  b.agent('a', 'cpus:3;mem:64')
+  b.run()
+  assert.match(reason(b, 'f'), /^HELD: .*role 'mpi' have reached its limit of cpus$/)
 })
 
 test('roles are compared at the level where they differ, with their weights', () => {
