@@ -49,6 +49,11 @@ export function isLaunching({ launchedMs, termMs }: Account, nowMs: number): boo
   return nowMs - launchedMs < termMs
 }
 
+/** Whether the client has lately accepted an offer long after its RESCIND. It loses launches on lent offers. */
+export function ignoresRescinds({ ignoredRescindMs }: Account, nowMs: number): boolean {
+  return nowMs - ignoredRescindMs < TERM_MS_MAX
+}
+
 /** Whether the client would have used these offers by now, if it could. */
 export function isStale({ answerMs }: Client, offers: ProtectedOffers, nowMs: number): boolean {
   return nowMs - offers.latestMs >= Math.min(TERM_MS, CLAIM_MS + 2 * answerMs)

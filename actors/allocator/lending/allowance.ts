@@ -4,7 +4,7 @@ import { availableOf } from '../ledger.ts'
 import { type Client, takesOffers } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
 import { TERM_MS } from '../tuning.ts'
-import { accountOf, isLaunching } from './account.ts'
+import { accountOf, ignoresRescinds, isLaunching } from './account.ts'
 import { isContended } from './standing.ts'
 
 /** Returns the fair share of a client. It is valid until the ledger changes. */
@@ -56,7 +56,7 @@ function allowanceOf(cluster: Cluster, client: Client, nowMs: number): number {
   if (!isContended(cluster, client)) return 0
   // While it launches, and there is room, protected offers would only cut up agents.
   if (isLaunching(account, nowMs) && hasRoomFor(cluster, client))
-    return Number.isFinite(ignoredRescindMs) ? few : 0
+    return ignoresRescinds(account, nowMs) ? few : 0
   // It may be behind with its events, and each further offer would delay it more.
   if (nowMs - ignoredRescindMs < TERM_MS) return few
   if (standing === 'protected') return Math.max(needed, fairCpus)

@@ -1,13 +1,13 @@
 /** Makes offers to slow clients that are lent from the start, so that nobody waits for their answer. */
 import { LENT_OFFERS_MAX } from '../../../protocol/allocator.ts'
-import { type Bundle, EMPTY } from '../bundle.ts'
+import { type Bundle, EMPTY, Trait } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { isAllocatable, missingCapability, usableBy } from '../eligibility.ts'
 import { refusedUntil } from '../filters.ts'
 import { type Agent, type Client, isSlow, takesOffers } from '../model.ts'
 import { unclaimed } from '../preemption/rooms.ts'
 import { addOffered, requestedOf } from '../requests.ts'
-import { accountOf, isStale } from './account.ts'
+import { accountOf, ignoresRescinds, isStale } from './account.ts'
 import { addLent, besideLent } from './lent.ts'
 import { withoutSkippedPorts } from './ports.ts'
 
@@ -21,12 +21,14 @@ export function makeLentOffer(
   const { names, settings, lending } = cluster
   const { requests, minimums = settings.minAllocatable } = client
   if (!isSlow(client) || !takesOffers(client) || lending.size >= LENT_OFFERS_MAX) return EMPTY
-  const { offers, allowance, ignoredRescindMs } = accountOf(client)
-  if (Number.isFinite(ignoredRescindMs) && allowance > 0) return EMPTY
+  const account = accountOf(client)
   // The rest of an agent follows a protected offer only if that alone was of no use.
-  const protectedOffers = offers.get(agent)
+  const protectedOffers = account.offers.get(agent)
   if (protectedOffers && !isStale(client, protectedOffers, queuedMs)) return EMPTY
   const usable = usableBy(client, unclaimed(cluster, agent), names)
+  // Protected offers have CPUs, so they cannot replace the offer of a volume on a full agent.
+  const isReserved = (usable.traits & Trait.RESERVED) !== 0
+  if (account.allowance > 0 && ignoresRescinds(account, queuedMs) && !isReserved) return EMPTY
   const unseen = besideLent(cluster, client, agent, usable)
   if (!isAllocatable(unseen, minimums)) return EMPTY
   const free = withoutSkippedPorts(cluster, client, agent, unseen, queuedMs)

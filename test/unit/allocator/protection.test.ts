@@ -144,6 +144,29 @@ test('a framework that has just ignored a RESCIND gets only a few protected offe
   assert.ok(pass(1)[0] >= 16)
 })
 
+test('a framework that has ignored a RESCIND gets lent offers again after some minutes', () => {
+  const { b, slow, pass, lentOffer } = roomy()
+  slow.account.ignoredRescindMs = b.nowMs
+  pass(1)
+  b.agent('a4', AGENT)
+  assert.equal(lentOffer(4), [])
+  b.nowMs += 192_000
+  assert.is(cpusOf([{ resources: lentOffer(4) }]), 8)
+})
+
+test('a framework that has ignored a RESCIND is still offered its reserved disk', () => {
+  const { b, slow, pass, lentOffer } = roomy()
+  slow.account.ignoredRescindMs = b.nowMs
+  pass(1)
+  b.agent('a4', 'disk(slow):100;mem(slow):64')
+  assert.equal(
+    lentOffer(4)
+      .map(({ name }) => name)
+      .sort(),
+    ['disk', 'mem'],
+  )
+})
+
 test('a requested gang may exceed the fair share', () => {
   const { b, pass } = roomy()
   setWaiting(b.cluster, 'slow', [{ resources: documents('cpus:8'), count: 3, together: true }])
