@@ -5,12 +5,15 @@
  */
 import type { Random } from '../../src/runtime/ports.ts'
 import { type Bundle, EMPTY, type ResourceNames } from './bundle.ts'
+import { shuffle } from './draw.ts'
 import { covers } from './filters.ts'
 import { MaxTree } from './max-tree.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
 
 /** The size of an agent that has nothing free. */
 const NONE = -1
+/** In place of a size: the agent has lent offers. */
+const LENT = -2
 const SIZES = 32
 
 /** 0 without CPUs, and 1 for less than an eighth. Each further size starts at twice the amount of the last. */
@@ -26,13 +29,14 @@ export class Candidates {
   readonly #agentsBySlot: ReadonlyArray<Agent | undefined>
   readonly #names: ResourceNames
   readonly #changedSlots: number[] = []
-  readonly #isChanged: boolean[] = []
+  /** The free resources of a changed agent, or that they must be read from the agent itself. */
+  readonly #changes: Array<Bundle | 'unknown' | undefined> = []
 
   // The rest is as of the last update.
   readonly #free: Bundle[] = []
   /** The slots of the agents that have free resources and no lent offers. */
   readonly #bySize: number[][] = Array.from({ length: SIZES }, () => [])
-  /** The list that has the slot, or `NONE`, and the index there. */
+  /** The list that has the slot, or `NONE` or `LENT`, and the index there. */
   readonly #list: number[] = []
   readonly #index: number[] = []
   /** The size of an agent with lent offers, and `NONE` for others. */
@@ -46,10 +50,10 @@ export class Candidates {
   }
 
   /** The agent was added or removed, or its free resources have changed. */
-  noteChange({ slot }: Agent): void {
-    while (this.#isChanged.length <= slot) this.#addSlot()
-    if (!this.#isChanged[slot]) this.#changedSlots.push(slot)
-    this.#isChanged[slot] = true
+  noteChange({ slot, available, lenders, gone }: Agent): void {
+    while (this.#changes.length <= slot) this.#addSlot()
+    if (this.#changes[slot] === undefined) this.#changedSlots.push(slot)
+    this.#changes[slot] = available === undefined || lenders > 0 || gone ? 'unknown' : available
   }
 
   /** The client's lent offers of the agent have changed. */
@@ -66,18 +70,20 @@ export class Candidates {
     let last = EMPTY
     let size = NONE
     for (const slot of this.#changedSlots) {
-      const agent = this.#agentsBySlot[slot]
-      const free = agent === undefined ? EMPTY : freeOf(agent)
+      const change = this.#changes[slot]!
+      const isKnown = typeof change !== 'string'
+      const agent = isKnown ? undefined : this.#agentsBySlot[slot]
+      const free = isKnown ? change : agent === undefined ? EMPTY : freeOf(agent)
       // Agents of a kind have the same bundle.
       if (free !== last) size = this.#sizeOf(free)
       last = free
       if (this.#unlent.size > 0 && free !== this.#free[slot])
         for (const slots of this.#unlent.values()) slots.add(slot)
-      this.#isChanged[slot] = false
+      this.#changes[slot] = undefined
       this.#free[slot] = free
       const isLent = agent !== undefined && agent.lenders > 0
-      this.#lentSizes.set(slot, isLent ? size : NONE)
-      this.#move(slot, isLent ? NONE : size)
+      if (isLent || this.#list[slot] === LENT) this.#lentSizes.set(slot, isLent ? size : NONE)
+      this.#move(slot, isLent ? LENT : size)
     }
     this.#changedSlots.length = 0
   }
@@ -86,8 +92,21 @@ export class Candidates {
   *[Symbol.iterator](): Iterator<Agent> {
     for (const [slot, free] of this.#free.entries()) {
       const agent = this.#agentsBySlot[slot]
-      if (agent !== undefined && (this.#isChanged[slot] || free !== EMPTY)) yield agent
+      if (agent !== undefined && (this.#changes[slot] !== undefined || free !== EMPTY)) yield agent
     }
+  }
+
+  /** All agents that have free resources and no lent offers, in random order. */
+  shuffled(random: Random): Agent[] {
+    const agents: Agent[] = []
+    for (const list of this.#bySize) {
+      for (const slot of list) {
+        const agent = this.#agentsBySlot[slot]
+        if (agent !== undefined) agents.push(agent)
+      }
+    }
+    shuffle(agents, random)
+    return agents
   }
 
   /**
@@ -145,12 +164,12 @@ export class Candidates {
     const before = this.#list[slot]!
     if (before === size) return
     this.#list[slot] = size
-    if (before !== NONE) {
+    if (before >= 0) {
       const list = this.#bySize[before]!
       const last = list.pop()!
       if (last !== slot) this.#place(last, list, this.#index[slot]!)
     }
-    if (size !== NONE) this.#place(slot, this.#bySize[size]!, this.#bySize[size]!.length)
+    if (size >= 0) this.#place(slot, this.#bySize[size]!, this.#bySize[size]!.length)
   }
 
   #place(slot: number, list: number[], index: number): void {
@@ -159,7 +178,7 @@ export class Candidates {
   }
 
   #addSlot(): void {
-    this.#isChanged.push(false)
+    this.#changes.push(undefined)
     this.#free.push(EMPTY)
     this.#list.push(NONE)
     this.#index.push(0)

@@ -110,7 +110,12 @@ export function markAllEligible(cluster: Cluster): void {
 
 /** Must be called when the agent's free resources change, or the set of frameworks that suit it. */
 export function touch(cluster: Cluster, agent: Agent): void {
-  cluster.candidates.noteChange(agent)
-  agent.available = undefined
+  setAvailable(cluster, agent, undefined)
   agent.passedBy = NEVER
+}
+
+/** Undefined: the free resources must be computed again. */
+export function setAvailable(cluster: Cluster, agent: Agent, available: Bundle | undefined): void {
+  agent.available = available
+  cluster.candidates.noteChange(agent)
 }

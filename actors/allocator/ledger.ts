@@ -14,7 +14,7 @@ import {
   sum,
 } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, type ResourceNames, Trait } from './bundle.ts'
-import { type Cluster, touch } from './cluster.ts'
+import { type Cluster, setAvailable, touch } from './cluster.ts'
 import type { Agent, Client, Holding } from './model.ts'
 import { charge } from './quota-accounts.ts'
 import { NOWHERE } from './share-tree.ts'
@@ -141,7 +141,7 @@ function settle(cluster: Cluster, agent: Agent, holding: Holding, left: Bundle):
   const refilled = agent.available === EMPTY && agent.emptied === before && left === EMPTY
   touch(cluster, agent)
   if (refilled) {
-    agent.available = before
+    setAvailable(cluster, agent, before)
     agent.passedBy = agent.emptiedPassedBy
   }
   if (left === EMPTY) {

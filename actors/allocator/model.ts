@@ -79,11 +79,14 @@ export interface Agent {
   passedByUntilMs: number
   /** Number of the last run that found free resources. */
   run: number
-  /** Monotonic ms at which a task last ended here, or an offer was lent. */
-  freedMs: number
-  /** The same for tasks alone. */
+  /**
+   * Monotonic ms until which the resources of an ended task or a lent offer count as just freed. It is
+   * a whole number, because V8 would store a fraction apart from the agent.
+   */
+  freshUntilMs: number
+  /** Monotonic ms at which a task last ended here. */
   taskEndedMs: number
-  /** No offer of the agent has been made since then. */
+  /** No offer of the agent has been made since resources were freed. */
   hasUnoffered: boolean
   /** The waiting clients that have declined the agent since then, and the number of the run before. */
   declinedBy: Map<Client, number> | undefined
@@ -222,7 +225,7 @@ export interface Account {
   launchedMs: number
   /** Offers in proportion to their CPUs are too small for it: see protected-offers.ts. */
   needsWholeOffers: boolean
-  /** When it last accepted an offer long after its RESCIND. Such a client loses launches on lent offers. */
+  /** When it last accepted an offer long after its RESCIND. */
   ignoredRescindMs: number
   /** The fraction of an agent's ports that its lent offers leave out: see ports.ts. */
   skippedPorts: number

@@ -16,14 +16,21 @@ export interface Coverage {
 }
 
 /** For exclusive offers. */
-export function* orderOf(
+export function orderOf(
   cluster: Cluster,
   { isAll, named }: Coverage,
   run: Occasion,
-): Generator<Agent, void> {
+): Iterator<Agent> {
   const { candidates, random } = cluster
-  if (!isAll) return yield* drawn([...named], random)
-  const cpuMillis = run.isGeneral ? 0 : leastCpusOfWaiting(cluster)
+  if (!isAll) return drawn([...named], random)
+  if (!run.isGeneral) return forWaiting(cluster, named)
+  // A general run visits them all, and a list is much cheaper than a generator.
+  return [...candidates.shuffled(random), ...candidates.lent(0)].values()
+}
+
+function* forWaiting(cluster: Cluster, named: ReadonlySet<Agent>): Generator<Agent, void> {
+  const { candidates } = cluster
+  const cpuMillis = leastCpusOfWaiting(cluster)
   yield* withCpus(cluster, cpuMillis)
   if (cpuMillis === 0) return
   // Idle clients may have a use for freed resources that are too small for the waiting ones.

@@ -29,12 +29,12 @@ export const Tier = {
 } as const
 
 export function tierOf(cluster: Cluster, client: Client, agent: Agent, run: Occasion): number {
-  const declinedRun = agent.declinedBy?.get(client)
-  if (declinedRun === undefined && isEager(client, agent, run.queuedMs)) return Tier.WAITING
-  if (!run.isGeneral) {
-    const hasAskedAgain = declinedRun !== undefined && declinedRun < client.askedRun
-    return hasAskedAgain && isWaiting(client) ? Tier.LAST : Tier.NONE
+  if (isEager(client, agent, run.queuedMs)) {
+    const declinedRun = agent.declinedBy?.get(client)
+    if (declinedRun === undefined) return Tier.WAITING
+    if (!run.isGeneral && isWaiting(client) && declinedRun < client.askedRun) return Tier.LAST
   }
+  if (!run.isGeneral) return Tier.NONE
   return isUnserved(cluster, client, run) ? Tier.UNSERVED : Tier.LAST
 }
 
@@ -115,7 +115,7 @@ export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowM
 
 /** The agent has resources that nobody has declined yet. */
 export function noteFreed(agent: Agent, nowMs: number): void {
-  agent.freedMs = nowMs
+  agent.freshUntilMs = Math.ceil(nowMs) + FRESH_MS
   agent.hasUnoffered = true
   agent.declinedBy = undefined
 }
@@ -165,6 +165,6 @@ function isWaiting({ declinesLeft }: Client): boolean {
   return declinesLeft > 0
 }
 
-export function isFresh({ freedMs }: Agent, nowMs: number): boolean {
-  return nowMs - freedMs < FRESH_MS
+export function isFresh({ freshUntilMs }: Agent, nowMs: number): boolean {
+  return nowMs < freshUntilMs
 }

@@ -5,7 +5,7 @@
 import type { Share } from '../../protocol/allocator.ts'
 import { add, filter, isShared, none, type Resources, subtract } from '../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
-import type { Cluster } from './cluster.ts'
+import { type Cluster, setAvailable } from './cluster.ts'
 import { availableOf, enter } from './ledger.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
 import { hasRoom, noteProtectedOffer, replacesLent } from './lending/protected-offers.ts'
@@ -22,7 +22,7 @@ import { Walk } from './walk.ts'
 
 export interface Stage {
   /** The agents that it has not served yet. */
-  readonly agents: Iterator<Agent, void>
+  readonly agents: Iterator<Agent>
   /** Returns false if it has skipped the agent. */
   serve(agent: Agent): boolean
   /** Whether the remaining agents can be left out. */
@@ -77,8 +77,9 @@ export class Run implements Occasion {
   /** The stages of this run, in order. The stages of earlier runs become invalid. */
   stages(coverage: Coverage): Stage[] {
     const cluster = this.#cluster
-    const { quotas, lending, candidates } = cluster
+    const { tree, quotas, lending, candidates } = cluster
     candidates.update((agent) => availableOf(cluster, agent))
+    if (tree.idle) return []
     const isComplete = coverage.isAll && !this.isGeneral ? () => isDemandMet(cluster) : undefined
     const stageOf = (serve: Stage['serve']) => ({
       agents: orderOf(cluster, coverage, this),
@@ -177,7 +178,7 @@ export class Run implements Occasion {
     }
     // No need to recompute this, except for shared volumes, which stay available.
     if (left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {
-      agent.available = EMPTY
+      setAvailable(this.#cluster, agent, EMPTY)
       agent.emptied = takers.length === 1 ? taken[0] : undefined
       agent.emptiedPassedBy = passedBy
     }

@@ -232,7 +232,7 @@ export class ShareTree {
     const kind = visitor.kind ?? 0
     const queue = this.#sorted(parent, kind)
     for (let at = 0; at < queue.length; ) {
-      const node = this.#nodes[queue.ids[at]!]!
+      const node = this.#nodes[queue.idAt(at)]!
       const verdict = this.#step(node, visitor)
       if (verdict === END) return END
       if (verdict === LEAVE) return NEXT

@@ -21,14 +21,27 @@ export interface Ranking<Node> {
 }
 
 export class SiblingQueue<Node extends Sibling> {
-  /** The first `length` are the ids of the placed children, in order. */
-  ids = new Int32Array(4)
-  length = 0
+  /**
+   * The ids of the placed children, in order, from `#start` to before `#end`. The child that is served
+   * usually goes from the front to the back, which then moves no other.
+   */
+  #ids = new Int32Array(4)
+  #start = 0
+  #end = 0
   readonly #bit: number
   readonly #pending: Node[] = []
 
   constructor(kind: number) {
     this.#bit = 1 << kind
+  }
+
+  /** Number of placed children. */
+  get length(): number {
+    return this.#end - this.#start
+  }
+
+  idAt(place: number): number {
+    return this.#ids[this.#start + place]!
   }
 
   /** Adds a child that is new or skipped. */
@@ -45,9 +58,11 @@ export class SiblingQueue<Node extends Sibling> {
       this.#pending.splice(this.#pending.indexOf(node), 1)
     } else if ((node.placed & this.#bit) !== 0) {
       node.placed &= ~this.#bit
-      // Usually the first one was served. Methods of typed arrays are slow to call.
-      const at = this.ids[0] === node.id ? 0 : this.ids.indexOf(node.id)
-      this.ids.copyWithin(at, at + 1, this.length--)
+      if (this.idAt(0) === node.id) this.#start++
+      else {
+        const at = this.#ids.indexOf(node.id, this.#start)
+        this.#ids.copyWithin(at, at + 1, this.#end--)
+      }
     }
   }
 
@@ -62,7 +77,7 @@ export class SiblingQueue<Node extends Sibling> {
   moveAll(nodes: ReadonlyArray<Node | undefined>): void {
     // They are placed from the last pending one on, so most of them need no search.
     while (this.length > 0) {
-      const node = nodes[this.ids[--this.length]!]!
+      const node = nodes[this.#ids[--this.#end]!]!
       node.placed &= ~this.#bit
       this.include(node)
     }
@@ -82,23 +97,29 @@ export class SiblingQueue<Node extends Sibling> {
     let low = 0
     let high = this.length
     // Among equal siblings, the one that was served goes to the end.
-    if (high === 0 || !ranking.precedes(node, this.ids[high - 1]!)) return high
+    if (high === 0 || !ranking.precedes(node, this.idAt(high - 1))) return high
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (ranking.precedes(node, this.ids[middle]!)) high = middle
+      if (ranking.precedes(node, this.idAt(middle))) high = middle
       else low = middle + 1
     }
     return low
   }
 
-  #insert(id: number, at: number): void {
-    if (this.length === this.ids.length) {
-      const grown = new Int32Array(2 * this.length)
-      grown.set(this.ids)
-      this.ids = grown
-    }
-    if (at < this.length) this.ids.copyWithin(at + 1, at, this.length)
-    this.ids[at] = id
-    this.length++
+  #insert(id: number, place: number): void {
+    if (this.#end === this.#ids.length) this.#makeRoom()
+    const at = this.#start + place
+    if (at < this.#end) this.#ids.copyWithin(at + 1, at, this.#end)
+    this.#ids[at] = id
+    this.#end++
+  }
+
+  #makeRoom(): void {
+    const { length } = this
+    const ids = 2 * length > this.#ids.length ? new Int32Array(4 * length) : this.#ids
+    for (let place = 0; place < length; place++) ids[place] = this.idAt(place)
+    this.#ids = ids
+    this.#start = 0
+    this.#end = length
   }
 }

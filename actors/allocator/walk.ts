@@ -173,12 +173,9 @@ export class Walk implements Visitor {
     const cluster = this.#cluster
     const { left } = this
     const { quota } = client
+    invariant(offer === left || isWithin(offer, left), 'an offer has only free resources')
     invariant(
-      offer === left || isWithin(offer.millis, (name) => left.millis[name] ?? 0),
-      'an offer has only free resources',
-    )
-    invariant(
-      quota === undefined || isWithin(offer.plain, (name) => withinLimit(quota, name)),
+      quota === undefined || isWithinLimit(offer, quota),
       'no run exceeds the limit of a quota',
     )
     // Charged at once, because it limits the next clients of this walk.
@@ -279,9 +276,12 @@ export class Walk implements Visitor {
   }
 }
 
-/** Whether each amount is within the limit for its name. */
-function isWithin(amounts: Float64Array, limitOf: (name: number) => number): boolean {
-  return amounts.every((amount, name) => amount <= limitOf(name))
+function isWithin({ millis }: Bundle, free: Bundle): boolean {
+  return millis.every((amount, name) => amount <= (free.millis[name] ?? 0))
+}
+
+function isWithinLimit({ plain }: Bundle, quota: Quota): boolean {
+  return plain.every((amount, name) => amount <= withinLimit(quota, name))
 }
 
 /** Traits of resources that quotas do not cover. */

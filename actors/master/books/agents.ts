@@ -80,12 +80,16 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
   const { agent_info: info, version } = report
   const unavailability = unavailabilityOf(state, info)
   const agent: OpenAgent = {
+    // Each offer reads these fields, so they are adjacent in memory.
     id: info.id!.value,
     slot: open(state).freeSlots.pop() ?? state.agentsBySlot.length,
+    connected: true,
+    encoded: encodeAgentPart(info, unavailability),
+    executors: noEntries,
+
     info,
     version,
     pid,
-    connected: true,
     registeredMs: cx.now(),
     reregisteredMs: undefined,
     connectedMs: cx.monotonic(),
@@ -95,9 +99,7 @@ function addAgent(state: MasterState, arrival: AgentRegistration, cx: Context): 
     operations: noEntries,
     missedPings: 0,
     tasks: new Set(),
-    executors: noEntries,
     offers: open(state).offers.newList(),
-    encoded: encodeAgentPart(info, unavailability),
     unavailability,
     inverseAnswers: noEntries,
   }

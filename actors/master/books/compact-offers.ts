@@ -58,7 +58,8 @@ class AgentParts {
       this.#parts.push(undefined)
       this.#serials.push(0)
     }
-    if (this.#parts[slot] !== encoded) {
+    // Unlike `!==`, this does not read the parts.
+    if (!Object.is(this.#parts[slot], encoded)) {
       this.#parts[slot] = encoded
       this.#serials[slot] = ++this.#serial
     }

@@ -86,8 +86,8 @@ export function encodeEvent(
 }
 
 /** Whether the framework can read the encoded part of the agent, which has times as integers. */
-export function canSplice({ format }: Framework, { unavailability }: Agent): boolean {
-  return format === 'msgpack' || (format !== 'json' && unavailability === undefined)
+export function canSplice({ format }: Framework, agent: Agent): boolean {
+  return format === 'msgpack' || (format !== 'json' && agent.unavailability === undefined)
 }
 
 /** An OFFERS event with compact offers. A new subscription gets every agent once, so agents are spliced here too. */
@@ -206,7 +206,7 @@ function withoutLastValue(bytes: Uint8Array): Uint8Array {
 const noFields = encodeFields({})
 
 function executorIds(agent: Agent, { id }: Framework): Fields {
-  const executors = agent.executors.get(id)
+  const executors = agent.executors.size === 0 ? undefined : agent.executors.get(id)
   if (executors === undefined) return noFields
   return encodeFields({ executor_ids: [...executors.keys()].map((value) => ({ value })) })
 }
