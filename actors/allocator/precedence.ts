@@ -85,6 +85,13 @@ export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs
   allowDeclines(cluster, client, DECLINES_AFTER_LAUNCH)
 }
 
+/** The client may want to replace the task, and its room may be the only one of that size. */
+export function noteTaskEnd(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
+  agent.taskEndedMs = nowMs
+  noteFreed(agent, nowMs)
+  allowDeclines(cluster, client, 1)
+}
+
 /** After a launch, a client without requests is taken to wait until it leaves CPUs unused. */
 export function noteUnused(client: Client, resources: readonly Resource[]): void {
   if (!client.mayWantMore || !resources.some(({ name }) => name === 'cpus')) return

@@ -13,7 +13,15 @@ import { addLent, removeLent } from './lending/lent.ts'
 import { hasNewOffer, noteProtectedDecline } from './lending/protected-offers.ts'
 import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
-import { isFresh, isWanted, noteDecline, noteFreed, noteLaunch, noteUnused } from './precedence.ts'
+import {
+  isFresh,
+  isWanted,
+  noteDecline,
+  noteFreed,
+  noteLaunch,
+  noteTaskEnd,
+  noteUnused,
+} from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/demand.ts'
 import { removeOffered } from './requests.ts'
 
@@ -87,8 +95,7 @@ export function recoverShares(
         : endOffer(cluster, client, agent, share, nowMs)
       if (held === EMPTY) continue
       const isPartial = isAnswer && !launched && sawOnlyPart(client, agent, nowMs)
-      if (used) agent.taskEndedMs = nowMs
-      if (used) noteFreed(agent, nowMs)
+      if (used) noteTaskEnd(cluster, client, agent, nowMs)
       if (isPartial) agent.hasUnoffered = true
       if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched && !isPartial) noteDecline(cluster, client, agent, nowMs)

@@ -86,6 +86,16 @@ test('a gang that fits the limit of its role starts without a request', async ()
   await m.stop()
 })
 
+test('a gang that needs all of its limit exchanges offers until its tasks fit', slow, async () => {
+  const { m, join, pass } = await busy({ agents: 4 })
+  const quota_configs = [quotaConfig('mpi', '', 'cpus:12')]
+  await m.operate({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+  const gang = await join('mpi', { ...oneGang(6), cpus: 2 })
+  await pass(90, hasLaunched(gang))
+  assert.equal([gang.running.size, gang.lost], [6, 0])
+  await m.stop()
+})
+
 test('a gang that gathers for longer than a term starts in a later, longer one', slow, async () => {
   const { m, join, pass } = await busy({}, { runMs: [30_000, 120_000] })
   const gang = await join('mpi', oneGang(4))
@@ -102,6 +112,17 @@ test('a framework that revives and has no work does not break up a gang', slow, 
   const gang = await join('mpi', oneGang(4))
   await pass(20, hasLaunched(gang))
   assert.is(gang.running.size, 4)
+  await m.stop()
+})
+
+test('a framework with large tasks keeps its CPUs beside one that holds offers', slow, async () => {
+  const { m, join, pass } = await contest()
+  const runMs = [6000, 12_000] as const
+  await join('spark', { runMs, cpus: 2, mem: 1400, refuseSeconds: 120 })
+  await join('greedy', { runMs })
+  await join('storm', { runMs, kind: 'holds', lookMs: 10_000 })
+  await pass(30)
+  atLeast((await pass(60)).spark, 5, 'its CPUs')
   await m.stop()
 })
 

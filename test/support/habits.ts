@@ -14,7 +14,7 @@ import {
 export interface Habits {
   /**
    * - `answers` answers each offer by itself, after `thinkMs`.
-   * - `holds` keeps offers for `holdMs`, and launches on them once a second, as Fenzo does.
+   * - `holds` keeps offers for `holdMs`, and launches on them every `lookMs`, as Fenzo and Storm do.
    * - `compacts` does the same, but declines two offers of one agent, as Aurora does.
    * - `gathers` keeps offers until a whole gang fits.
    * - `frozen` never answers.
@@ -22,6 +22,8 @@ export interface Habits {
   readonly kind: 'answers' | 'holds' | 'compacts' | 'gathers' | 'frozen'
   readonly thinkMs: number
   readonly holdMs: number
+  /** Time between two looks at the offers that it keeps. */
+  readonly lookMs: number
   /** The resources of a task. It also takes the first port of its offer. */
   readonly cpus: number
   readonly mem: number
@@ -32,6 +34,7 @@ export interface Habits {
   /** Each task runs for a random time between these two. */
   readonly runMs: readonly [number, number]
   readonly ignoresRescinds: boolean
+  readonly refuseSeconds: number
   readonly role?: string
 }
 
@@ -39,12 +42,14 @@ const usual: Habits = {
   kind: 'answers',
   thinkMs: 0,
   holdMs: 300_000,
+  lookMs: 1000,
   cpus: 1,
   mem: 64,
   gang: 1,
   everyMs: 0,
   runMs: [3000, 8000],
   ignoresRescinds: false,
+  refuseSeconds: 5,
 }
 
 const STEP_MS = 100
@@ -96,7 +101,7 @@ export class Competitor {
     if (kind === 'compacts')
       for (const own of this.#byAgent())
         if (own.length > 1) for (const each of own) this.#answer([each], nowMs, 0)
-    if (kind === 'answers' || kind === 'frozen' || nowMs % 1000 !== 0) return
+    if (kind === 'answers' || kind === 'frozen' || nowMs % this.#habits.lookMs !== 0) return
     const byAgent = this.#byAgent()
     if (kind !== 'gathers') {
       for (const own of byAgent) if (this.#tasksFor(own) > 0) this.#answer(own, nowMs)
@@ -150,7 +155,7 @@ export class Competitor {
     })
     const offer_ids = held.map((each) => each.offer.id)
     for (const { value } of offer_ids) this.#held.delete(value)
-    const answer = { offer_ids, filters: { refuse_seconds: 5 } }
+    const answer = { offer_ids, filters: { refuse_seconds: this.#habits.refuseSeconds } }
     if (tasks.length === 0) this.framework.publish('DECLINE', { decline: answer })
     else this.framework.publish('ACCEPT', { accept: { ...answer, operations: [launch(...tasks)] } })
     return tasks.length

@@ -5,6 +5,7 @@ import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
 import { fairCpusIn, updateAllowance } from './allowance.ts'
 import { claimOffers, lendClaimed } from './claims.ts'
+import { refuseFragment, smallestFragment } from './fragments.ts'
 import { beyondQuota } from './lent.ts'
 import { hasRoom } from './protected-offers.ts'
 import { reviewStanding } from './standing.ts'
@@ -21,7 +22,7 @@ export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void 
     if (hasRoom(client)) open(cluster, client)
   }
   lendClaimed(claimOffers(cluster, fairCpusOf, nowMs), master, cx)
-  rescindBeyondQuotas(cluster, master, cx)
+  reviewQuotas(cluster, master, cx)
 }
 
 /** Before other runs, so that even the first offers of a granted client are exclusive. */
@@ -36,16 +37,26 @@ function nameOf({ framework, role }: Client) {
   return { framework_id: framework.id, role }
 }
 
-function rescindBeyondQuotas(cluster: Cluster, master: Pid, cx: Context): void {
+/** Only after a launch, so that an idle cluster rescinds nothing. */
+function reviewQuotas(cluster: Cluster, master: Pid, cx: Context): void {
   const { lending, quotas, launches } = cluster
-  // The master sees conflicts on one agent. Only the allocator sees that a launch has used up a quota.
   if (quotas.size === 0 || lending.checkedLaunches === launches) return
   lending.checkedLaunches = launches
   for (const client of lending.slow) {
+    // The master sees conflicts on one agent. Only the allocator sees that a launch has used up a quota.
     const agent_ids = beyondQuota(cluster, client).map(({ id }) => id)
-    const body = { ...nameOf(client), agent_ids }
-    if (agent_ids.length > 0) cx.send(master, RescindLent, body)
+    if (agent_ids.length > 0) cx.send(master, RescindLent, { ...nameOf(client), agent_ids })
+    else rescindFragment(cluster, client, master, cx)
   }
+}
+
+function rescindFragment(cluster: Cluster, client: Client, master: Pid, cx: Context): void {
+  const agent = smallestFragment(cluster, client, cx.monotonic())
+  if (agent === undefined) return
+  refuseFragment(client, agent, cx.monotonic())
+  const body = { ...nameOf(client), agent_ids: [agent.id] }
+  cx.send(master, EndProtection, body)
+  cx.send(master, RescindLent, body)
 }
 
 /** A new exclusive offer replaces the framework's lent offers of the agent, so that it sees nothing twice. */

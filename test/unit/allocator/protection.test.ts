@@ -271,6 +271,22 @@ test('a decline of freed resources does not count while the rest of the agent is
   )
 })
 
+test('a resting framework is offered the room of its own task first', () => {
+  const { b, slow } = full(1)
+  suppressOffers(b.cluster, slow.framework.id, [])
+  b.framework('large', ['large'])
+  b.agent('a1', 'cpus:2;mem:64')
+  const [task] = b.run()
+  useShare(b.cluster, task)
+  reviveOffers(b.cluster, 'rival', [], b.nowMs)
+  const large = b.cluster.frameworks.get('large').clients.get('large')
+  Object.assign(large, { declinesLeft: 0, restsUntilMs: b.nowMs + 5000 })
+  recoverShares(b.cluster, { shares: [task], used: true }, b.nowMs)
+  const run = new Run(b.cluster, b.nowMs, false)
+  run.allocate(b.cluster.agents.get('a1'))
+  assert.equal(told(run.take()), ['large a1 cpus:2 mem:64'])
+})
+
 test('one requested task may be larger than the fair share', () => {
   const { b, free, pass } = full()
   b.cluster.roles.setWeight('rival', 7)

@@ -1,0 +1,36 @@
+/**
+ * Offers have the size of what was free. Those that reach a role's limit may therefore have enough
+ * CPUs for a gang, but in the wrong pieces, and no further offer can complete them. So while the
+ * client launches nothing, it exchanges its smallest piece for CPUs of other agents.
+ */
+import type { Cluster } from '../cluster.ts'
+import { refuse } from '../filters.ts'
+import type { Agent, Client } from '../model.ts'
+import { withinLimit } from '../quota.ts'
+import { CLAIM_MS } from '../tuning.ts'
+import { accountOf, isLaunching } from './account.ts'
+
+/** The agent whose offers the client must give up, if any. */
+export function smallestFragment(
+  { names }: Cluster,
+  client: Client,
+  nowMs: number,
+): Agent | undefined {
+  const { standing, requests, quota, lent, lentPlain } = client
+  const account = accountOf(client)
+  const cpus = names.number('cpus')
+  if (standing !== 'protected' || requests !== undefined || isLaunching(account, nowMs))
+    return undefined
+  if (withinLimit(quota, cpus) > (lentPlain[cpus] ?? 0)) return undefined
+  if ([...account.offers.values()].some(({ latestMs }) => nowMs - latestMs < CLAIM_MS))
+    return undefined
+  const cpusOf = (agent: Agent) =>
+    (account.offers.get(agent)?.millis[cpus] ?? 0) + (lent.get(agent)?.plain[cpus] ?? 0)
+  const agents = [...new Set([...account.offers.keys(), ...lent.keys()])].filter(cpusOf)
+  return agents.length > 1 ? agents.sort((a, b) => cpusOf(a) - cpusOf(b))[0] : undefined
+}
+
+/** Keeps the same piece from coming straight back. */
+export function refuseFragment({ filters }: Client, agent: Agent, nowMs: number): void {
+  refuse(filters, agent, { refused: agent.total, untilMs: nowMs + 2 * CLAIM_MS })
+}
