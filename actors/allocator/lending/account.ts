@@ -66,10 +66,14 @@ export function charge(account: Account, cpus: number, nowMs: number): void {
   account.chargedMs = nowMs
 }
 
-/** A launch repays twice what its CPUs have cost, so a client that uses half of its offers owes nothing. */
+/**
+ * A launch repays twice what its CPUs have cost, so a client that uses half of its offers owes nothing.
+ * It repays at most `TERM_MS` of them, because the more offers a client keeps, the older are those it uses.
+ */
 export function repay(account: Account, cpus: number, ageMs: number): void {
   const part = cpus / Math.max(1, account.fairCpus)
-  account.debtMs = Math.max(0, Math.min(account.debtMs, account.termMs) - 2 * part * ageMs)
+  const repaidMs = Math.min(2 * ageMs, TERM_MS)
+  account.debtMs = Math.max(0, Math.min(account.debtMs, account.termMs) - part * repaidMs)
 }
 
 export function addProtected(

@@ -19,7 +19,15 @@ import { type Cluster, open } from '../cluster.ts'
 import { type Agent, type Client, isSlow, type Standing } from '../model.ts'
 import { needOf } from '../need.ts'
 import { EXCLUSIVE_MS, TERM_MS, WORKING_MS } from '../tuning.ts'
-import { accountOf, charge, newAccount, removeProtected, repay, termFor } from './account.ts'
+import {
+  accountOf,
+  charge,
+  isLaunching,
+  newAccount,
+  removeProtected,
+  repay,
+  termFor,
+} from './account.ts'
 import { setLent } from './lent.ts'
 import { portsToSkip } from './ports.ts'
 
@@ -44,7 +52,9 @@ export function exclusiveMsOf(client: Client): number | undefined {
 export function reviewStanding(cluster: Cluster, client: Client, nowMs: number): boolean {
   const account = accountOf(client)
   const before = client.standing
-  charge(account, before === 'protected' ? account.cpus : 0, nowMs)
+  // A gang that keeps reviving must be able to repay, so the few offers of a pause are free until it launches.
+  const owes = before === 'protected' || (before === 'unprotected' && isLaunching(account, nowMs))
+  charge(account, owes ? account.cpus : 0, nowMs)
   client.standing = nextStanding(cluster, client, nowMs)
   if (client.standing !== 'unprotected' || before === 'unprotected') return false
   if (before === 'protected') account.termMs = termFor(account.termMs)

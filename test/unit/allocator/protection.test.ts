@@ -7,6 +7,7 @@ import {
   setWaiting,
   suppressOffers,
 } from '../../../actors/allocator/frameworks.ts'
+import { repay } from '../../../actors/allocator/lending/account.ts'
 import { makeLentOffer } from '../../../actors/allocator/lending/lent-offers.ts'
 import { reviewLending } from '../../../actors/allocator/lending/review.ts'
 import { noteAttempt, noteLent } from '../../../actors/allocator/lending/standing.ts'
@@ -135,6 +136,33 @@ test('during the pause, a few offers are protected after REVIVE', () => {
   assert.equal(pass(1), [0])
   reviveOffers(b.cluster, 'slow', [], b.nowMs)
   assert.equal(pass(1), [2])
+})
+
+test('a launch repays twice the time of its CPUs, up to a term', () => {
+  const debtAfter = (ageMs) => {
+    const account = { debtMs: 10_000, termMs: 12_000, fairCpus: 8000 }
+    repay(account, 2000, ageMs)
+    return account.debtMs
+  }
+  assert.equal([debtAfter(2000), debtAfter(6000), debtAfter(60_000)], [9000, 7000, 7000])
+})
+
+test('the few offers of a pause add to the debt only after a launch', () => {
+  const repaidInFourSeconds = (hasLaunched) => {
+    const { b, slow, free, pass } = full()
+    for (const agent of [0, 1]) free(agent)
+    pass(13)
+    b.cluster.launches++
+    free(2)
+    reviveOffers(b.cluster, 'slow', [], b.nowMs)
+    if (hasLaunched) slow.account.launchedMs = b.nowMs
+    slow.account.ignoredRescindMs = b.nowMs
+    pass(1)
+    const { debtMs } = slow.account
+    pass(4)
+    return Math.round(debtMs - slow.account.debtMs)
+  }
+  assert.equal([repaidInFourSeconds(false), repaidInFourSeconds(true)], [800, 300])
 })
 
 test('a framework that has just ignored a RESCIND gets only a few protected offers', () => {
