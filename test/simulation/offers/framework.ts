@@ -13,7 +13,7 @@ import type { Cluster } from '../cluster.ts'
 import { Violation } from '../history.ts'
 import type { SimulatedHost } from '../host.ts'
 import { scriptVariable, taskVariable } from '../workload.ts'
-import type { FrameworkPlan, Size } from './plan.ts'
+import { type FrameworkPlan, type Size, withJobs } from './plan.ts'
 import { floodRunMsMax, type Task, type Waiting } from './rules.ts'
 
 export class Framework {
@@ -119,14 +119,16 @@ export class Framework {
   #begin(): void {
     const { habit, hasNeeds } = this.plan
     if (habit === 'flooding') this.#want(10_000)
-    else if (habit === 'working' || habit === 'gathering') this.#beginJob()
+    else if (withJobs.includes(habit)) this.#beginJob()
     else if (hasNeeds) this.#driver.want([requestOf(this.#size)])
   }
 
   #beginJob(): void {
     if (!this.#takesJobs) return
     this.#size = pick(this.#draw, this.plan.sizes)
-    this.#want(this.plan.habit === 'gathering' ? 2 + this.#draw.int(4) : 1 + this.#draw.int(2))
+    const { habit, jobTasks } = this.plan
+    this.#want(jobTasks ?? (habit === 'gathering' ? 2 + this.#draw.int(4) : 1 + this.#draw.int(2)))
+    if (habit === 'keeping') this.#answer()
   }
 
   #want(count: number): void {
@@ -135,8 +137,8 @@ export class Framework {
     this.#wanted = count
     const together = habit === 'gathering'
     if (hasNeeds) this.#driver.want([{ ...requestOf(this.#size), count, together }])
-    else if (count === 0) this.#driver.suppress()
-    else if (isMore) this.#driver.revive()
+    else if (count > 0 && isMore) this.#driver.revive()
+    else if (count === 0 && habit !== 'keeping') this.#driver.suppress()
   }
 
   #consider(offers: readonly Offer[]): void {
@@ -167,6 +169,7 @@ export class Framework {
     })
     if (this.plan.habit === 'gathering' && left > 0) return
     for (const { offers, places } of placements) {
+      if (places.length === 0 && this.plan.habit === 'keeping') continue
       for (const { id } of offers) this.#held.delete(id.value)
       const tasks = places.map((resources) => ({ ...this.#newTask(offers[0]!), resources }))
       const filters = { refuse_seconds: this.plan.refuseSeconds }

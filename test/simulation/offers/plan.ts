@@ -2,16 +2,20 @@
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
-import { calmWeather, type Fault, type Plan } from '../plan.ts'
+import { type AgentPlan, calmWeather, type Fault, type Plan } from '../plan.ts'
 
 /**
  * - `working` launches each task as soon as an offer has room for it.
+ * - `keeping` does the same, but keeps the offers that it does not need, and never suppresses.
  * - `gathering` keeps its offers until all tasks of a gang fit.
  * - `flooding` always has more short tasks than the cluster has room for.
  * - `holding` never answers an offer.
  * - `declining` declines every offer, and never suppresses.
  */
-export type Habit = 'working' | 'gathering' | 'flooding' | 'holding' | 'declining'
+export type Habit = 'working' | 'keeping' | 'gathering' | 'flooding' | 'holding' | 'declining'
+
+/** Their work comes in jobs, with pauses between them. */
+export const withJobs: readonly Habit[] = ['working', 'keeping', 'gathering']
 
 export interface Size {
   readonly cpus: number
@@ -36,6 +40,8 @@ export interface FrameworkPlan {
   readonly startMs: number
   /** Each job has tasks of one of these sizes. */
   readonly sizes: readonly Size[]
+  /** Number of tasks in each job. Default: it varies. */
+  readonly jobTasks?: number
 }
 
 export interface OffersPlan {
@@ -49,28 +55,61 @@ export interface OffersPlan {
 }
 
 const small: Size = { cpus: 1, mem: 128, gpus: 0 }
+const twoCpus: Size = { ...small, cpus: 2 }
+const withPort: Size = { ...small, port: 31_000 }
 const mixed: readonly Size[] = [
   small,
-  { ...small, cpus: 2 },
+  twoCpus,
   { ...small, mem: 1024 },
   { ...small, gpus: 1 },
-  { ...small, port: 31_000 },
+  withPort,
 ]
+const limited = 'mpi'
 const roles = ['web', 'db', 'batch']
 /** New jobs arrive for this long, and twice as long beside a flood, where shares need time to show. */
 const workMs = 40_000
 
+/** What the habits of these frameworks cost them and their rival shows only after minutes. */
+const duels: ReadonlyArray<readonly [Habit, Habit, Partial<FrameworkPlan>]> = [
+  ['flooding', 'holding', { hasNeeds: false }],
+  ['flooding', 'flooding', { hasNeeds: false, thinkMs: 5000 }],
+  ['flooding', 'keeping', { hasNeeds: false, thinkMs: 3000, jobTasks: 1 }],
+  ['flooding', 'gathering', { hasNeeds: true, thinkMs: 15_000 }],
+  // This gang needs all of its role's limit.
+  [
+    'flooding',
+    'gathering',
+    { hasNeeds: false, thinkMs: 0, role: limited, sizes: [twoCpus], jobTasks: 2 },
+  ],
+  ['declining', 'working', { hasNeeds: false, thinkMs: 3000, sizes: [withPort] }],
+]
+
 export function drawOffersPlan(seed: string): OffersPlan {
+  const plan = drawCrowd(seed)
+  const draw = stream(seed, 'duel')
+  return draw.int(8) === 0 ? drawDuel(draw, plan.cluster) : plan
+}
+
+/** Two frameworks, for minutes and without faults. */
+function drawDuel(draw: Random, cluster: Plan): OffersPlan {
+  const [rival, habit, traits] = pick(draw, duels)
+  const agents = [0, 1, 2].map((index) => drawAgent(draw, index, [4, 6]))
+  return {
+    cluster: { ...cluster, agents, faults: [], chaosMs: 5 * workMs },
+    frameworks: [
+      drawFramework(draw, rival, 0, [small]),
+      { ...drawFramework(draw, habit, 1, [small]), ...traits },
+    ],
+    guarantees: new Map(traits.role === limited ? [[limited, 2]] : []),
+  }
+}
+
+function drawCrowd(seed: string): OffersPlan {
   const draw = stream(seed, 'offers')
   const isFlooded = draw.int(4) === 0
-  const agents = Array.from({ length: isFlooded ? 2 : 1 + draw.int(4) }, (_, index) => ({
-    name: `agent-${index + 1}`,
-    cpus: pick(draw, isFlooded ? [4, 6] : [4, 4, 8]),
-    mem: 2048,
-    gpus: index === 0 ? 1 + draw.int(2) : 0,
-    offsetMs: 0,
-    speed: 1,
-  }))
+  const agents = Array.from({ length: isFlooded ? 2 : 1 + draw.int(4) }, (_, index) =>
+    drawAgent(draw, index, isFlooded ? [4, 6] : [4, 4, 8]),
+  )
   const times = (habit: Habit, counts: number[]) => Array<Habit>(pick(draw, counts)).fill(habit)
   const habits = [
     ...times('working', isFlooded ? [1] : [1, 2, 3]),
@@ -123,13 +162,24 @@ export function drawOffersPlan(seed: string): OffersPlan {
   }
 }
 
+function drawAgent(draw: Random, index: number, cpus: readonly number[]): AgentPlan {
+  return {
+    name: `agent-${index + 1}`,
+    cpus: pick(draw, cpus),
+    mem: 2048,
+    gpus: index === 0 ? 1 + draw.int(2) : 0,
+    offsetMs: 0,
+    speed: 1,
+  }
+}
+
 function drawFramework(
   draw: Random,
   habit: Habit,
   index: number,
   sizes: readonly Size[],
 ): FrameworkPlan {
-  const hasJobs = habit === 'working' || habit === 'gathering'
+  const hasJobs = withJobs.includes(habit)
   return {
     name: `${habit}-${index + 1}`,
     habit,

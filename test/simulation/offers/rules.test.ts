@@ -61,6 +61,16 @@ test('a flood must give way to a gang, but only within its share', () => {
   assert.is(after(600_000, [wants(3, gatherer)], tasks(4, flood)), undefined)
 })
 
+test('a gang that states its needs starts soon after the tasks of one flood have ended', () => {
+  const check = (ms: number, hasNeeds: boolean) => {
+    const gang = { ...gatherer, hasNeeds }
+    const rule = new Waits({ ...plan, frameworks: [gang, flood] })
+    return after(ms, [wants(2, gang)], tasks(4, flood), rule)
+  }
+  assert.equal([check(10_000, true), check(20_000, true)], [undefined, 'O10'])
+  assert.is(check(20_000, false), undefined)
+})
+
 test('no cpu, GPU or port serves two tasks', () => {
   const check = (running: Task[]) => broken(() => checkRunning(plan, running))
   assert.is(check(tasks(4, quick)), undefined)

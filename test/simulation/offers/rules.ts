@@ -41,7 +41,7 @@ const idleMs = 10_000
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
-/** O1, O2: a task that fits and is within its share starts in bounded time. */
+/** O1, O2, O10: a task that fits and is within its share starts in bounded time. */
 export class Waits {
   /** Whether a job had a right to start at the last look. A flood never ends, so it does not count. */
   isAnyDue = false
@@ -83,6 +83,16 @@ export class Waits {
       const isFirst = isEntitled && isWithinOwnPart(plan, each, running)
       if (isFirst && areAllQuick && isKnown && fits(plan, each, running))
         expect('O2', each, quickMs)
+      // It must wait for the tasks of a flood to end, and may think once about offers that others take.
+      const gangMs = floodRunMsMax + 2 * thinkMs + quickMs
+      const isRequestedGang = habit === 'gathering' && hasNeeds
+      if (
+        isRequestedGang &&
+        isEntitled &&
+        plan.frameworks.length === 2 &&
+        fits(plan, each, lasting)
+      )
+        expect('O10', each, gangMs)
     }
   }
 }
@@ -184,7 +194,7 @@ function isFlood({ framework }: Task | Waiting): boolean {
 }
 
 function isQuick({ habit, thinkMs }: FrameworkPlan): boolean {
-  return thinkMs === 0 && habit !== 'gathering'
+  return thinkMs === 0 && habit !== 'gathering' && habit !== 'keeping'
 }
 
 function hasWork({ habit }: FrameworkPlan): boolean {
