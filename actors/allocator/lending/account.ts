@@ -49,6 +49,11 @@ export function isLaunching({ launchedMs, termMs }: Account, nowMs: number): boo
   return nowMs - launchedMs < termMs
 }
 
+/** The debt at which protection pauses. A client that launches does not earn more by accepting old offers. */
+export function creditOf(account: Account, nowMs: number): number {
+  return isLaunching(account, nowMs) ? Math.min(account.termMs, 2 * TERM_MS) : account.termMs
+}
+
 /** Whether the client has lately accepted an offer long after its RESCIND. It loses launches on lent offers. */
 export function ignoresRescinds({ ignoredRescindMs }: Account, nowMs: number): boolean {
   return nowMs - ignoredRescindMs < TERM_MS_MAX

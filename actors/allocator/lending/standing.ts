@@ -22,6 +22,7 @@ import { EXCLUSIVE_MS, TERM_MS, WORKING_MS } from '../tuning.ts'
 import {
   accountOf,
   charge,
+  creditOf,
   isLaunching,
   newAccount,
   removeProtected,
@@ -65,14 +66,16 @@ export function reviewStanding(cluster: Cluster, client: Client, nowMs: number):
 
 function nextStanding(cluster: Cluster, client: Client, nowMs: number): Standing {
   const { standing, gangMs } = client
-  const { debtMs, termMs, unusedSinceMs } = accountOf(client)
+  const account = accountOf(client)
+  const { debtMs, termMs, unusedSinceMs } = account
+  const creditMs = creditOf(account, nowMs)
   if (standing === 'granted') return standing
   // The SDK repeats the request every 10 s.
   const hasGang = nowMs - gangMs < 2 * TERM_MS
   if (standing === 'gang') return hasGang ? standing : 'unprotected'
   if (hasGang && isContended(cluster, client)) return 'gang'
   if (standing === 'protected')
-    return debtMs < termMs && nowMs - unusedSinceMs < termMs ? standing : 'unprotected'
+    return debtMs < creditMs && nowMs - unusedSinceMs < termMs ? standing : 'unprotected'
   return debtMs === 0 && isContended(cluster, client) ? 'protected' : 'unprotected'
 }
 

@@ -127,6 +127,18 @@ test('protection pauses when the debt is a term, although the framework launches
   assert.is(slow.standing, 'unprotected')
 })
 
+test('a framework that launches may owe 24 s, however long its term is', () => {
+  const { b, slow, pass } = roomy()
+  pass(1)
+  Object.assign(slow.account, { termMs: 100_000, launchedMs: b.nowMs })
+  const standingWith = (debtMs) => {
+    slow.account.debtMs = debtMs
+    pass(1)
+    return slow.standing
+  }
+  assert.equal([standingWith(20_000), standingWith(24_000)], ['protected', 'unprotected'])
+})
+
 test('during the pause, a few offers are protected after REVIVE', () => {
   const { b, free, pass } = full()
   for (const agent of [0, 1]) free(agent)
