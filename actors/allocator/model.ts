@@ -84,7 +84,7 @@ export interface Agent {
    * a whole number, because V8 would store a fraction apart from the agent.
    */
   freshUntilMs: number
-  /** Monotonic ms at which a task last ended here. */
+  /** Monotonic ms at which a task last ended here, unless a protected offer has followed. */
   taskEndedMs: number
   /** No offer of the agent has been made since resources were freed. */
   hasUnoffered: boolean

@@ -176,6 +176,8 @@ export class Run implements Occasion {
       this.#allot(agent, client, taken[i]!, exclusiveMsOf(client))
       if (isSlow(client)) this.#protect(agent, client, taken[i]!)
     }
+    // The end of a task replaces lent offers only once.
+    if (takers.some(isSlow)) agent.taskEndedMs = Number.NEGATIVE_INFINITY
     // No need to recompute this, except for shared volumes, which stay available.
     if (left === EMPTY && !isClaimed && (agent.total.traits & Trait.SHARED) === 0) {
       setAvailable(this.#cluster, agent, EMPTY)

@@ -293,6 +293,23 @@ test('a protected offer replaces a lent one without CPUs only when a task has ju
   )
 })
 
+test('the end of a task replaces lent offers only once', () => {
+  const { b, slow, free, pass, lentOffer } = full()
+  const offer = () => {
+    const run = new Run(b.cluster, b.nowMs, false)
+    run.allocate(b.cluster.agents.get('a0'))
+    return run
+  }
+  pass(1)
+  free(0, 'mem:8000')
+  lentOffer(0)
+  free(0, 'cpus:1;mem:64')
+  const first = offer()
+  recoverShares(b.cluster, { shares: first.take() }, b.nowMs)
+  assert.equal([first.replaced.length, offer().replaced.length], [1, 0])
+  assert.is(slow.account.cpus, 1000)
+})
+
 test('a decline of freed resources does not count while the rest of the agent is on offer', () => {
   const { b, free } = full(1)
   b.framework('first', ['first'])
