@@ -14,7 +14,7 @@ import { Violation } from '../history.ts'
 import type { SimulatedHost } from '../host.ts'
 import { scriptVariable, taskVariable } from '../workload.ts'
 import { type FrameworkPlan, type Size, withJobs } from './plan.ts'
-import { floodRunMsMax, type Task, type Waiting } from './rules.ts'
+import { floodRunMsMax, type Offered, type Task, type Waiting } from './rules.ts'
 
 export class Framework {
   readonly plan: FrameworkPlan
@@ -50,6 +50,13 @@ export class Framework {
     if (missing === 0) return undefined
     const count = plan.habit === 'gathering' ? missing : 1
     return { id: `${plan.name} ${counts.started}`, framework: plan, size: this.#size, count }
+  }
+
+  /** The offers that it takes to be valid. */
+  get offered(): Offered {
+    const resources = [...this.#held.values()].flatMap((offer) => offer.resources ?? [])
+    const cpus = resources.filter(({ name }) => name === 'cpus')
+    return { framework: this.plan, cpus: cpus.reduce((sum, { scalar }) => sum + scalar!.value, 0) }
   }
 
   /** Finishes the current job, and begins no other. */
@@ -145,8 +152,8 @@ export class Framework {
     const { habit, thinkMs, name } = this.plan
     this.counts.offers += offers.length
     for (const offer of offers) this.#cluster.trace.note(name, 'is offered', describe(offer))
-    if (habit === 'holding') return
     for (const offer of offers) this.#held.set(offer.id.value, offer)
+    if (habit === 'holding') return
     this.#after(thinkMs, () => {
       for (const offer of offers) this.#considered.add(offer)
       this.#answer()

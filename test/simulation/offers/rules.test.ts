@@ -6,6 +6,7 @@ import { drawOffersPlan, type FrameworkPlan, type OffersPlan, type Size } from '
 import {
   checkIdle,
   checkRunning,
+  Limits,
   MeanShares,
   Shares,
   type Task,
@@ -84,6 +85,17 @@ test('tasks stay within their limit, and leave room for guarantees', () => {
   assert.is(check([...tasks(2, quick), ...tasks(2, flood)]), undefined)
   assert.is(check(tasks(3, quick)), 'O4')
   assert.is(check(tasks(4, flood)), 'O4')
+})
+
+test('offers do not stay beyond the limit of their role', () => {
+  const check = (ms: number, cpus: number) => {
+    const rule = new Limits({ ...plan, guarantees: new Map([['web', 2]]) })
+    const look = (atMs: number) =>
+      rule.look([{ framework: { ...quick, ignoresRescinds: false }, cpus }], tasks(1, quick), atMs)
+    look(0)
+    return broken(() => look(ms))
+  }
+  assert.equal([check(10_000, 3), check(1000, 4), check(10_000, 4)], [undefined, undefined, 'O11'])
 })
 
 test('an idle cluster makes few offers, and rescinds none', () => {

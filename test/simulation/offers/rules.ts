@@ -22,6 +22,12 @@ export interface Waiting {
   readonly count: number
 }
 
+/** The sum of one framework's offers. */
+export interface Offered {
+  readonly framework: FrameworkPlan
+  readonly cpus: number
+}
+
 export const floodRunMsMax = 8000
 /** The longest wait of a framework that answers at once, while no slow one and no gang waits. */
 const quickMs = 5000
@@ -182,6 +188,30 @@ export class Waste {
     if (this.#idleCpuMs <= total * (idlePart * nowMs + idleMs)) return
     const mean = (this.#idleCpuMs / nowMs).toFixed(1)
     throw new Violation('O9', `${mean} of ${total} cpus are idle on average, and a flood waits`)
+  }
+}
+
+/** O11: a framework soon loses offers that the limit of its role would not let it use. */
+export class Limits {
+  readonly #plan: OffersPlan
+  #sinceMs = new Map<FrameworkPlan, number>()
+
+  constructor(plan: OffersPlan) {
+    this.#plan = plan
+  }
+
+  look(offered: readonly Offered[], running: readonly Task[], nowMs: number): void {
+    const before = this.#sinceMs
+    this.#sinceMs = new Map()
+    for (const { framework, cpus } of offered) {
+      const { name, role, ignoresRescinds } = framework
+      const limit = 2 * (this.#plan.guarantees.get(role) ?? Number.POSITIVE_INFINITY)
+      if (ignoresRescinds || cpus + cpusOf(role, running) <= limit) continue
+      const sinceMs = before.get(framework) ?? nowMs
+      this.#sinceMs.set(framework, sinceMs)
+      if (nowMs - sinceMs > quickMs)
+        throw new Violation('O11', `${name} keeps offers of ${cpus} cpus, which exceed its limit`)
+    }
   }
 }
 

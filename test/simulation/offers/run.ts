@@ -8,7 +8,16 @@ import { isWhole } from '../views.ts'
 import { taskVariable } from '../workload.ts'
 import { Framework } from './framework.ts'
 import type { OffersPlan } from './plan.ts'
-import { checkIdle, checkRunning, MeanShares, Shares, type Task, Waits, Waste } from './rules.ts'
+import {
+  checkIdle,
+  checkRunning,
+  Limits,
+  MeanShares,
+  Shares,
+  type Task,
+  Waits,
+  Waste,
+} from './rules.ts'
 
 /** Shorter than any task. */
 const lookMs = 250
@@ -23,6 +32,7 @@ class OffersRun {
   readonly #plan: OffersPlan
   readonly #cluster: Cluster
   readonly #waits: Waits
+  readonly #limits: Limits
   readonly #rules: ReadonlyArray<Pick<Waits, 'look'>>
   #frameworks: readonly Framework[] = []
   readonly #frozen = new Set<string>()
@@ -31,6 +41,7 @@ class OffersRun {
     this.#plan = plan
     this.#cluster = cluster
     this.#waits = new Waits(plan)
+    this.#limits = new Limits(plan)
     this.#rules = [new Shares(plan), new MeanShares(plan), new Waste(plan), this.#waits]
   }
 
@@ -103,6 +114,8 @@ class OffersRun {
       const awake = this.#frameworks.filter(({ plan }) => !this.#frozen.has(plan.name))
       const waiting = awake.flatMap((framework) => framework.waiting ?? [])
       for (const rule of this.#rules) rule.look(waiting, running, clock.monotonic())
+      const offered = awake.map((framework) => framework.offered)
+      this.#limits.look(offered, running, clock.monotonic())
     }
   }
 
