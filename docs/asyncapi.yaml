@@ -9418,6 +9418,8 @@ components:
                   minimum: 0
                   maximum: 4294967295
                 maxItems: 10000
+              empty:
+                type: "boolean"
               number:
                 type: "integer"
                 minimum: 0
