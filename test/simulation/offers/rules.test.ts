@@ -90,8 +90,8 @@ test('tasks stay within their limit, and leave room for guarantees', () => {
 test('offers do not stay beyond the limit of their role', () => {
   const check = (ms: number, cpus: number) => {
     const rule = new Limits({ ...plan, guarantees: new Map([['web', 2]]) })
-    const look = (atMs: number) =>
-      rule.look([{ framework: { ...quick, ignoresRescinds: false }, cpus }], tasks(1, quick), atMs)
+    const offered = [{ framework: { ...quick, ignoresRescinds: false }, cpus }]
+    const look = (atMs: number) => rule.look(offered, tasks(1, quick), atMs)
     look(0)
     return broken(() => look(ms))
   }
