@@ -123,9 +123,23 @@ test(
       })
     await run('service scale trio 3')
     const restore = `backup restore-data ${file} shop --as trio`
-    const { code, stderr } = await attempt(restore)
-    assert.match(stderr, /lost most of its replicas.*--force/)
-    assert.is(code, 1)
+    const refuses = async () => {
+      const { code, stderr } = await attempt(restore)
+      assert.match(stderr, /lost most of its replicas.*--force/)
+      assert.is(code, 1)
+    }
+    await refuses()
+    await run('service scale trio 0')
+    for (const index of [1, 2]) await run(`service wipe trio ${index} --yes`)
+    await run('service scale trio 3')
+    const states = async () =>
+      JSON.parse(await run('service info trio -o json')).instances.map(({ state }) => state)
+    await until(async () => (await states()).filter((each) => each === 'running').length === 3, {
+      what: 'replicas on empty volumes',
+      timeoutMs: 60_000,
+      intervalMs: 500,
+    })
+    await refuses()
     assert.match(await run(`${restore} --force`), /start empty.*trio keeps replaced data/s)
     assert.is(await run('store get greeting --service trio'), 'saved')
     await run('service rm trio')

@@ -27,22 +27,27 @@ export async function hasQuorum({ client, service }: Subject, count: number): Pr
   return replicas.length > count / 2
 }
 
-/** Asks the replicas that run, because the scheduler does not know which of their volumes have data. */
+/**
+ * Asks the instances that run, because the scheduler does not know which of their volumes have data.
+ * A former replica may be the only one that still knows the members.
+ */
 export async function hasLostQuorum(subject: Subject, count: number): Promise<boolean> {
   const { options, client, service, signal } = subject
-  if (await hasQuorum(subject, count)) return false
+  if (count === 0 || (await hasQuorum(subject, count))) return false
+  const nodeOf = ({ index }: { readonly index: number }) => nodeNameOf(`${service}-${index}`)
   return withActors({ ...options, service }, async ({ ask }) => {
     const reports = new Map<string, Report>()
     await poll(realTime, { everyMs: lookMs, forMs: openMs, signal }, async () => {
-      const nodes = (await listInstances(client, service))
-        .filter(({ index, state }) => index < count && ['running', 'available'].includes(state))
-        .map(({ index }) => nodeNameOf(`${service}-${index}`))
+      const running = (await listInstances(client, service)).filter(({ state }) =>
+        ['running', 'available'].includes(state),
+      )
       const look = async (node: string) => {
         const report = await ask(pid('state-log', node), Positions, {}).catch(() => undefined)
         if (report !== undefined) reports.set(node, report)
       }
-      await Promise.all(nodes.map(look))
-      return isQuorumLost(reports) || nodes.every((node) => reports.has(node))
+      await Promise.all(running.map(nodeOf).map(look))
+      const replicas = running.filter(({ index }) => index < count).map(nodeOf)
+      return isQuorumLost(reports) || replicas.every((node) => reports.has(node))
     })
     return isQuorumLost(reports)
   })

@@ -42,13 +42,22 @@ export async function replaceData(steps: readonly Step[], loss: Loss): Promise<v
     .map(({ index }) => index)
   if (saved.source !== 'storage') await prepareLoad(steps, described.service.count, document, loss)
   const replicas = saved.source === 'state' ? (document.state_replicas ?? 0) : 0
-  const empty = !isLost && replicas > 1 && (await hasLostQuorum(first, replicas))
-  if (empty) note(`${service} has lost most replicas of its state, so all of them start empty`)
+  const empty = !isLost && (await hasLostQuorum(first, replicas))
   const restore = await OpenRestore.start(first, {
     source: saved.source,
     ...(empty && { empty }),
     ...defined({ indexes: indexes.length > 0 ? indexes : undefined }),
   })
+  if (empty && restore === undefined)
+    throw new CommandError(
+      'CONFLICT',
+      'its state has lost most of its replicas, and the scheduler is too old to start a new one',
+      `Upgrade the servers first. Or scale ${service} to 0, wipe it, scale it up, and repeat this command.`,
+    )
+  if (empty)
+    note(
+      `${service} has lost most replicas of its state, so its instances start empty. All files of their volume "data" become replaced data, also those beside the state`,
+    )
   if (restore === undefined)
     note(
       `${service}: warning: it is restored in place, with no way back: the scheduler runs an older release`,

@@ -17,7 +17,7 @@ import { checkSection, readSection } from '../sections.ts'
 import { startMs } from './instances.ts'
 import { type Survey, survey } from './losses.ts'
 import { type SavedData, type Subject, serviceData } from './part.ts'
-import { hasQuorum } from './quorum.ts'
+import { hasLostQuorum, hasQuorum } from './quorum.ts'
 import { type Loss, replaceData, type Step } from './replace.ts'
 import type { Rename } from './storage.ts'
 import { markRestore, unfinishedRestore } from './unrestored.ts'
@@ -134,7 +134,9 @@ async function check(given: Step, restore: DataRestore): Promise<DueStep[]> {
   const obstacle = into?.isNew ? undefined : reasonToKeep(step, places)
   const resumes = Date.now() - (unfinished?.lost ?? 0) * 1000 < resumeMs
   if (obstacle !== undefined && !force && !resumes) {
-    if (places.lost.filter(({ index = replicas }) => index < replicas).length > replicas / 2)
+    const lostReplicas = places.lost.filter(({ index = replicas }) => index < replicas)
+    // Replicas that were wiped have volumes again, so only they can tell.
+    if (lostReplicas.length > replicas / 2 || (await hasLostQuorum(step, replicas)))
       throw new CommandError(
         'CONFLICT',
         `its state has lost most of its replicas, and cannot answer, but ${obstacle}`,
