@@ -190,12 +190,15 @@ function verdictOn(state: Subject, client: Client, agent: Agent, nowMs: number):
   if (given.length > 0) return rivals(cluster, client, agent, given, nowMs) ?? obstacle
   const holding = holdingOf(agent, client)
   if (holding === undefined) return obstacle
-  if (obstacle.reason !== 'NOTHING_FREE') {
-    const note = holding.run > 0 ? `; the framework was offered ${amounts(holding.latest)}` : ''
-    return { ...obstacle, message: obstacle.message + note }
+  if (obstacle.reason === 'NOTHING_FREE') {
+    const message = `the framework holds ${amounts(holding.bundle)}, and no other resources are free`
+    return { reason: 'HELD', message }
   }
-  const message = `the framework holds ${amounts(holding.bundle)}, and no other resources are free`
-  return { reason: 'HELD', message }
+  if (holding.run === 0) return obstacle
+  const offered = `the framework was offered ${amounts(holding.latest)}`
+  return obstacle.reason === 'RESERVED'
+    ? { reason: 'HELD', message: `${offered}; ${obstacle.message}` }
+    : { ...obstacle, message: `${obstacle.message}; ${offered}` }
 }
 
 /** Obstacles to any offer of the agent, independent of its free resources. */

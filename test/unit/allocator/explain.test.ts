@@ -118,7 +118,7 @@ test('a framework hears of its offer beside resources that are reserved for othe
   b.run()
   assert.is(
     reason(b, 'f'),
-    'RESERVED: the free resources are reserved for db; the framework was offered cpus:7; mem:64',
+    'HELD: the framework was offered cpus:7; mem:64; the free resources are reserved for db',
   )
 })
 
