@@ -93,18 +93,22 @@ test('a master that is behind with calls waits longer, but not for ever', async 
   await m.stop()
 })
 
-test('a master that is behind gathers declined agents into one event', async () => {
-  const { m, world, agent, join } = await cluster({ agents: 3, allocation_interval_ms: 60_000 })
-  const holder = await join('holder')
-  await holder.offer()
-  const other = await join('other')
-  await agent.probe.ask(MASTER, Calls, { calls: [], waited_ms: 60_000 })
-  for (const offer of holder.offers) await decline(holder, [offer], 60)
-  assert.is(other.offers.length, 1)
-  await world.advance(250)
-  assert.is(other.offers.length, 3)
-  await m.stop()
-})
+for (const [waited_ms, pauseMs] of [
+  [20, 20],
+  [60_000, 250],
+])
+  test(`a master that is ${waited_ms} ms behind gathers declined agents for ${pauseMs} ms`, async () => {
+    const { m, world, agent, join } = await cluster({ agents: 3, allocation_interval_ms: 60_000 })
+    const holder = await join('holder')
+    await holder.offer()
+    const other = await join('other')
+    await agent.probe.ask(MASTER, Calls, { calls: [], waited_ms })
+    for (const offer of holder.offers) await decline(holder, [offer], 60)
+    assert.is(other.offers.length, 1)
+    await world.advance(pauseMs)
+    assert.is(other.offers.length, 3)
+    await m.stop()
+  })
 
 test('the offer lasts while the others only decline', async () => {
   const { m, world, holder, held, other, tasks } = await lent()

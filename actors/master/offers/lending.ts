@@ -22,8 +22,13 @@ export function noteBacklog(state: MasterState, waitedMs: number, cx: Context): 
 }
 
 /** The time that the master may need to catch up with the calls. */
-export function backlogOf({ backlogUntilMs }: MasterState, nowMs: number): number {
+function backlogOf({ backlogUntilMs }: MasterState, nowMs: number): number {
   return Math.max(0, backlogUntilMs - nowMs)
+}
+
+/** How long calls have waited lately. A pause of the whole backlog would prolong each short burst. */
+export function recentWaitOf(state: MasterState, nowMs: number): number {
+  return backlogOf(state, nowMs) / PATIENCE_FACTOR
 }
 
 /** Checks for overdue offers for as long as there are exclusive ones. */

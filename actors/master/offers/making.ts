@@ -31,7 +31,7 @@ import {
   type Offer,
   type OfferBatch,
 } from '../books/state.ts'
-import { awaitOverdue, backlogOf } from './lending.ts'
+import { awaitOverdue, recentWaitOf } from './lending.ts'
 
 /** Maximum number of offers in one event: a few milliseconds of work. */
 const WHOLE_OFFERS_MAX = 128
@@ -54,7 +54,7 @@ export function makeOffers(
   inSlices(offering(state, shares, cx), cx, () => {
     if (state.options.offer_timeout_ms > 0) awaitTimeout(state, cx)
     awaitOverdue(state, cx)
-    cx.answer(allocator, { backlog_ms: backlogOf(state, cx.monotonic()) })
+    cx.answer(allocator, { backlog_ms: recentWaitOf(state, cx.monotonic()) })
   })
 }
 
