@@ -2,11 +2,11 @@
  * `meseta bench offers` over nine sizes, with the time and the memory that the agents take to register.
  *
  * node build/benchmarks/offers.js [--quick] [--json] [--agents N] [--frameworks N] [--profile DIR]
- * [--interval-ms N]
+ * [--interval-ms N] [--exclusive]
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import type { OffersResult } from '../src/bench/frameworks.ts'
+import type { OffersCase, OffersResult } from '../src/bench/frameworks.ts'
 import { usualRuns } from '../src/bench/repeats.ts'
 import { measurePlan, printReport } from './support/plans.ts'
 
@@ -21,6 +21,8 @@ const { values: flags } = parseArgs({
     profile: { type: 'string' },
     /** The allocation interval. */
     'interval-ms': { type: 'string', default: '10' },
+    /** Each size also with `--exclusive-offers`, and both with compact offers, which load the master most. */
+    exclusive: { type: 'boolean', default: false },
   },
 })
 const { quick, json } = flags
@@ -31,9 +33,12 @@ const frameworkCounts = flags.frameworks
     ? [1, 10]
     : [1, 10, 100]
 const interval_ms = Number(flags['interval-ms'])
+const modes: ReadonlyArray<Pick<OffersCase, 'transport' | 'exclusive_offers'>> = flags.exclusive
+  ? [false, true].map((exclusive_offers) => ({ transport: 'nats-compact', exclusive_offers }))
+  : [{ transport: 'nats' }]
 const cases = agentCounts.flatMap((agents) =>
-  frameworkCounts.map(
-    (frameworks) => ({ agents, frameworks, interval_ms, transport: 'nats' }) as const,
+  frameworkCounts.flatMap((frameworks) =>
+    modes.map((mode) => ({ agents, frameworks, interval_ms, ...mode })),
   ),
 )
 const durationMs = quick ? 400 : 5000

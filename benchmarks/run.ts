@@ -55,6 +55,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
   busy: { value: 'N', names: ['failover'] },
   changed: { value: 'PERCENT', names: ['sdk'] },
   chart: { value: 'FILE', names: ['gateway', 'sharing'] },
+  exclusive: { names: ['offers'] },
   frameworks: { value: 'N', names: ['offers'] },
   'in-flight': { value: 'N', names: ['log'] },
   'interval-ms': { value: 'N', names: ['offers'] },

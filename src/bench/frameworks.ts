@@ -33,6 +33,8 @@ export interface OffersCase {
   readonly transport: Transport
   /** The master's allocation interval. */
   readonly interval_ms: number
+  /** Whether the master runs with `--exclusive-offers`. */
+  readonly exclusive_offers?: boolean
 }
 
 export interface TasksCase extends OffersCase {
@@ -171,7 +173,7 @@ const warmMsMax = 4000
 
 async function underLoad(
   testbed: Testbed,
-  { agents, frameworks, transport, interval_ms }: OffersCase,
+  { agents, frameworks, transport, interval_ms, exclusive_offers }: OffersCase,
   { durationMs, freePort, startCluster: start = startCluster }: RunOptions,
   { eventsOf, load: counted, least }: Frameworks,
 ): Promise<Figures & { readonly registration: Registration }> {
@@ -179,8 +181,8 @@ async function underLoad(
     transport === 'json' || transport === 'protobuf'
       ? { port: await freePort(), format: await httpFormat(transport) }
       : undefined
-  const cluster = { agents, intervalMs: interval_ms, taskMs: 0, httpPort: http?.port }
-  const registration = await start(testbed, cluster)
+  const master = { intervalMs: interval_ms, exclusiveOffers: exclusive_offers }
+  const registration = await start(testbed, { agents, ...master, taskMs: 0, httpPort: http?.port })
   testbed.progress('subscribing frameworks')
   // Offers wait until all have subscribed, or the first would keep the master from the others.
   let held: Array<() => void> | undefined = []

@@ -8,9 +8,13 @@ import type { BenchProcess, Processes, Usage } from './processes.ts'
 export const simulatedAgentsModule = installedFile('actors/simulated-agents/index')
 export const entitiesModule = installedFile('actors/bench-entities/index')
 
-/** A process to start. It has only numbers, so that no order can make a host run anything else. */
+/** A process to start. It has only numbers and switches, so that no order can make a host run anything else. */
 export type Launch =
-  | { readonly part: 'master'; readonly intervalMs?: number | undefined }
+  | {
+      readonly part: 'master'
+      readonly intervalMs?: number | undefined
+      readonly exclusiveOffers?: boolean | undefined
+    }
   | {
       readonly part: 'agents'
       readonly count: number
@@ -68,6 +72,7 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
         return node('master', 'master', {
           'work-dir': processes.directory(),
           ...(launch.intervalMs && { 'allocation-interval-ms': launch.intervalMs }),
+          ...(launch.exclusiveOffers && { 'exclusive-offers': 'true' }),
           'lease-ms': leaseMs,
         })
       case 'agents':

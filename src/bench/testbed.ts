@@ -140,6 +140,7 @@ export interface SimulatedCluster {
   readonly agentCpus?: readonly number[]
   /** Default: the master's own default. */
   readonly intervalMs?: number
+  readonly exclusiveOffers?: boolean | undefined
   /** How long a task runs; -1: until it is killed. */
   readonly taskMs: number
   /** Where a gateway listens on loopback of this host, if there is one. */
@@ -157,13 +158,13 @@ export interface Registration {
 /** Starts a master and simulated agents. Resolves when all have registered. */
 export async function startCluster(
   testbed: Testbed,
-  { agents, agentCpus, intervalMs, taskMs, httpPort }: SimulatedCluster,
+  { agents, agentCpus, intervalMs, exclusiveOffers, taskMs, httpPort }: SimulatedCluster,
 ): Promise<Registration> {
   const { hosts, nats, progress } = testbed
   const masterBytes = async () =>
     (await hosts.master.usage()).find(({ part }) => part === 'master')?.rssBytes ?? Number.NaN
   progress('starting the master')
-  await hosts.master.start({ part: 'master', intervalMs })
+  await hosts.master.start({ part: 'master', intervalMs, exclusiveOffers })
   const before = await masterBytes()
   const { seen, stop } = await countAgents(nats)
   const starts: Array<Promise<void>> = []

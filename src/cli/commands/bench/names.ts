@@ -22,7 +22,7 @@ export function wordsOf(given: Case): string[] {
   }
   if ('nodes' in given)
     return [several(given.nodes, 'node'), `${figure(given.bytes)} B`, inFlight[0] ?? 'one way']
-  const { agents, frameworks, transport, interval_ms } = given
+  const { agents, frameworks, transport, interval_ms, exclusive_offers } = given
   const way = {
     nats: 'NATS',
     'nats-compact': 'NATS with compact offers',
@@ -31,7 +31,8 @@ export function wordsOf(given: Case): string[] {
     protobuf: 'HTTP with protobuf',
   }[transport]
   const cluster = [several(agents, 'agent'), several(frameworks, 'framework')]
-  return [...cluster, way, `interval ${figure(interval_ms)} ms`, ...inFlight]
+  const mode = exclusive_offers === undefined ? [] : [exclusive_offers ? 'exclusive' : 'lending']
+  return [...cluster, way, `interval ${figure(interval_ms)} ms`, ...mode, ...inFlight]
 }
 
 /** What all cases have in common, and what sets each apart. The first word names a single case. */
