@@ -62,9 +62,11 @@ function resourcesFor(cpus: number): string {
 export function localHost(processes: Processes, { url, broker, profile }: LocalOptions): BenchHost {
   const running: Array<readonly [Launch['part'], BenchProcess]> = []
   let started = 0
-  const node = (name: string, module: string, flags: Record<string, string | number>) => [
+  const node = (name: string, module: string, flags: Record<string, string | number | true>) => [
     ...[installedFile('src/cli/main'), 'start', '--name', name, '--log-level', 'warn', module],
-    ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
+    ...Object.entries(flags).map(([flag, value]) =>
+      value === true ? `--${flag}` : `--${flag}=${value}`,
+    ),
   ]
   const argumentsOf = (launch: Launch): string[] => {
     switch (launch.part) {
@@ -72,7 +74,7 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
         return node('master', 'master', {
           'work-dir': processes.directory(),
           ...(launch.intervalMs && { 'allocation-interval-ms': launch.intervalMs }),
-          ...(launch.exclusiveOffers && { 'exclusive-offers': 'true' }),
+          ...(launch.exclusiveOffers && { 'exclusive-offers': true }),
           'lease-ms': leaseMs,
         })
       case 'agents':
