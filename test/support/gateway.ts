@@ -49,7 +49,10 @@ export async function startGateway(
   const serving = () => /serving http:\/\/127\.0\.0\.1:(\d+)/.exec(process.stderr)?.[1]
   await until(() => serving() !== undefined, { what: 'the gateway', timeoutMs: 60_000 })
   const gateway = new TestGateway(process, Number(serving()))
-  const ready = async () => (await gateway.get('/readyz')).status === 200
+  const ready = async () => {
+    if ((await gateway.get('/readyz')).status === 200) return true
+    throw new Error(`it is not ready\n${process.stderr}\n${cluster.tails()}`)
+  }
   await until(ready, { what: 'the gateway to know the leader', timeoutMs: 60_000 })
   return gateway
 }
