@@ -38,19 +38,24 @@ interface Known {
   wasAsked?: boolean
   /** The last kill, if there was one. */
   kill?: Kill
-  /** The uuid of the final status of a former task with its id. */
-  readonly formerEnd?: Uint8Array | undefined
+  /** The uuids of the final statuses of former tasks with its id. */
+  readonly formerEnds?: readonly Uint8Array[] | undefined
   /** The running task whose id it was given. That one goes on if the master refuses this one. */
   readonly namesake?: Known | undefined
 }
 
-/** Number of final statuses that are remembered, in case their ids are used again. */
+/** Number of task ids whose final statuses are remembered, in case they are used again. */
 const ENDS_MAX = 1000
+/** Final statuses for each id. A late one may arrive after the id was used again more than once. */
+const ENDS_PER_ID = 16
+
+const includes = (uuids: readonly Uint8Array[], uuid: Uint8Array): boolean =>
+  uuids.some((other) => Buffer.compare(other, uuid) === 0)
 
 /** Limited by the number of unfinished tasks that the owner launched. */
 export class KnownTasks {
   readonly #tasks = new Map<string, Known>()
-  readonly #ends = new LRUCache<string, Uint8Array>({ max: ENDS_MAX })
+  readonly #ends = new LRUCache<string, readonly Uint8Array[]>({ max: ENDS_MAX })
   readonly #endsAfterQuestion = new LRUCache<string, TaskState>({ max: ENDS_MAX })
 
   get size(): number {
@@ -62,18 +67,18 @@ export class KnownTasks {
   }
 
   launched(taskId: string, agentId: string, nowMs: number): void {
-    const formerEnd = this.#ends.get(taskId)
+    const formerEnds = this.#ends.get(taskId)
     const state = 'TASK_STAGING'
     this.#endsAfterQuestion.delete(taskId)
     const known = this.#tasks.get(taskId)
     const namesake = known?.state === 'TASK_RUNNING' ? known : undefined
-    this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnd, namesake })
+    this.#tasks.set(taskId, { agentId, state, heardMs: nowMs, asked: false, formerEnds, namesake })
   }
 
   /** Whether a status repeats the end of a task whose id has been launched again since. */
   isEndOfFormer({ task_id, uuid }: TaskStatus): boolean {
-    const end = this.#tasks.get(task_id.value)?.formerEnd
-    return end !== undefined && uuid !== undefined && Buffer.compare(end, uuid) === 0
+    const ends = this.#tasks.get(task_id.value)?.formerEnds
+    return ends !== undefined && uuid !== undefined && includes(ends, uuid)
   }
 
   /**
@@ -114,8 +119,7 @@ export class KnownTasks {
     if (terminalTaskStates.has(status.state)) {
       if (this.#tasks.get(taskId)?.wasAsked) this.#endsAfterQuestion.set(taskId, status.state)
       this.#tasks.delete(taskId)
-      // A copy, because the uuid may be a view into a whole message.
-      if (status.uuid !== undefined) this.#ends.set(taskId, new Uint8Array(status.uuid))
+      if (status.uuid !== undefined) this.#rememberEnd(taskId, status.uuid)
       return
     }
     const known = this.#tasks.get(taskId)
@@ -127,6 +131,13 @@ export class KnownTasks {
       const agentId = status.agent_id.value
       this.#tasks.set(taskId, { agentId, state: status.state, heardMs: nowMs, asked: false })
     }
+  }
+
+  #rememberEnd(taskId: string, uuid: Uint8Array): void {
+    const ends = this.#ends.get(taskId) ?? []
+    // A copy, because the uuid may be a view into a whole message.
+    if (!includes(ends, uuid))
+      this.#ends.set(taskId, [...ends, new Uint8Array(uuid)].slice(-ENDS_PER_ID))
   }
 
   /** Marks all of them for reconciliation. */

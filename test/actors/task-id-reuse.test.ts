@@ -121,13 +121,14 @@ test('a repetition of the former end does not end the new task', async () => {
   await m.stop()
 })
 
+const endWith = (byte: number) =>
+  ({
+    task_id: { value: 'web' },
+    state: 'TASK_FAILED',
+    uuid: new Uint8Array(16).fill(byte),
+  }) as const
+
 test('the SDK tells the end of the former task from that of the new one', () => {
-  const endWith = (byte: number) =>
-    ({
-      task_id: { value: 'web' },
-      state: 'TASK_FAILED',
-      uuid: new Uint8Array(16).fill(byte),
-    }) as const
   const tasks = new KnownTasks()
   tasks.launched('web', 'a1', 0)
   tasks.heard(endWith(1), 1)
@@ -136,6 +137,19 @@ test('the SDK tells the end of the former task from that of the new one', () => 
   assert.equal(
     [1, 2].map(endWith).map((end) => tasks.isEndOfFormer(end)),
     [true, false],
+  )
+})
+
+test('the SDK knows a late end also after the id was used again twice', () => {
+  const tasks = new KnownTasks()
+  for (const byte of [1, 2]) {
+    tasks.launched('web', 'a1', 0)
+    tasks.heard(endWith(byte), 0)
+  }
+  tasks.launched('web', 'a1', 0)
+  assert.equal(
+    [1, 2, 3].map(endWith).map((end) => tasks.isEndOfFormer(end)),
+    [true, true, false],
   )
 })
 
