@@ -2,16 +2,17 @@
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type Connected, connectScheduler, Room } from '../../src/framework/index.ts'
-import { freePort } from '../../src/host/up/occupied.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { startGateway, type TestGateway } from '../support/gateway.ts'
+import { freePorts } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('gateway, executors of a restarted agent')
 const slow = { timeoutMs: 120_000 }
 const program = resolve(import.meta.dirname, '..', 'support', 'returning-executor.mjs')
-const port = await freePort()
+/** Not an ephemeral port: the gateway's other listener could get it, and then restart on a new one. */
+const port = await freePorts()
 const states: string[] = []
 const reasons: string[] = []
 let gateway: TestGateway
