@@ -108,7 +108,9 @@ bootable('tasks are kept to their limits and disk quotas', { timeoutMs: 2 * boot
   assert.match(said, 'as another user: 0', said)
   assert.equal(
     said.match(/skipped: [^\r\n]*/g),
-    ['skipped: limits: limited tasks are in a delegated group, and their agent can start again'],
+    [
+      'skipped: limits: limited tasks are in a delegated group, and their agent can start again: this needs root',
+    ],
     'only the user who is not root leaves out a test',
   )
 })
