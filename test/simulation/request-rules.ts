@@ -31,21 +31,35 @@ export class Wishes {
   }
 
   /** @throws Violation A8 */
-  allocated({ framework_id, agent_id, resources }: Shown, nowMs: number): void {
+  allocated({ framework_id, role, agent_id, resources }: Shown, nowMs: number): void {
     const wishes = this.#wishes.get(framework_id) ?? []
     const alive = wishes.filter(({ untilMs }) => nowMs - untilMs <= underWayMs)
-    if (alive.length === 0 || alive.some(({ requests }) => isRoomFor(requests, resources))) return
-    throw new Violation('A8', `${framework_id} did not request what it is offered of ${agent_id}`)
+    const own = alive.map(({ requests }) => requests.filter((each) => (each.role ?? role) === role))
+    if (own.length === 0 || own.some((requests) => isRoomFor(requests, resources))) return
+    const offer = `${JSON.stringify(resources)} of ${agent_id} as ${role}`
+    throw new Violation('A8', `${framework_id} requests ${JSON.stringify(own)}, and gets ${offer}`)
   }
 }
 
-/** Of one kind of task, as the frameworks of the simulation want them. */
-function isRoomFor([request]: readonly Request[], offered: Shown['resources']): boolean {
-  if (request === undefined) return true
+/** Offers to a role without requests are not restricted. */
+function isRoomFor(requests: readonly Request[], offered: Shown['resources']): boolean {
+  if (requests.length === 0) return true
   const amounts = quantitiesOf(resourcesOf(offered))
-  const tasks = [...quantitiesOf(resourcesOf(request.resources ?? []))].map(
-    ([name, millis]) => (amounts.get(name) ?? 0) / millis,
-  )
-  const least = Math.min(...tasks)
-  return least >= 1 && (request.together === true || least <= (request.count ?? least))
+  const kinds = requests.map(({ resources = [], count, together }) => ({
+    task: quantitiesOf(resourcesOf(resources)),
+    most: together === true || count === undefined ? Number.POSITIVE_INFINITY : count,
+  }))
+  const ofAll = (name: string) =>
+    kinds.reduce((sum, { task, most }) => sum + (task.get(name) ? task.get(name)! * most : 0), 0)
+  return kinds.some(({ task }) => {
+    const offers = [...task].map(([name, millis]) => ({
+      name,
+      millis,
+      has: amounts.get(name) ?? 0,
+    }))
+    return (
+      offers.every(({ millis, has }) => has >= millis) &&
+      offers.some(({ name, has }) => has <= ofAll(name))
+    )
+  })
 }
