@@ -1,6 +1,6 @@
 /**
  * Requests: a framework describes its next tasks. It is then offered only agents with room for at
- * least one of them, and only as much as all of them can use. Other clients get the rest.
+ * least one of them, and only as much as all of them can use. Other clients get the rest at once.
  *
  * Requests stay in effect until the next REQUEST or subscription. Pending offers count towards
  * them. Answered offers do not, so the framework may be offered the same amount again. It must send

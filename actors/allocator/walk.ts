@@ -18,7 +18,7 @@ import { refusedUntil } from './filters.ts'
 import { besideLent } from './lending/lent.ts'
 import { protectedPart } from './lending/protected-offers.ts'
 import { type Agent, type Client, isSlow, NEVER, type Occasion } from './model.ts'
-import { isIdle, isWanted, Tier, tierOf } from './precedence.ts'
+import { isWanted, Tier, tierOf } from './precedence.ts'
 import { ALL, helpsGuarantee, NOTHING, type Quota, withinLimit } from './quota.ts'
 import { charge } from './quota-accounts.ts'
 import { requestedOf } from './requests.ts'
@@ -159,7 +159,7 @@ export class Walk implements Visitor {
     if (isSkipped(cluster, client, this.kind, this.#run)) return SKIP
     if (client.opened <= this.#passedBy) return NEXT
     const tier = this.#tier && tierOf(cluster, client, this.#agent!, this.#run)
-    const isLeftOut = tier === Tier.NONE || (tier === this.#tier && this.#awaitsOthers(client))
+    const isLeftOut = tier === Tier.NONE || (tier === this.#tier && this.#awaitsQuota(client))
     this.#hasLeftOut ||= isLeftOut
     if (isLeftOut || tier !== this.#tier) return NEXT
     const offer = this.#offerFor(client)
@@ -187,27 +187,11 @@ export class Walk implements Visitor {
   }
 
   /**
-   * Whether other offers have what the client probably needs. It would decline the rest of the agent,
-   * and then not be offered all of it when those offers come back.
+   * Whether other offers have used up the CPUs that the quotas allow. The client would decline the rest
+   * of the agent, and then not be offered all of it when those offers come back.
    */
-  #awaitsOthers({ requests }: Client): boolean {
-    if (this.#run.isGeneral || requests !== undefined) return false
-    return this.#awaitsQuota() || this.#awaitsDecline()
-  }
-
-  /** Whether a client that keeps declining has an offer of the part that it has requested. */
-  #awaitsDecline(): boolean {
-    const declinesPart = (client: Client) => client.requests !== undefined && isIdle(client)
-    const { holdings } = this.#agent!
-    return (
-      this.takers.some(declinesPart) ||
-      holdings.some(({ run, client }) => run > 0 && declinesPart(client))
-    )
-  }
-
-  /** Whether other offers have used up the CPUs that the quotas allow. */
-  #awaitsQuota(): boolean {
-    if (!this.#limited) return false
+  #awaitsQuota({ requests }: Client): boolean {
+    if (this.#run.isGeneral || !this.#limited || requests !== undefined) return false
     const cpus = this.#cluster.names.number('cpus')
     const { plain, traits } = this.#portion
     const isExempt = (traits & (Trait.RESERVED | Trait.REVOCABLE)) !== 0

@@ -521,23 +521,6 @@ test('a framework that has left CPUs unused claims no protected offer', async ()
   await m.stop()
 })
 
-test('a slow framework claims from a gang also while nobody launches', async () => {
-  const { m, world, agent, join, holder, other, borrowed } = await lent()
-  await other.call('SUPPRESS')
-  await run(other, 'first', borrowed, 4)
-  const requests = [{ resources: [scalar('cpus', 1)], count: 4, together: true }]
-  await holder.call('REQUEST', { request: { requests, dry_run: true, waiting: true } })
-  const thinker = await join('thinker')
-  await world.advance(5000)
-  await agent.update(other, 'first', 'TASK_FINISHED')
-  await world.advance(1000)
-  assert.equal([cpusOf(holder.offers), cpusOf(thinker.offers)], [4, 0])
-  await request(thinker, 1, 1)
-  await world.advance(4000)
-  assert.is(cpusOf(thinker.offers), 1)
-  await m.stop()
-})
-
 test('a slow framework that has never asked for offers claims none', async () => {
   const { m, world, join, other, exclusiveCpus } = await protectedHalf()
   await (await join('frozen')).offer()

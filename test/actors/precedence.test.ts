@@ -63,31 +63,6 @@ test('an idle framework gets what a task frees, and then rests', async () => {
   await m.stop()
 })
 
-test('the rest of an agent waits for a framework that keeps declining its requested part', async () => {
-  const m = await masterWorld({ agent_ping_timeout_ms: 3_600_000, allocation_interval_ms: 1000 })
-  const agent = await m.agent('a', [scalar('cpus', 4)])
-  const picky = await m.framework({ name: 'picky', role: 'picky' })
-  const requests = [{ resources: [scalar('cpus', 1)], count: 1 }]
-  await picky.call('REQUEST', { request: { requests } })
-  for (let count = 0; count < 12; count++) await decline(picky, await picky.offer())
-  const worker = await m.framework({ name: 'worker', role: 'worker' })
-  const offer = await worker.offer()
-  await worker.accept(offer, [
-    launch(...['a', 'b'].map((id) => task(id, offer, [scalar('cpus', 2)]))),
-  ])
-  await agent.update(worker, 'a', 'TASK_FINISHED')
-  await m.world.advance(10)
-  assert.equal([picky.offers.length, worker.offers.length], [1, 0])
-  const offer_ids = [picky.offers[0].id]
-  await picky.call('DECLINE', { decline: { offer_ids, filters: { refuse_seconds: 60 } } })
-  await m.world.advance(10)
-  assert.equal(
-    worker.offers.map(({ resources }) => resources[0].scalar.value),
-    [2],
-  )
-  await m.stop()
-})
-
 test('an offer stays exclusive for longer if all other frameworks answer slowly too', async () => {
   const { m, world, other } = await afterSlowDecline()
   const isLentAfter = async (ms) => {

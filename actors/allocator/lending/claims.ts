@@ -14,7 +14,6 @@ import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
 import type { FairCpus } from './allowance.ts'
 import { hasRoom } from './protected-offers.ts'
-import { isContended } from './standing.ts'
 import type { Acquisition } from './state.ts'
 
 /** A client's protected offers of one agent. */
@@ -26,7 +25,7 @@ export interface Claimable {
 
 /** Returns the protected offers that must be lent for waiting clients. */
 export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: number): Claimable[] {
-  const waiters = [...cluster.waiting].filter((each) => mayClaim(cluster, each, nowMs))
+  const waiters = [...cluster.waiting].filter((each) => mayClaim(each, nowMs))
   if (waiters.length === 0) return []
   const stale = new Set(staleOffers(cluster, nowMs))
   const claimed: Claimable[] = []
@@ -65,14 +64,11 @@ export function lendClaimed(claims: readonly Claimable[], master: Pid, cx: Conte
 }
 
 /** The wait doubles after each claim without a launch, because nothing may ever fit this client. */
-function mayClaim(cluster: Cluster, waiter: Client, nowMs: number): boolean {
-  const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
-  if (!hasWaited || !wantsMore(waiter)) return false
-  if (!isSlow(waiter)) return true
+function mayClaim(waiter: Client, nowMs: number): boolean {
   // A slow client that has never asked for offers or launched may be frozen itself.
-  if (!Number.isFinite(waiter.askedMs)) return false
-  // While nobody else launches, it gets no protected offers, but it can use lent ones.
-  return hasRoom(waiter) || !isContended(cluster, waiter)
+  const canUse = !isSlow(waiter) || (Number.isFinite(waiter.askedMs) && hasRoom(waiter))
+  const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
+  return hasWaited && canUse && wantsMore(waiter)
 }
 
 /** Most CPUs first. */

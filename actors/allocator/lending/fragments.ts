@@ -1,13 +1,13 @@
 /**
  * Offers have the size of what was free. Those that reach a role's limit may therefore have enough
  * CPUs for a gang, but in the wrong pieces, and no further offer can complete them. So while the
- * client launches nothing, it exchanges its smallest piece for CPUs that enlarge the others.
+ * client launches nothing, it exchanges its smallest piece for CPUs of other agents.
  */
 import type { Cluster } from '../cluster.ts'
 import { refuse } from '../filters.ts'
 import type { Agent, Client } from '../model.ts'
 import { withinLimit } from '../quota.ts'
-import { CLAIM_MS, TERM_MS } from '../tuning.ts'
+import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isLaunching } from './account.ts'
 
 /** The agent whose offers the client must give up, if any. */
@@ -24,26 +24,13 @@ export function smallestFragment(
   if (withinLimit(quota, cpus) > (lentPlain[cpus] ?? 0)) return undefined
   if ([...account.offers.values()].some(({ latestMs }) => nowMs - latestMs < CLAIM_MS))
     return undefined
-  const cpusOf = (agent: Agent) => offeredCpus(client, agent, cpus)
+  const cpusOf = (agent: Agent) =>
+    (account.offers.get(agent)?.millis[cpus] ?? 0) + (lent.get(agent)?.plain[cpus] ?? 0)
   const agents = [...new Set([...account.offers.keys(), ...lent.keys()])].filter(cpusOf)
   return agents.length > 1 ? agents.sort((a, b) => cpusOf(a) - cpusOf(b))[0] : undefined
 }
 
-/** Keeps that piece from coming back, and a new one of another agent from taking its place. */
-export function refuseFragments(
-  { agents, names }: Cluster,
-  client: Client,
-  smallest: Agent,
-  nowMs: number,
-): void {
-  const cpus = names.number('cpus')
-  for (const agent of agents.values()) {
-    if (agent === smallest || offeredCpus(client, agent, cpus) === 0)
-      refuse(client.filters, agent, { refused: agent.total, untilMs: nowMs + TERM_MS / 2 })
-  }
-}
-
-function offeredCpus(client: Client, agent: Agent, cpus: number): number {
-  const protectedCpus = accountOf(client).offers.get(agent)?.millis[cpus] ?? 0
-  return protectedCpus + (client.lent.get(agent)?.plain[cpus] ?? 0)
+/** Keeps the same piece from coming straight back. */
+export function refuseFragment({ filters }: Client, agent: Agent, nowMs: number): void {
+  refuse(filters, agent, { refused: agent.total, untilMs: nowMs + 2 * CLAIM_MS })
 }

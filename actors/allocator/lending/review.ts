@@ -5,7 +5,7 @@ import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
 import { fairCpusIn, updateAllowance } from './allowance.ts'
 import { claimOffers, lendClaimed } from './claims.ts'
-import { refuseFragments, smallestFragment } from './fragments.ts'
+import { refuseFragment, smallestFragment } from './fragments.ts'
 import { beyondQuota } from './lent.ts'
 import { hasRoom } from './protected-offers.ts'
 import { reviewStanding } from './standing.ts'
@@ -53,7 +53,7 @@ function reviewQuotas(cluster: Cluster, master: Pid, cx: Context): void {
 function rescindFragment(cluster: Cluster, client: Client, master: Pid, cx: Context): void {
   const agent = smallestFragment(cluster, client, cx.monotonic())
   if (agent === undefined) return
-  refuseFragments(cluster, client, agent, cx.monotonic())
+  refuseFragment(client, agent, cx.monotonic())
   const body = { ...nameOf(client), agent_ids: [agent.id] }
   cx.send(master, EndProtection, body)
   cx.send(master, RescindLent, body)
