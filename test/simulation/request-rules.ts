@@ -52,6 +52,7 @@ function isRoomFor(requests: readonly Request[], offered: Shown['resources']): b
   const ofAll = (name: string) =>
     kinds.reduce((sum, { task, most }) => sum + (task.get(name) ? task.get(name)! * most : 0), 0)
   return kinds.some(({ task }) => {
+    if (task.size === 0) return true
     const offers = [...task].map(([name, millis]) => ({
       name,
       millis,
