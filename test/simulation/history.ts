@@ -52,6 +52,8 @@ export interface TaskHistory {
   starts: number
   end: TaskEnd | undefined
   lastState: string
+  /** Whether its agent has said that it runs. */
+  hasRun: boolean
   /** Uuids of the reported statuses. */
   readonly heard: Set<string>
   /** A former task had its id. */
@@ -99,7 +101,7 @@ export class History {
   }
 
   launched(
-    task: Omit<TaskHistory, 'starts' | 'end' | 'lastState' | 'heard' | 'isReused' | 'formerEnd'>,
+    task: Pick<TaskHistory, 'id' | 'framework' | 'agentId' | 'cpus' | 'mem' | 'port'>,
   ): void {
     const former = this.tasks.get(task.id)
     const launched: TaskHistory = {
@@ -107,6 +109,7 @@ export class History {
       starts: 0,
       end: undefined,
       lastState: 'TASK_STAGING',
+      hasRun: false,
       // Statuses of the former task may be delivered again.
       heard: new Set(former?.heard),
       isReused: former !== undefined,
@@ -188,7 +191,7 @@ export class History {
         this.#end(task, { state: 'TASK_LOST', uuid: '', instance })
       return
     }
-    if (uuid !== '') task.heard.add(uuid)
+    if (uuid !== '') noteFromAgent(task, status.state, uuid)
     if (task.end?.uuid === '' && uuid !== '' && this.#isGivenUp(task)) {
       // Its agent has returned, so the agent's statuses count from now on.
       this.#mark('a task of a removed agent told again')
@@ -250,4 +253,13 @@ export class History {
     else if (before.uuid !== '')
       throw new Violation('T2', `${task.id} has two statuses ${state}: ${before.uuid}, ${uuid}`)
   }
+}
+
+/** T7: no new status takes a task back from running to starting. */
+function noteFromAgent(task: TaskHistory, state: string, uuid: string): void {
+  task.heard.add(uuid)
+  // The earlier status may have been about the former task with this id.
+  if (state === 'TASK_STARTING' && task.hasRun && !task.isReused)
+    throw new Violation('T7', `${task.id} is TASK_STARTING after TASK_RUNNING`)
+  task.hasRun ||= state === 'TASK_RUNNING'
 }

@@ -259,6 +259,22 @@ test('a task ends once, though a former instance may not have heard of it', () =
   assert.is(hears([former, gone], [present, finished]), 'T2')
 })
 
+test('a running task does not start again, though an old status may be repeated', () => {
+  const instance = {}
+  const status = (state: string, number: number) =>
+    ({ task_id: { value: 'T' }, state, uuid: new Uint8Array(16).fill(number) }) as TaskStatus
+  const [starting, running] = [status('TASK_STARTING', 1), status('TASK_RUNNING', 2)]
+  const hears = (...statuses: TaskStatus[]) => {
+    const history = new History(() => undefined)
+    history.launched({ id: 'T', framework: 'F', agentId: 'a', cpus: 1, mem: 1, port: undefined })
+    return broken(() => {
+      for (const each of statuses) history.told('F', instance, each)
+    })
+  }
+  assert.is(hears(starting, status('TASK_STARTING', 3), running, starting), undefined)
+  assert.is(hears(starting, running, status('TASK_STARTING', 3)), 'T7')
+})
+
 test('declined or suppressed resources are not offered', () => {
   const share = (value: number) => ({
     framework_id: 'F',
