@@ -53,6 +53,9 @@ export function begin(cluster: Cluster, fault: Fault): () => void {
       const host = targetOf(cluster, fault.node)
       return host === undefined ? nothing : cluster.members.begin(host)
     }
+    case 'throw':
+      throwIn(targetOf(cluster, fault.node), fault.actor)
+      return nothing
     default:
       return strike(cluster, fault)
   }
@@ -135,6 +138,14 @@ function strike(
       signalSome(cluster, host, at)
       return nothing
   }
+}
+
+function throwIn(host: SimulatedHost | undefined, actor: string): void {
+  const cell = host?.node?.cell(actor)
+  if (cell === undefined) return
+  host?.node?.call(cell, () => {
+    throw new Error('the simulation makes this actor fail')
+  })
 }
 
 /** Starts and ends something repeatedly. */

@@ -160,6 +160,8 @@ export type Fault = { readonly at: number; readonly forMs: number } & (
   | { readonly type: 'server'; readonly clients: readonly string[] }
   /** An operator removes this master, or adds it if it is not a member, and gives up after `forMs`. */
   | { readonly type: 'members'; readonly node: string }
+  /** The actor with this id throws, and its supervisor restarts it. Only kept plans have this fault. */
+  | { readonly type: 'throw'; readonly node: string; readonly actor: string }
 )
 
 /**
