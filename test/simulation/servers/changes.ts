@@ -189,6 +189,7 @@ async function restore(operator: Operator): Promise<void> {
     if (each.isCut) Object.assign(each, { isCut: false, healedMs: world.nowMs })
     each.powerOn()
     faults.arm(each, [])
+    faults.armBriefOutage(each, 'successor.json')
     if (each.view.file?.agent) operator.agents.push(each)
   }
   await operator.until(

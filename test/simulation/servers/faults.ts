@@ -1,4 +1,5 @@
 /** The faults of this world. Most strike just before a write, so they meet each step of a change. */
+import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { pick } from '../chance.ts'
 import type { Computer } from './computer.ts'
 import type { Session } from './session.ts'
@@ -6,6 +7,7 @@ import type { World } from './world.ts'
 
 const kinds = ['crash', 'power failure', 'full disk', 'cut'] as const
 const durationMsMax = 12_000
+const briefMsMax = 1000
 
 export class Faults {
   count = 0
@@ -29,6 +31,20 @@ export class Faults {
       if (this.#world.oneIn(5) && computer.isOn)
         this.#strike(computer, computer.daemon?.session, 'now')
       else this.#strikeAtWrite(computer, random.int(pick(random, [3, 10, 40])))
+    }
+  }
+
+  /** Sometimes prepares a brief power failure at the write of this file, which `arm` rarely hits. */
+  armBriefOutage(computer: Computer, file: string): void {
+    const random = stream(this.#world.seed, 'brief outage', computer.name)
+    if (random.int(3) > 0) return
+    computer.beforeWrite = (_, path) => {
+      if (!path.endsWith(`/${file}`)) return
+      computer.beforeWrite = undefined
+      this.count++
+      this.#world.meet('power failure', computer.name, `before ${path}`)
+      computer.powerOff()
+      this.#endLater(() => computer.powerOn(), random.int(briefMsMax))
     }
   }
 
@@ -66,9 +82,9 @@ export class Faults {
     }
   }
 
-  #endLater(undo: () => void): void {
+  #endLater(undo: () => void, afterMs = this.#world.random.int(durationMsMax)): void {
     const end = () => this.#active.delete(end) && undo()
     this.#active.add(end)
-    this.#world.clock.setTimeout(end, this.#world.random.int(durationMsMax))
+    this.#world.clock.setTimeout(end, afterMs)
   }
 }

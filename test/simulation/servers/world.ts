@@ -19,6 +19,7 @@ export interface ModelLog {
 
 export class World {
   readonly clock = virtualClock()
+  readonly seed: string
   readonly random: Random
   readonly trace: Trace
   readonly computers: Computer[] = []
@@ -30,6 +31,7 @@ export class World {
   #serial = 0
 
   constructor(seed: string, print?: (line: string) => void) {
+    this.seed = seed
     this.random = stream(seed, 'servers')
     this.trace = trace(this.clock.monotonic, print)
   }
