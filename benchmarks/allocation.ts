@@ -22,6 +22,7 @@ import {
   allocatorWorld,
   type Cycle,
   heapMiB,
+  wholeCycles,
 } from './support/allocator-world.ts'
 import { median } from './support/statistics.ts'
 
@@ -65,7 +66,7 @@ async function memoryOf(name: string, setting: Setting): Promise<number> {
 }
 
 async function inWorld<T>(setting: Setting, use: (world: AllocatorWorld) => Promise<T>) {
-  const world = await allocatorWorld(setting.options)
+  const world = await allocatorWorld({ ...wholeCycles, ...setting.options })
   try {
     return await use(world)
   } finally {

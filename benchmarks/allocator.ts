@@ -23,6 +23,7 @@ import {
   ports,
   portsUpTo,
   scalar,
+  wholeCycles,
 } from './support/allocator-world.ts'
 import { median } from './support/statistics.ts'
 
@@ -92,7 +93,7 @@ function totalOfEach(): Resource[] {
 
 async function measure(size: Size): Promise<Figures> {
   const before = await heapMiB()
-  const world = await allocatorWorld()
+  const world = await allocatorWorld(wholeCycles)
   try {
     const names = Array.from({ length: size.frameworks }, (_, i) => `framework-${i}`)
     await world.addFrameworks(

@@ -72,6 +72,12 @@ const idler = pid('idler', 'bench')
 /** A framework whose activation requests a run over all agents, and changes nothing else. */
 export const SENTINEL = 'sentinel'
 
+/**
+ * With these options, each requested run serves all frameworks, and a decline starts none. By default
+ * it would, and its offers would be missing from the next measured run.
+ */
+export const wholeCycles: AllocationOptions = { exclusiveOffers: true }
+
 const idle = table({
   label: 'idler',
   messages: [ReviveOffers, UpdateAgent, UpdateAllocation],
