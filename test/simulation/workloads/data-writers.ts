@@ -51,11 +51,11 @@ export class Writers {
     const start = async () => {
       checkAlone(writer, others, this.sharers)
       const written = this.#written.get(data) ?? []
+      const requested = this.requested.get(data)
       const found = await disk.list(folder)
-      if (checkCurrent(writer, found, written, this.requested.get(data))) {
-        this.#written.set(data, found)
-        this.requested.delete(data)
-      }
+      const isLoaded = checkCurrent(writer, found, written, requested)
+      // Writers that share the data may start on the loaded copy together. The first one notes it.
+      if (isLoaded && this.requested.delete(data)) this.#written.set(data, found)
       await add(taskId)
     }
     this.starts++
