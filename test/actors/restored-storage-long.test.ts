@@ -178,4 +178,22 @@ for (const what of ['another name', 'named to own'] as const)
     await w.stop()
   })
 
+for (const way of ['its document is applied', 'it has ended'])
+  test(`another service gets the storage of a newer task only when ${way}`, slow, async () => {
+    const change = changes['another name']
+    const { w, saved, restore, reboot, ids } = await startChanged(change)
+    const running = await ids()
+    await restore(saved)
+    const other = { command: 'sleep infinity', cpus: 0.1, storage: change.after }
+    await w.apply({ service: { other } })
+    await w.world.advance(30_000)
+    assert.equal(await ids(), running)
+    assert.match((await w.service('other')).reason, `meseta task kill ${running[0]}`)
+
+    if (way === 'it has ended') await reboot()
+    else await w.apply(db(change.after))
+    await w.reaches('other', 'running')
+    await w.stop()
+  })
+
 test.run()

@@ -22,7 +22,7 @@ import {
   type Workload,
 } from '../core/workload.ts'
 import { admit } from '../data/admit.ts'
-import { claimsOn } from '../data/claims.ts'
+import { claimsOn, wantedData } from '../data/claims.ts'
 import { doubtAbout } from '../data/explain.ts'
 import { bindingOf } from '../data/holders.ts'
 import { saveNamed } from '../data/named.ts'
@@ -81,8 +81,11 @@ export class Adoption {
     this.#logins = logins
     this.restoredMs = state.restoredMs as number
     this.#record = record
-    const surveys = { isAwaited: () => this.#isHeld, request: () => this.#lookSoon() }
-    this.#volumes = new RestoredVolumes(state, this.restoredMs, surveys)
+    this.#volumes = new RestoredVolumes(state, this.restoredMs, {
+      isAwaited: () => this.#isHeld,
+      request: () => this.#lookSoon(),
+      undeclaredWriter: (storage) => this.#undeclaredWriter(storage),
+    })
     consult(state, this.#volumes)
     if (record.phase === 'written') this.#begin()
     else this.#look()
@@ -152,6 +155,15 @@ export class Adoption {
       if (workload !== undefined && !this.#ended.has(running.task.task_id.value))
         checkTask(this.#state, workload, running)
     }
+  }
+
+  /** Such a task counts as the backup's version, so its record claims the wrong storage. */
+  #undeclaredWriter(storage: string): RunningTask | undefined {
+    return [...this.#otherVersions.values()].find((running) => {
+      if (!namedBindingsOf(running).some(([name]) => name === storage)) return false
+      const workload = this.#state.workloads.get(this.#recordOf(running) ?? '')
+      return workload === undefined || !wantedData(workload).includes(storage)
+    })
   }
 
   #hold(): void {

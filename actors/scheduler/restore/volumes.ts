@@ -18,7 +18,7 @@ import type { DataState, Doubts } from '../data/state.ts'
 import { commandFor, type Data, type Holder, titleOf } from '../data/subjects.ts'
 import { volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
-import type { Survey } from './survey.ts'
+import type { RunningTask, Survey } from './survey.ts'
 
 const RECORD = 'restored-volumes'
 const LISTED_MAX = 3
@@ -36,6 +36,8 @@ interface Surveys {
   /** Whether the scheduler has yet to learn what the agents have. */
   isAwaited(): boolean
   request(): void
+  /** An adopted task that has this named storage, although its service's document does not. */
+  undeclaredWriter(storage: string): RunningTask | undefined
 }
 
 export class RestoredVolumes implements Doubts {
@@ -143,7 +145,7 @@ export class RestoredVolumes implements Doubts {
   }
 
   #doubtOf(holder: Holder): string | undefined {
-    return this.#rivalText(holder) ?? this.#absenceText(holder)
+    return this.#rivalText(holder) ?? this.#absenceText(holder) ?? this.#writerText(holder)
   }
 
   explain(group: string): Reason | undefined {
@@ -193,6 +195,13 @@ export class RestoredVolumes implements Doubts {
     const hosts = `${this.#hosts.get(id)}${more.length > 0 ? ` and ${more.length} more` : ''}`
     const keep = this.#keepText(holder)
     return `${titleOf(holder)} waits for ${hosts}, which may have newer data than the backup describes. If that host is lost, run "meseta agent gone ${id} --yes"${keep === undefined ? '' : `, or ${keep}`}`
+  }
+
+  #writerText(holder: Holder): string | undefined {
+    const writer = 'storage' in holder ? this.#surveys.undeclaredWriter(holder.storage) : undefined
+    if (writer === undefined) return undefined
+    const id = writer.task.task_id.value
+    return `the task ${id} on ${writer.agent.hostname} writes to ${titleOf(holder)}, which its service does not mount. Apply the document that it started with, or run "meseta task kill ${id}"`
   }
 
   /** Undefined if no agent has its recorded volumes. */
