@@ -69,12 +69,13 @@ async function measure(what: string, args: readonly string[]) {
   const ended = once(child, 'exit')
   try {
     await sleep(settleMs)
-    const pids = family(child.pid!)
-    const sum = (of: (pid: number) => number) => pids.reduce((total, pid) => total + of(pid), 0)
-    const cpuMs = () => sum((pid) => usageOf(pid).cpuMs)
-    const before = cpuMs()
+    const before = new Map(family(child.pid!).map((pid) => [pid, usageOf(pid).cpuMs]))
     await sleep(windowMs)
-    return { what, processes: pids.length, pssMiB: sum(pssMiB), cpu: (cpuMs() - before) / windowMs }
+    // A helper of the start may have ended meanwhile.
+    const pids = family(child.pid!).filter((pid) => before.has(pid))
+    const sum = (of: (pid: number) => number) => pids.reduce((total, pid) => total + of(pid), 0)
+    const cpuMs = sum((pid) => usageOf(pid).cpuMs - before.get(pid)!)
+    return { what, processes: pids.length, pssMiB: sum(pssMiB), cpu: cpuMs / windowMs }
   } finally {
     child.kill()
     await ended
