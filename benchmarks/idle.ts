@@ -71,7 +71,7 @@ async function measure(what: string, args: readonly string[]) {
     await sleep(settleMs)
     const before = new Map(family(child.pid!).map((pid) => [pid, usageOf(pid).cpuMs]))
     await sleep(windowMs)
-    // A helper of the start may have ended meanwhile.
+    // A process that only helps with start-up may have ended meanwhile.
     const pids = family(child.pid!).filter((pid) => before.has(pid))
     const sum = (of: (pid: number) => number) => pids.reduce((total, pid) => total + of(pid), 0)
     const cpuMs = sum((pid) => usageOf(pid).cpuMs - before.get(pid)!)

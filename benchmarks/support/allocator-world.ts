@@ -73,8 +73,8 @@ const idler = pid('idler', 'bench')
 export const SENTINEL = 'sentinel'
 
 /**
- * With these options, each requested run serves all frameworks, and a decline starts none. By default
- * it would, and its offers would be missing from the next measured run.
+ * With these options, each requested run serves all frameworks. By default, a decline also starts a
+ * run, whose offers would be missing from the next measured one.
  */
 export const wholeCycles: AllocationOptions = { exclusiveOffers: true }
 

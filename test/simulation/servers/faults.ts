@@ -34,7 +34,7 @@ export class Faults {
     }
   }
 
-  /** Sometimes prepares a brief power failure at the write of this file, which `arm` rarely hits. */
+  /** Sometimes replaces the armed faults with a brief power failure at the write of this file. */
   armBriefOutage(computer: Computer, file: string): void {
     const random = stream(this.#world.seed, 'brief outage', computer.name)
     if (random.int(3) > 0) return
