@@ -8,6 +8,7 @@ import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import { isTerminal, type TaskStatus, withStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { hasRoom } from '../../src/base/fair.ts'
+import { invariant } from '../../src/base/invariant.ts'
 import { hex } from '../../src/base/uuid.ts'
 import { allocatedRole } from '../../src/security/acl/index.ts'
 import { ownerOfFramework, ownerOfRole, shareOf } from '../../src/security/acl/owners.ts'
@@ -16,6 +17,7 @@ import {
   checkTaskStep,
   type ExecutorPhase,
   isLive,
+  isUndelivered,
   type TaskPhase,
 } from './phases.ts'
 import {
@@ -145,6 +147,10 @@ export function removeTask(state: AgentState, task: AgentTask): void {
   const { executor, info } = task
   const id = info.task_id.value
   if (!executor.tasks.delete(id)) return
+  invariant(
+    !isLive(task) || isUndelivered(task) || executor.framework.terminating,
+    'a task that may run stays on the books',
+  )
   executor.framework.tasks.delete(id)
   state.taskCount--
   const completed = {

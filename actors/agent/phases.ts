@@ -6,6 +6,7 @@
  *
  * Phases may be skipped, but never return.
  */
+import { invariant } from '../../src/base/invariant.ts'
 
 /**
  * - `pending`: being checkpointed; not known to any executor.
@@ -36,7 +37,7 @@ export function checkExecutorStep(from: ExecutorPhase, to: ExecutorPhase): void 
 }
 
 function check<P extends string>(order: readonly P[], from: P, to: P, what: string): void {
-  if (order.indexOf(to) < order.indexOf(from)) throw new Error(`a ${from} ${what} is ${to} again`)
+  invariant(order.indexOf(to) >= order.indexOf(from), `a ${from} ${what} is never ${to} again`)
 }
 
 type In<P> = { readonly phase: P }

@@ -5,9 +5,11 @@
  * of live or pending executors.
  */
 import { basename, dirname } from 'node:path'
+import { invariant } from '../../../src/base/invariant.ts'
 import { evictableBytes, makeRoom, steps } from '../../../src/containers/images/index.ts'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
 import { closedMode, unlistedMode } from '../../containers/index.ts'
+import { isLive } from '../phases.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
 import { removeDownloads } from './downloads.ts'
 import { type Due, dueOf, maxAgeMs, queuesOf, sortByOwner } from './due.ts'
@@ -15,6 +17,10 @@ import { agentPath, executorPath, frameworkPath, runOf } from './paths.ts'
 
 /** An executor has ended, and all of its statuses are acknowledged. */
 export function discard(state: AgentState, executor: Executor, cx: Context): void {
+  invariant(
+    !isLive(executor) && executor.tasks.size === 0,
+    'only the sandbox of a terminated executor without tasks is garbage',
+  )
   state.garbage.push([runOf(state, executor).sandbox, cx.monotonic()])
 }
 

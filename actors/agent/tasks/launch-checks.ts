@@ -51,6 +51,8 @@ export function isSilent(state: AgentState, launch: Launch): string | undefined 
   if (state.stop === 'CLOSING') return 'the agent is stopping'
   const id = agentId(state)
   if (launch.tasks.some(({ agent_id }) => agent_id.value !== id)) return 'it is for another agent'
+  if (new Set(launch.tasks.map(({ task_id }) => task_id.value)).size < launch.tasks.length)
+    return 'two of its tasks have the same id'
   if (framework?.terminating) return undefined
   // Never twice, since a broker's messages might be repeated.
   if (launch.tasks.some(({ task_id }) => framework?.tasks.has(task_id.value))) {

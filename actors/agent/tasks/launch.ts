@@ -7,6 +7,7 @@ import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { statusLabels } from '../../../protocol/work/reasons.ts'
 import { defined } from '../../../src/base/defined.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { needsCheckpoint, resources as resourcesOf } from '../../../src/resources/index.ts'
 import {
   type Context,
@@ -58,8 +59,11 @@ function runTasks(state: AgentState, launch: Launch, cx: Context): void {
   framework.info = launch.framework_info
   const { executor: info, group } = launch
   const { acls } = state.access
+  // Recovery does not assert this, because an older or damaged store may hold anything.
+  invariant(!taken.some((id) => framework.tasks.has(id)), 'the id of a new task is free')
   if (info === undefined) {
     for (const task of accepted) {
+      invariant(!framework.executors.has(task.task_id.value), 'the id of a new executor is free')
       const teams = teamSettingsOf(acls, { ...launch, tasks: [task] })
       const executor = addExecutor(framework, commandInfo(task), cx.newId(), true, teams)
       checkpoint(state, executor, [addTask(state, executor, task, undefined)], cx)

@@ -33,7 +33,9 @@ export const statuses: AgentHandlers = {
     cx.send(state.leader.pid as Pid, StatusUpdate, { framework_id, status, latest_state })
   },
   STREAM_ACKNOWLEDGED(state, { framework_id, task_id, closed }) {
-    const task = taskOfStream(state, framework_id.value, task_id.value)
+    const known = taskOfStream(state, framework_id.value, task_id.value)
+    // The stream of a running task closes if it began with the refusal of another with that id.
+    const task = known && (!isLive(known) || isUndelivered(known)) ? known : undefined
     if (closed && task !== undefined) removeTask(state, task)
     countAcknowledgement(state, framework_id.value, task_id.value, -1)
     state.moved = true

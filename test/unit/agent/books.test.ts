@@ -44,13 +44,13 @@ test('phases go one way; a step back ends the agent', () => {
   const { state, executor, task } = books()
   moveTask(task, 'queued')
   moveTask(task, 'launched')
-  assert.throws(() => moveTask(task, 'queued'), /a launched task is queued again/)
+  assert.throws(() => moveTask(task, 'queued'), /a launched task is never queued again/)
   moveExecutor(state, executor, 'running')
   moveExecutor(state, executor, 'running')
   moveExecutor(state, executor, 'terminated')
   assert.throws(
     () => moveExecutor(state, executor, 'running'),
-    /a terminated executor is running again/,
+    /a terminated executor is never running again/,
   )
 })
 
