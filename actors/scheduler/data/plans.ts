@@ -41,9 +41,13 @@ export function withAdmitted(state: DataState, workload: Workload, plan: Plan): 
     })
     return pending.length === group.pending.length ? group : { ...group, pending }
   })
+  return withKills({ ...plan, groups }, tasksOnHeldData(state, workload))
+}
+
+/** The tasks of a workload that may not keep their data. */
+export function tasksOnHeldData(state: DataState, workload: Workload): TaskRecord[] {
   const held = transferClaims(state).filter((claim) => admit([claim], { to: 'run' }))
-  const stopped = held.flatMap(({ holder }) => membersWith(workload, [holder]))
-  return withKills({ ...plan, groups }, stopped)
+  return held.flatMap(({ holder }) => membersWith(workload, [holder]))
 }
 
 /** Old instances end first if their successors wait for that, as when two services swap their storage. */

@@ -9,6 +9,7 @@
  * Whatever the reason, no instance is ended if too few would stay available.
  */
 
+import { invariant } from '../../../src/base/invariant.ts'
 import { budgetOf, minimumAvailable } from '../../../src/workloads/budget.ts'
 import { loginsOf } from '../../../src/workloads/spec.ts'
 import type { PendingTask } from '../core/groups.ts'
@@ -118,11 +119,15 @@ class ReplicatedDecision implements Decision {
     const completed = completedInstances(service)
     const working = alive.filter(this.#isAvailable).length + completed.size
     this.#capacity = count + surge - present.filter(({ state }) => state !== 'unreachable').length
-    this.#spare = working - minimumAvailable(document.update, count, surge)
+    const minimum = minimumAvailable(document.update, count, surge)
+    this.#spare = working - minimum
     const canaries = members.filter(isCanary)
     this.#dropCanaries(canaries.filter(({ index }) => !wanted.includes(index)))
     this.#replace(this.#fillSlots(alive, completed))
     this.#tryCanaries(wanted, canaries)
+    const killed = new Set(this.kills)
+    const given = alive.filter((task) => killed.has(task) && this.#isAvailable(task)).length
+    invariant(given === 0 || working - given >= minimum, 'voluntary ends leave enough instances')
   }
 
   /** Fewer are wanted than before. One that is still needed counts as an instance. */

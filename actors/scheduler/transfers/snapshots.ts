@@ -8,6 +8,7 @@ import {
 } from '../../../protocol/volume-copies.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
 import {
@@ -15,6 +16,7 @@ import {
   type Restore,
   type RestoreRecord,
   restorePrefix,
+  type Snapshot,
   type Swap,
 } from '../data/restore.ts'
 import { describeReplaced, hasSwitched, isCurrent } from '../data/restores.ts'
@@ -308,6 +310,7 @@ function* collect(state: DataState, restore: Restore): Steps {
       state,
       snapshot,
       function* (agent, volumes) {
+        invariant(!isNeeded(record, snapshot), 'nothing needs a snapshot that is deleted')
         // A large tree takes long, and the calls of an open restore must not wait for it.
         const own = `${id}-removal`
         return (
@@ -321,6 +324,16 @@ function* collect(state: DataState, restore: Restore): Steps {
     record.garbage = record.garbage.filter((each) => each !== snapshot)
     yield* save(state, restore)
   }
+}
+
+function isNeeded({ open, reverts, replaced }: RestoreRecord, { holder, name }: Snapshot): boolean {
+  const isOwn = (data: Data) => isSameHolder(data.holder, holder)
+  const swaps = [...(open?.swaps ?? []), ...reverts].filter(isOwn)
+  const kept = replaced.flatMap(({ snapshots }) => snapshots).filter(isOwn)
+  return (
+    swaps.some(({ take, keep }) => take === name || keep === name) ||
+    kept.some((each) => each.name === name)
+  )
 }
 
 /**

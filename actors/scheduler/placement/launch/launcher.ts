@@ -2,9 +2,10 @@
 
 import type { Offer, TaskInfo } from '../../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../../protocol/work/names.ts'
+import { invariant } from '../../../../src/base/invariant.ts'
 import { networkOf } from '../../../../src/workloads/network.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
-import { usesStorage } from '../../../../src/workloads/storage.ts'
+import { ownStorage, usesStorage } from '../../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../../core/groups.ts'
 import { labelsOf } from '../../core/labels.ts'
 import { afterEach, saveWorkload } from '../../core/state.ts'
@@ -12,6 +13,7 @@ import { markDirty, trackTask } from '../../core/tables.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import type { Workload } from '../../core/workload.ts'
 import { bindNamed } from '../../data/named.ts'
+import { tasksOnHeldData } from '../../data/plans.ts'
 import type { PlacementState } from '../state.ts'
 import type { Launch } from './placed.ts'
 import { joinLaunches, launchOf } from './task-group.ts'
@@ -27,6 +29,8 @@ export class Launcher {
   readonly #state: PlacementState
   readonly #nowMs: number
   readonly #peers = new Map<TaskGroup, ReturnType<NonNullable<TaskGroup['newPeers']>> | undefined>()
+  /** The indexes at which a group can have no further task. */
+  readonly #taken = new Map<TaskGroup, Set<number>>()
 
   constructor(state: PlacementState, nowMs: number) {
     this.#state = state
@@ -51,12 +55,16 @@ export class Launcher {
       if (whenUsable) steps.push((done) => whenUsable(tasks, refuse, done))
     const begin = (step: Step, done: () => void) => step(done)
     afterEach(steps, begin, () => {
-      // Some may have been cancelled while they were written.
+      // While they were written, some may have been cancelled, or a transfer may have claimed their data.
+      for (const workload of workloads) refuse(tasksOnHeldData(state.data, workload))
       const isOver = ({ workload, task }: (typeof all)[number]) =>
         task.ending === true ||
         state.workloads.get(workload.record) !== workload ||
+        !state.tasks.has(task.task_id) ||
         refused.includes(task)
       const wanted = all.filter((each) => !isOver(each))
+      for (const { group, task } of wanted)
+        invariant(group.members.lastIndexOf(task) >= 0, 'a launched task is in its record')
       const operations = [
         ...all.flatMap(({ placed }) => placed.storage?.operations ?? []),
         ...wanted.flatMap(({ placed }) => placed.operations),
@@ -111,6 +119,14 @@ export class Launcher {
       state: 'starting',
     }
     const workload = state.workloads.get(group.record) as Workload
+    // A global service goes by its hosts, and one that gives up its storage may overlap.
+    const staysWithData = !group.replacesUnreachable && pendingTask.agentId === undefined
+    if (group.run !== undefined || (placed.binding && staysWithData)) this.#takeIndex(group, index)
+    const home = workload.document.homes?.[index]
+    invariant(
+      placed.binding === undefined || !home?.used || placed.binding.id === home.id,
+      'an instance with data launches on its own volumes',
+    )
     group.members.push(task)
     if (placed.binding !== undefined) workload.bind?.(index, placed.binding)
     trackTask(state, workload, task)
@@ -126,7 +142,14 @@ export class Launcher {
       for (const hook of state.hooks) whole = hook.addTo(whole, group, task, placed.offer)
       return whole
     })
-    return { workload, task, placed, operation }
+    return { workload, group, task, placed, operation }
+  }
+
+  /** For an element of a run, or an instance with its own storage. */
+  #takeIndex(group: TaskGroup, index: number): void {
+    const taken = this.#taken.get(group) ?? takenIndexes(group)
+    invariant(!taken.has(index), 'an element or an instance with storage has only one live task')
+    this.#taken.set(group, taken.add(index))
   }
 
   /** A draining agent need not wait for a replacement that only it could run. */
@@ -135,4 +158,11 @@ export class Launcher {
     const { drainDelay: _, ...rest } = group
     return members.some(({ template }) => usesStorage(template)) ? rest : group
   }
+}
+
+/** The master may offer the volumes of an instance before its scheduler hears that it has ended. */
+function takenIndexes({ run, members, template }: TaskGroup): Set<number> {
+  const isLive = ({ state, ending, version }: TaskRecord) =>
+    run !== undefined || (state !== 'unreachable' && !ending && ownStorage(template(version)))
+  return new Set(members.filter(isLive).map(({ index }) => index))
 }
