@@ -46,6 +46,16 @@ const guards = [
 
 test.leaveRestToRelease()
 
+test(
+  'the current document updates a service that was created anew since the backup',
+  slow,
+  async () => {
+    const recreate: DataAction = { type: 'recreate', data: 'v', pauseMs: 0 }
+    const plan = [...steps('v', 'start', 'back up'), recreate, ...steps('v', 'restore')]
+    assert.is((await runData(plan)).failure, undefined)
+  },
+)
+
 for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
   test(`the data of seed ${seed} breaks no rule`, slow, async () => {
     const { failure } = await runData(drawDataPlan(seed))

@@ -3,7 +3,7 @@ import { Violation } from '../history.ts'
 
 export interface Writer {
   readonly taskId: string
-  /** Its service or job, from its creation to its removal. */
+  /** The service or job that its document was written for, from its creation to its removal. */
   readonly workload: string
   readonly data: string
 }
@@ -11,15 +11,22 @@ export interface Writer {
 /**
  * D1: two tasks write to the same data at the same time only if their documents share it.
  * @param sharers the workloads of each set were applied together, with the same data
+ * @param updates a backup has brought a removed service back, and the document of a later one has
+ * updated it. The two are then versions of one service
  */
 export function checkAlone(
   starting: Writer,
   running: readonly Writer[],
   sharers: ReadonlyArray<readonly string[]>,
+  updates: ReadonlyMap<string, string> = new Map(),
 ): void {
+  const latest = (workload: string) => updates.get(workload) ?? workload
+  const own = latest(starting.workload)
   const shares = ({ workload }: Writer) =>
-    workload === starting.workload ||
-    sharers.some((set) => set.includes(workload) && set.includes(starting.workload))
+    latest(workload) === own ||
+    sharers
+      .map((set) => set.map(latest))
+      .some((set) => set.includes(latest(workload)) && set.includes(own))
   const other = running.find((each) => each.data === starting.data && !shares(each))
   if (other !== undefined)
     throw new Violation('D1', `${starting.taskId} writes to ${other.data} beside ${other.taskId}`)

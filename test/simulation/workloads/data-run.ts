@@ -81,8 +81,8 @@ class Operator {
   /** The last piece of the last save. */
   readonly #saved = new Map<Dataset, string>()
   #backup: Awaited<ReturnType<Cluster['save']>> | undefined
-  /** The workloads of the services in it. */
-  #backedUp: readonly string[] = []
+  /** The workloads of the services in it, by name. */
+  #backedUp = new Map<string, string>()
   #ids = 0
 
   constructor(cluster: Cluster) {
@@ -149,7 +149,9 @@ class Operator {
         return this.#restart(data === 'v' ? 'a2' : 'a1')
       case 'back up':
         this.#backup = await this.#cluster.save()
-        this.#backedUp = [...this.#owners.values()].map(({ workload }) => workload)
+        this.#backedUp = new Map(
+          [...this.#owners.values()].map((each) => [each.name, each.workload]),
+        )
         return true
       case 'restore':
         return this.#restore()
@@ -232,22 +234,20 @@ class Operator {
     }
   }
 
-  /**
-   * The operator takes a while to bring the documents up to date. A service that was created anew
-   * since the backup is removed again, because an update would let the two run side by side.
-   */
+  /** The operator takes a while to bring the documents up to date. */
   async #restore(): Promise<void> {
     const { w, restore } = this.#cluster
     await restore(this.#backup)
     await w.world.advance(20_000)
     const owners = [...this.#owners.values()]
-    const stays = (name: string) => (owner: Owner) =>
-      owner.job === name || (owner.name === name && this.#backedUp.includes(owner.workload))
     for (const kind of ['service', 'job'] as const) {
       const listed = await this.#change(`GET_${kind.toUpperCase()}S`, {})
       for (const { name } of listed[`${kind}s`])
-        if (!owners.some(stays(name))) await this.#change(`REMOVE_${kind.toUpperCase()}`, { name })
+        if (!owners.some((owner) => owner.name === name || owner.job === name))
+          await this.#change(`REMOVE_${kind.toUpperCase()}`, { name })
     }
+    for (const { name, workload } of owners)
+      this.writers.updates.set(this.#backedUp.get(name) ?? workload, workload)
     await this.#apply(...datasets)
   }
 

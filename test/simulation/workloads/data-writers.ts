@@ -17,6 +17,8 @@ interface Piece {
 export class Writers {
   readonly running = new Set<Writer>()
   readonly sharers: string[][] = []
+  /** By the workload of a service in the backup: the one whose document has updated it. */
+  readonly updates = new Map<string, string>()
   /** By dataset: the files of a saved copy that an operator has asked to load. */
   readonly requested = new Map<string, readonly string[]>()
   /** The first rule that was broken. */
@@ -49,7 +51,7 @@ export class Writers {
       this.trouble ??= error
     }
     const start = async () => {
-      checkAlone(writer, others, this.sharers)
+      checkAlone(writer, others, this.sharers, this.updates)
       const written = this.#written.get(data) ?? []
       const requested = this.requested.get(data)
       const found = await disk.list(folder)

@@ -68,6 +68,20 @@ test('D1: only tasks of one workload, or of workloads that share, write side by 
   assert.throws(() => check({ workload: 'new' }, [['old', 'other']]), /b writes to v beside a/)
 })
 
+test('D1: a service from a backup and the document that updates it are one workload', () => {
+  const first = { taskId: 'a', workload: 'restored', data: 'v' }
+  const check = (workload: string, sharers: string[][] = []) =>
+    checkAlone(
+      { ...first, taskId: 'b', workload },
+      [first],
+      sharers,
+      new Map([['restored', 'new']]),
+    )
+  check('new')
+  check('job', [['new', 'job']])
+  assert.throws(() => check('other'), /b writes to v beside a/)
+})
+
 test('D2: a task finds all files, or those of the copy that an operator has asked for', () => {
   const check = (found: string[], requested?: string[]) =>
     checkCurrent({ taskId: 'a', workload: 'db', data: 'v' }, found, ['1', '2'], requested)
