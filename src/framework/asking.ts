@@ -1,5 +1,6 @@
 /** Requests to actors from a separate program, which joins the cluster as a node with a single actor. */
 import Type from 'typebox'
+import { encode } from '../../protocol/index.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { type Actors, Asker, type Target } from '../runtime/asking.ts'
@@ -14,6 +15,7 @@ import {
 import { readConfigFile } from '../settings/config-file.ts'
 import { resolveSettings, section } from '../settings/settings.ts'
 import { connectionSettings } from '../settings/shared-settings.ts'
+import { Answers, PROBE_MS } from './answers.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
 import { type LeasedLogin, leaseLogin } from './leased-login.ts'
 
@@ -44,8 +46,8 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
   const { ports, cluster } = clusterOf({ ...configured(options), ...options })
   const { name, service } = options
   if (service === undefined) {
-    const { asker, close } = await join({ ports, cluster, name }).catch(explainDenial)
-    return { ask: asker.ask, adopt: asker.adopt, close }
+    const { asker, ask, close } = await join({ ports, cluster, name }).catch(explainDenial)
+    return { ask, adopt: asker.adopt, close }
   }
   const own = await connectAsker(ports, cluster, { reachable: false })
   let login: LeasedLogin | undefined
@@ -56,10 +58,10 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
   try {
     login = await leaseLogin(ports, cluster, service, own.request)
     const { transport, service: full } = login
-    const { asker, close } = await join({ ports: { ...ports, transport }, cluster, name })
+    const { asker, ask, close } = await join({ ports: { ...ports, transport }, cluster, name })
     const inService = (to: Target) => (typeof to === 'string' ? to : { service: full, ...to })
     return {
-      ask: (to, ...rest) => asker.ask(inService(to), ...rest),
+      ask: (to, ...rest) => ask(inService(to), ...rest),
       adopt: asker.adopt,
       service: full,
       close: () => close().finally(leave),
@@ -117,13 +119,33 @@ export async function connectAsker(
 async function join(options: Omit<NodeOptions, 'name'> & { readonly name?: string | undefined }) {
   const { clock, random } = options.ports
   const asker = new Asker(clock)
+  const answers = new Answers(clock)
   const node = await startNode({
     ...options,
     name: options.name ?? `asker-${random.uuid().slice(0, 8)}`,
     kind: 'client',
     // The login of a master may answer only this id.
     children: [asker.spec('asker')],
-    onFailure: () => queueMicrotask(() => void node.stop()),
+    onFailure: () => queueMicrotask(() => void close()),
+    onOutcome: (to, outcome) => answers.note(to, outcome),
   })
-  return { asker, close: () => node.stop() }
+  const close = () => {
+    answers.close()
+    return node.stop()
+  }
+  // The raw subjects that programs ask belong to the leading master, or to nodes that follow it.
+  const askLeader = () => asker.request(node.subjects.leader, encode({}), { timeoutMs: PROBE_MS })
+  node.connections.actors.stayWhile?.((periodMs) =>
+    options.reachable === false ? answers.checkWith(askLeader) : answers.check(node, periodMs),
+  )
+  const ask: Actors['ask'] = (to, ...rest) => {
+    const answer = asker.ask(to, ...rest)
+    if (typeof to === 'string') return answer
+    // The members of the group may be beyond a cut.
+    return answer.catch((error) => {
+      if (error?.code === 'NO_ACTOR') answers.noteMissing()
+      throw error
+    })
+  }
+  return { asker, ask, close }
 }

@@ -5,7 +5,7 @@
 import { type Subjects, subjects as subjectsOf } from '../../protocol/subjects.ts'
 import type { Cell } from './actor/cell.ts'
 import type { ChildSpec } from './actor/context.ts'
-import { call } from './actor/envelope.ts'
+import { call, type Outcome } from './actor/envelope.ts'
 import { describe, type ExitReason, isOrderly, SHUTDOWN } from './actor/exit.ts'
 import { Registry } from './actor/registry.ts'
 import { rootSpec, type SupervisorOptions } from './actor/supervisor.ts'
@@ -77,6 +77,8 @@ export interface NodeOptions extends ConnectionOptions {
   readonly onEnd?: (reason: ExitReason) => void
   /** Called once if a node that started later has the same name. The process should end. */
   readonly onReplaced?: () => void
+  /** Called with the outcome of each request to an actor of another node. */
+  readonly onOutcome?: (to: Pid, outcome: Outcome<unknown>) => void
 }
 
 /**
@@ -121,6 +123,7 @@ export class Node {
   readonly router: Router
 
   readonly vouched: Vouched | undefined
+  readonly onOutcome?: NodeOptions['onOutcome']
 
   readonly #options: NodeOptions
   readonly #subscriptions: Subscription[] = []
@@ -140,6 +143,7 @@ export class Node {
     this.name = options.name
     this.kind = options.kind ?? 'program'
     this.vouched = options.vouched
+    this.onOutcome = options.onOutcome
     this.cluster = options.cluster ?? 'meseta'
     this.ports = options.ports
     this.connections = connections

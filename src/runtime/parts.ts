@@ -6,7 +6,7 @@
 import type { Subjects } from '../../protocol/subjects.ts'
 import type { PendingAsk } from './actor/asks.ts'
 import type { ChildSpec, RawPublish } from './actor/context.ts'
-import type { Envelope } from './actor/envelope.ts'
+import type { Envelope, Outcome } from './actor/envelope.ts'
 import type { ExitReason } from './actor/exit.ts'
 import type { DeadLetters } from './inspect/dead-letters.ts'
 import type { ParsedPid, Pid } from './pid.ts'
@@ -27,6 +27,7 @@ export interface NodeParts<Cell> {
   readonly backlog: number
   readonly mailboxMemory: number
   readonly vouched: 'sends' | 'hears' | undefined
+  readonly onOutcome?: ((to: Pid, outcome: Outcome<unknown>) => void) | undefined
   readonly ports: Ports
   readonly subjects: Subjects
   readonly connections: Connections

@@ -130,6 +130,11 @@ export interface Connection {
    * wire).
    */
   pendingBytes(): number
+  /**
+   * For a client that only asks: it keeps a broker that has lost routes to others while `isAnswered` resolves with
+   * true. That function gets the time since the loss, ms. It is called again at once, so true must take a while.
+   */
+  stayWhile?(isAnswered: (periodMs: number) => Promise<boolean>): void
   /** When this side's login and certificates end. */
   expiries?(): readonly Expiry[]
   /** When the brokers' certificates end. Asks each broker, because it may have got a new one. */

@@ -6,12 +6,14 @@
  *
  * - For a client of a leader, the leader answers there and not here.
  * - For any other client, it reaches more brokers. A broker announces only those to which it has a
- *   route, so this works with every login.
+ *   route, so this works with every login. A client that only asks stays while it gets answers.
  *
  * After the first check, nothing is asked while the broker has all its routes, because thousands of
  * nodes would ask.
  */
 import { randomUUID } from 'node:crypto'
+import { withTimeout } from '../../base/time.ts'
+import { type Announcement, BrokerCensus } from './broker-census.ts'
 import type { Denial, NatsClient } from './nats-client.ts'
 
 export interface BrokerSearchOptions {
@@ -34,6 +36,8 @@ const hurried = 0.25
 const searchesMax = 3
 /** A minority hurries for this long, in pauses. The others may need an election, and then a new lease for its login. */
 const hurryPauses = 4
+/** Brokers that are replaced leave their addresses behind. */
+const siblingsMax = 64
 const question = new TextEncoder().encode('{}')
 
 export class BrokerSearch {
@@ -45,9 +49,15 @@ export class BrokerSearch {
   #timer: NodeJS.Timeout | undefined
   /** The next pause, as a multiple of the usual one. */
   #pace = 1
-  /** The number of brokers that its broker reaches, including itself, and the most that any has reached. */
-  #reach: number
-  #reachMax: number
+  /** The last announcement of its broker. */
+  #last: Announcement | undefined
+  /** The most addresses that any of its brokers has announced. */
+  #addressesMax: number
+  /** Addresses that came or went with one route, the latest first. */
+  #siblings: string[][] = []
+  /** Whether its broker reaches at most half of all. The addresses give an estimate, and a census corrects it. */
+  #isMinority = false
+  #isAnswered: ((periodMs: number) => Promise<boolean>) | undefined
   #searchesLeft = 0
   /** When its broker last lost a route, by `performance.now()`. */
   #cutMs = Number.NEGATIVE_INFINITY
@@ -66,8 +76,8 @@ export class BrokerSearch {
     this.#subject = options.subject
     this.#pauseMs = options.pauseMs ?? 5_000
     this.#fallsBack = options.fallsBack === true
-    this.#reach = reachOf(client)
-    this.#reachMax = this.#reach
+    this.#last = client.info
+    this.#addressesMax = addressesOf(client.info)
     this.#noteAnnounced()
   }
 
@@ -75,9 +85,10 @@ export class BrokerSearch {
   start(): Promise<void> {
     // A new client may never have heard of the broker that its own has lost.
     const others = this.#others().length
-    if (this.#reach <= others) this.#searchesLeft = 1
+    const addresses = addressesOf(this.#last)
+    if (addresses <= others) this.#searchesLeft = 1
     // A majority waits with its search, because a visit to a dead broker would delay every start.
-    const isCutOff = 2 * this.#reach <= others + 1
+    const isCutOff = 2 * addresses <= others + 1
     const isUrgent = this.#subject !== undefined || isCutOff
     if (others > 0 && isCutOff) this.#beganCutOffMs = performance.now()
     if (others > 0 && isUrgent) return this.#run(true)
@@ -87,17 +98,26 @@ export class BrokerSearch {
 
   /** Call this when the broker has announced the others, and after a reconnect. */
   changed(): void {
-    const reach = reachOf(this.#client)
+    const [before, now] = [this.#last, this.#client.info]
+    this.#last = now
     this.#noteAnnounced()
-    if (reach === this.#reach) return
-    this.#reach = reach
-    this.#reachMax = Math.max(this.#reachMax, reach)
-    this.#searchesLeft = reach < this.#reachMax ? searchesMax : 0
+    const isSameBroker = before?.server_id === now?.server_id
+    const addresses = addressesOf(now)
+    if (isSameBroker && addresses === addressesOf(before)) return
+    if (isSameBroker) this.#noteSiblings(before?.connect_urls, now?.connect_urls)
+    this.#addressesMax = Math.max(this.#addressesMax, addresses)
+    this.#isMinority = 2 * addresses <= this.#addressesMax
+    this.#searchesLeft = addresses < this.#addressesMax ? searchesMax : 0
     if (this.#searchesLeft === 0) return
     this.#pace = hurried
     this.#cutMs = performance.now()
     if (!this.#isChecking)
       this.#runAfter((this.#isMinority ? 0 : settling) + spread * Math.random())
+  }
+
+  /** See `Connection`. A client of a leader asks that instead. */
+  stayWhile(isAnswered: (periodMs: number) => Promise<boolean>): void {
+    this.#isAnswered = isAnswered
   }
 
   /** Whether the broker has refused this search's question. Such a login counts brokers instead. */
@@ -114,8 +134,14 @@ export class BrokerSearch {
     clearTimeout(this.#timer)
   }
 
-  get #isMinority(): boolean {
-    return 2 * this.#reach <= this.#reachMax
+  /** A broker sends a new announcement for each route that opens or closes. */
+  #noteSiblings(before: readonly string[] = [], now: readonly string[] = []): void {
+    const changed = [...before, ...now].filter(
+      (address) => before.includes(address) !== now.includes(address),
+    )
+    // A broker that has never had a route announces nothing, not even itself.
+    if (before.length === 0) return
+    this.#siblings = [changed.sort(), ...this.#siblings].slice(0, siblingsMax)
   }
 
   #noteAnnounced(): void {
@@ -153,16 +179,13 @@ export class BrokerSearch {
   /** Rejects if it has found no better broker. */
   async #check(isFirst: boolean): Promise<void> {
     const client = this.#client
-    const others = this.#others()
     if (client.isAway && (await this.#returnHome())) return
     if (this.#subject === undefined) {
       if (this.#searchesLeft === 0 && !this.#isMinority) return
       this.#searchesLeft = Math.max(0, this.#searchesLeft - 1)
-      const reachesMore = async (other: NatsClient) => reachOf(other) > reachOf(client)
-      const isUnchanged = this.#watchConnection()
-      const address = await this.#find(others, reachesMore)
-      if (isUnchanged()) await this.#move('this broker has lost routes to others', address)
+      await this.#leaveForMoreBrokers()
     } else {
+      const others = this.#others()
       const missesBrokers = others.some((each) => !client.info?.connect_urls?.includes(each))
       if (!(isFirst || missesBrokers) || (await this.#mayStay())) return
       const address = await this.#find(others, (other) => this.#hasLeader(other))
@@ -172,13 +195,69 @@ export class BrokerSearch {
     }
   }
 
+  /** Rejects if it has found no better broker. */
+  async #leaveForMoreBrokers(): Promise<void> {
+    const isUnchanged = this.#watchConnection()
+    let address = await this.#reachingMore()
+    const last = this.#last
+    const getsAnswers = async () =>
+      isUnchanged() && (await this.#isAnswered?.(performance.now() - this.#cutMs))
+    if (await getsAnswers()) {
+      // The loss of a further route, or its return, starts another check.
+      while (this.#last === last && (await getsAnswers()));
+      if (this.#last !== last) return
+      if (isUnchanged()) address = await this.#reachingMore()
+    }
+    if (isUnchanged()) await this.#move('this broker has lost routes to others', address)
+  }
+
+  /** The address of a broker that reaches the most, if that is more than its own does. */
+  async #reachingMore(): Promise<string> {
+    const { own, reaches } = await this.#takeCensus()
+    const most = Math.max(...reaches.values())
+    const best = [...reaches].find(([, reach]) => reach > own && reach === most)
+    if (best === undefined) throw new Error('no broker reaches more')
+    return best[0]
+  }
+
+  /** The number of brokers that its own reaches, and the same for each other that it may use, the nearest first. */
+  async #takeCensus(): Promise<{ own: number; reaches: Map<string, number> }> {
+    const client = this.#client
+    const others = this.#others()
+    const tried = new Set<string>()
+    const visited = new Map<string, Announcement>()
+    const visit = async (address: string): Promise<void> => {
+      if (tried.has(address) || this.#isOver) return
+      tried.add(address)
+      const visitor = await client.visit(address)
+      const { info } = visitor
+      void visitor.close()
+      if (info !== undefined) visited.set(address, info)
+      if (client.discovers || this.#fallsBack)
+        await Promise.allSettled(info?.connect_urls?.map(visit) ?? [])
+    }
+    const visits = Promise.allSettled(others.map(visit))
+    // A slow login is no reason to give up, but one slow broker must not hold up the client.
+    await withTimeout(visits, globalThis, answerMs)
+    if (visited.size === 0) await visits
+    const { info } = client
+    if (info === undefined) throw new Error('it is not connected')
+    const census = new BrokerCensus(info, visited, this.#siblings)
+    const own = census.reachOf(info)
+    // The census also knows brokers that have been replaced.
+    this.#isMinority = 2 * own <= Math.min(census.size, this.#addressesMax)
+    const usable = [...visited].filter(
+      ([address, { server_id }]) => others.includes(address) && server_id !== info.server_id,
+    )
+    return { own, reaches: new Map(usable.map(([at, broker]) => [at, census.reachOf(broker)])) }
+  }
+
   /** Resolves with whether it has moved. */
   async #returnHome(): Promise<boolean> {
-    const client = this.#client
-    const isAsGood = async (home: NatsClient) =>
-      reachOf(home) >= reachOf(client) && (await this.#hasLeader(home))
     const isUnchanged = this.#watchConnection()
-    const address = await this.#find(client.otherBrokers(), isAsGood).catch(() => undefined)
+    const { own, reaches } = await this.#takeCensus()
+    const asGood = this.#client.otherBrokers().filter((home) => (reaches.get(home) ?? 0) >= own)
+    const address = await this.#find(asGood, (home) => this.#hasLeader(home)).catch(() => undefined)
     if (address === undefined || !isUnchanged()) return false
     await this.#move('the given broker has its routes again', address)
     return true
@@ -240,6 +319,6 @@ export class BrokerSearch {
   }
 }
 
-function reachOf({ info }: NatsClient): number {
-  return info?.connect_urls?.length || 1
+function addressesOf(broker: Announcement | undefined): number {
+  return broker?.connect_urls?.length || 1
 }

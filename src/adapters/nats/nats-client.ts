@@ -226,6 +226,11 @@ export class NatsClient extends ProtocolHandler {
     return [...all].filter((address) => address !== this.server.listen)
   }
 
+  /** Whether it may use brokers that it was not given. */
+  get discovers(): boolean {
+    return !this.#options.ignoreClusterUpdates
+  }
+
   /** Whether `moveTo` has taken it to a broker outside its list. Any reconnect ends that. */
   get isAway(): boolean {
     return this.server === this.#outsider

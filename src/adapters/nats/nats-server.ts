@@ -21,8 +21,13 @@ export interface NatsServerOptions {
   readonly maxPayload?: number
   /**
    * Makes it part of a cluster with the servers that listen for routes at the addresses in `to`.
+   * `advertise` is the address for routes that it gives the others. Default: the real one.
    */
-  readonly routes?: { readonly port?: number; readonly to: readonly string[] }
+  readonly routes?: {
+    readonly port?: number
+    readonly to: readonly string[]
+    readonly advertise?: string
+  }
   /** Additional lines of the configuration file, such as permissions. */
   readonly config?: string
   /** Path of the program. Default: see `findNatsServer`. */
@@ -177,7 +182,8 @@ export function configuration(options: NatsServerOptions): string {
   if (routes !== undefined) {
     const listen = `${host}:${routes.port ?? anyPort}`
     const to = JSON.stringify(routes.to)
-    lines.push(`cluster { name: ${clusterName}, listen: "${listen}", routes: ${to} }`)
+    const advertise = routes.advertise ? `, advertise: "${routes.advertise}"` : ''
+    lines.push(`cluster { name: ${clusterName}, listen: "${listen}", routes: ${to}${advertise} }`)
   }
   if (config !== undefined) lines.push(config)
   return `${lines.join('\n')}\n`

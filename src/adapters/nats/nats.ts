@@ -333,6 +333,10 @@ class NatsTransportConnection implements Connection, NatsClientListener {
     return this.#client.pendingBytes()
   }
 
+  stayWhile(isAnswered: (periodMs: number) => Promise<boolean>): void {
+    this.search?.stayWhile(isAnswered)
+  }
+
   expiries(): Expiry[] {
     return fileExpiries(this.#options.credentialsFile, this.#options.tls)
   }

@@ -275,10 +275,17 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     if (message.name === undefined) this.#undeclared('ask')
     const ask = ++this.#nextAsk
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
-    const { router } = this.owner
+    const { router, onOutcome } = this.owner
     const envelope = router.toEnvelope(message.name, body, this.self, to, ask, options.urgent)
+    const settle: typeof then =
+      onOutcome === undefined || envelope.wire === undefined
+        ? then
+        : (outcome) => {
+            onOutcome(to, outcome)
+            return then(outcome)
+          }
     this.#record(() => {
-      this.asks.expect(ask, timeoutMs, message, to, then, router.asksTo(to))
+      this.asks.expect(ask, timeoutMs, message, to, settle, router.asksTo(to))
       router.route(envelope)
     })
   }

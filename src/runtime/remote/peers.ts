@@ -218,6 +218,15 @@ export class Peers {
     this.#node.turns.schedule()
   }
 
+  /** Asks a node for a heartbeat. Calls `fail` if the pair breaks before the returned function is called. */
+  probe(name: string, fail: () => void): () => void {
+    const peer = this.peer(name)
+    const pending = { fail }
+    peer.asks.add(pending)
+    this.#heartbeat(peer, question)
+    return () => peer.asks.delete(pending)
+  }
+
   /** The broker refused a frame, or the mailbox of this node, in which case no answer can arrive. */
   refused(refusal: Refusal): void {
     const { name, subjects } = this.#node
