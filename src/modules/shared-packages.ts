@@ -8,7 +8,7 @@ import Module, { type LoadHook, type ResolveFnOutput, type ResolveHook } from 'n
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import manifest from '../../package.json' with { type: 'json' }
 import { installedFile } from '../installed.ts'
-import { importedUrl, wrapperOf } from './commonjs.ts'
+import { importedUrl, wrapperOf } from './default-import.ts'
 import { findPackage, packageFolders } from './packages.ts'
 import { compile, isEsModule, sourceFor, TYPESCRIPT } from './typescript.ts'
 
@@ -34,6 +34,8 @@ interface Loader {
 type Compiled = ReadonlyMap<string, string | undefined>
 
 const compiled = new Map<string, string | undefined>()
+/** The JavaScript of the TypeScript files that run one by one, by their URLs. */
+const loaded = new Map<string, string>()
 let isShared = false
 
 /** Node's hook for the data of `register`. */
@@ -81,12 +83,11 @@ export const resolve: ResolveHook = (specifier, context, next) => {
   const replaced = isCandidate ? replacement(specifier, fileURLToPath(parentURL)) : undefined
   if (replaced === undefined) {
     const resolved = next(specifier, context)
-    const isRequired = context.conditions?.includes('require')
-    if (!isInTypeScript || parentURL.endsWith('?bundle') || isRequired || hasCompiler)
-      return resolved
+    const code = loaded.get(parentURL)
+    if (code === undefined || context.conditions?.includes('require')) return resolved
     const asTscDoes = (found: ResolveFnOutput) => ({
       ...found,
-      url: importedUrl(found.url, specifier, fileURLToPath(parentURL)),
+      url: importedUrl(found.url, specifier, fileURLToPath(parentURL), code),
     })
     // Hooks in a thread of their own are asynchronous, and the others must not be.
     return resolved instanceof Promise ? resolved.then(asTscDoes) : asTscDoes(resolved)
@@ -105,7 +106,9 @@ export const load: LoadHook = (url, context, next) => {
   if (!TYPESCRIPT.test(path) || hasCompiler) return next(url, context)
   const source = readFileSync(path, 'utf8')
   if (!isEsModule(source)) return next(url, context)
-  return { format: 'module', source: ready ?? compile(source, path), shortCircuit: true }
+  const code = ready ?? compile(source, path)
+  loaded.set(url, code)
+  return { format: 'module', source: code, shortCircuit: true }
 }
 
 /**
