@@ -1,9 +1,8 @@
 /** Gives each file of a program, and of the packages that it needs, its path in the module. */
-import { join, relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { groupBy } from '../base/group-by.ts'
 import { layOut } from './layout.ts'
 import type { ModuleFiles, Source } from './module-files.ts'
-import { commonFolder } from './own-needs.ts'
 import type { Need } from './package-needs.ts'
 import { packageOf } from './packages.ts'
 import type { Program } from './program.ts'
@@ -85,4 +84,12 @@ function tsconfigsFor(
       `${JSON.stringify({ compilerOptions: settings }, undefined, 2)}\n`,
       from,
     ])
+}
+
+/** The deepest folder that contains all these paths. */
+export function commonFolder([first = '/', ...others]: readonly string[]): string {
+  let folder = dirname(first)
+  while (folder !== '/' && others.some((path) => !path.startsWith(`${folder}/`)))
+    folder = dirname(folder)
+  return folder
 }

@@ -9,6 +9,7 @@ import { basename, dirname, relative, resolve } from 'node:path'
 import type {
   BuildOptions,
   Message,
+  Metafile,
   OnLoadResult,
   OnResolveArgs,
   OnResolveResult,
@@ -36,6 +37,8 @@ export interface ModuleBundle {
   readonly map: string | undefined
   /** The files whose code it has, each with the specifiers of its imports. */
   readonly inputs: ReadonlyMap<string, ReadonlySet<string>>
+  /** Its paths are relative to the folder of the entry file. */
+  readonly metafile: Metafile
 }
 
 export interface BundleOptions {
@@ -97,7 +100,7 @@ export async function bundleModule(
         ]),
     )
     warnOfSettings([...inputs.keys()].filter((path) => ANY_TYPESCRIPT.test(path) && isFile(path)))
-    return { code: textOf(outfile) as string, map: textOf(`${outfile}.map`), inputs }
+    return { code: textOf(outfile) as string, map: textOf(`${outfile}.map`), inputs, metafile }
   }
   try {
     const readable = await build(false)

@@ -5,24 +5,18 @@
  * adds what the program would lack. What cannot be added gets a warning, and is never a reason to refuse the module.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join, posix, relative, resolve } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../protocol/work/task-files.ts'
 import { groupBy } from '../base/group-by.ts'
 import { type Assembly, assemble } from './assembly.ts'
-import { likelyFiles } from './likely-files.ts'
+import { doubtsOf, shown } from './doubts.ts'
 import type { Fits, ModuleFiles } from './module-files.ts'
-import { commonFolder, needsOfOwnFile, type OwnNeeds } from './own-needs.ts'
-import {
-  filesIn,
-  type Need,
-  namesText,
-  needsOfPackage,
-  traceFrom,
-  wholePackage,
-} from './package-needs.ts'
-import { nearestPackage, type Package, packageName, packageOf } from './packages.ts'
-import { privateFiles } from './private-files.ts'
-import { Program } from './program.ts'
+import { fileOf } from './named-files.ts'
+import { type Need, namesText, needsOfPackage, traceFrom, wholePackage } from './package-needs.ts'
+import { filesIn, nearestPackage, type Package, packageName, packageOf } from './packages.ts'
+import { ignoredByGit, privateFiles } from './private-files.ts'
+import { Program, type RunningFile } from './program.ts'
+import { type Reference, referencesOf } from './references.ts'
 import { SHARED } from './shared-packages.ts'
 import { CODE, isFile } from './typescript.ts'
 
@@ -40,19 +34,19 @@ export interface ModuleDocument {
   warn(text: string): void
 }
 
-const NAMED_MAX = 10
 const LIMITS = `the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB and ${FILES_COUNT_MAX} files`
+const PRIVATE_REMEDY = '. If an agent needs it, use secrets, or add it to module_include'
 /** These start a worker only for a transport of pino. */
 const FOR_TRANSPORTS = /^(?:pino|thread-stream)$/
+/** A change of this pattern changes the files of running services, and so restarts them. */
 const USES_TRANSPORT = /\btargets?\s*:|\btransport\s*[(:,]/
 
 /** @throws Error if the module cannot be bundled */
 export async function moduleFiles(entry: string, document: ModuleDocument): Promise<ModuleFiles> {
-  const whole = document.include
-    .filter((each) => !isAbsolute(each))
-    .map((name) => wholePackage(name, entry))
+  const names = document.include.filter((each) => !isAbsolute(each))
+  const whole = names.map((name) => wholePackage(name, entry))
   const compile = async (hasPackages: boolean) => {
-    const program = new Program(hasPackages, { isSent: sentAmong(whole) })
+    const program = new Program(hasPackages, names, { isSent: sentAmong(whole) })
     return new Collection(
       program,
       await program.addEntry(entry),
@@ -81,8 +75,10 @@ class Collection {
   readonly #document: ModuleDocument
   /** Those that are sent. */
   readonly #needs: Need[]
-  /** By the files that have them. */
-  readonly #own = new Map<string, OwnNeeds>()
+  /** By the user's own files. */
+  readonly #references = new Map<string, readonly Reference[]>()
+  /** The packages that these load, besides the imports in a bundle. */
+  readonly #loaded = new Map<string, Need[]>()
 
   constructor(program: Program, main: string, document: ModuleDocument, whole: readonly Need[]) {
     this.#program = program
@@ -106,15 +102,19 @@ class Collection {
         `may lack files on an agent, because its code cannot be traced: ${(error as Error).message}. Add what it opens or loads to module_include`,
       )
     }
+    for (const { specifier, importer, earlier } of this.#program.early)
+      this.#document.warn(
+        `loads ${specifier} before ${earlier}, although ${shown(importer)} imports it later: an ES module in module_include loads before the whole bundle. If it depends on that order, load it with await import("${specifier}"). Otherwise import it first in the module`,
+      )
     return this.#assembled()
   }
 
   async #addTraced(): Promise<void> {
     // The map grows meanwhile.
-    for (const file of this.#program.running.keys())
-      if (CODE.test(file) && isFile(file) && !packageOf(file)) await this.#addNeedsOf(file)
+    for (const [file, running] of this.#program.running)
+      if (CODE.test(file) && isFile(file) && !packageOf(file)) await this.#addNeedsOf(file, running)
     if (!this.#document.hasPackages) await this.#addPackages(await this.#neededPackages())
-    this.#warnOfOwnFiles(this.#assembled())
+    this.#warnOfDoubts()
   }
 
   #assembled(more: readonly Need[] = []): Assembly {
@@ -134,40 +134,66 @@ class Collection {
       await this.#program.addModule(file)
   }
 
-  async #addNeedsOf(file: string): Promise<void> {
+  async #addNeedsOf(file: string, running: RunningFile): Promise<void> {
     const program = this.#program
-    const needs = await needsOfOwnFile(file, program)
-    this.#own.set(file, needs)
-    const data = needs.data.filter((path) => !program.sources.has(path))
-    const modules = needs.modules.filter((path) =>
+    const references = await referencesOf(file, running)
+    const ofKind = (...kinds: Array<Reference['kind']>) =>
+      references.filter(({ kind, isCertain }) => isCertain && kinds.includes(kind))
+    const loads = ofKind('require', 'import').filter(({ path }) => !running.imports.has(path))
+    const required = loads.flatMap((load): Reference[] => {
+      const path = load.path.startsWith('.') ? fileOf(load.path, file, true) : undefined
+      return path === undefined ? [] : [{ ...load, kind: 'module', path }]
+    })
+    this.#references.set(file, [...references, ...required])
+    const packages: Need[] = []
+    for (const load of loads.filter(({ path }) => isPackage(path)))
+      packages.push({ name: packageName(load.path), ...(await traceFrom(file, [load])) })
+    this.#loaded.set(file, packages)
+    const data = ofKind('data').filter(({ path }) => !program.sources.has(path))
+    const modules = [...ofKind('module'), ...required].filter(({ path }) =>
       CODE.test(path) ? !program.runsFromDisk(path) : !program.sources.has(path),
     )
-    const withheld = privateFiles([...data, ...modules.filter((path) => !CODE.test(path))])
-    const add = async (path: string, how: () => Promise<void>) => {
-      const problem = withheld.get(path) ?? (await this.#problemOfAdding(path, how))
-      if (problem === undefined || this.#document.provides(relative(this.#assembled().root, path)))
-        return
-      const remedy = withheld.has(path)
-        ? '. If an agent needs it, use secrets, or add it to module_include'
-        : ''
-      this.#document.warn(
-        `does not get ${shown(path)}, which ${basename(file)} uses: it ${problem}${remedy}`,
-      )
+    const withheld = privateFiles(
+      [...data, ...modules.filter(({ path }) => !CODE.test(path))].map(({ path }) => path),
+    )
+    const add = async (reference: Reference, how: (path: string) => Promise<void>) => {
+      const { path } = reference
+      const why = withheld.get(path)
+      const problem = why
+        ? `${why}${PRIVATE_REMEDY}`
+        : await this.#problemOfAdding(path, () => how(path), reference.isNew ? file : undefined)
+      if (problem !== undefined && !this.#document.provides(relative(this.#assembled().root, path)))
+        this.#document.warn(
+          `does not get ${shown(path)}, which ${basename(file)} uses: it ${problem}`,
+        )
     }
-    for (const path of data) await add(path, () => program.addFile({ path, isWorker: false }))
-    for (const path of modules) await add(path, () => program.addModule(path))
-    for (const path of needs.workers)
-      if (!program.isWorker(path) && `${path}.mjs` !== this.#main)
-        await add(path, () => program.addWorker(path))
+    for (const each of data) await add(each, (path) => program.addFile({ path, isWorker: false }))
+    for (const each of modules) await add(each, (path) => program.addModule(path))
+    for (const each of ofKind('worker'))
+      if (!program.isWorker(each.path) && `${each.path}.mjs` !== this.#main)
+        await add(each, (path) => program.addWorker(path))
   }
 
-  /** Leaves the program as it was if there is a problem. */
-  async #problemOfAdding(path: string, add: () => Promise<void>): Promise<string | undefined> {
+  /**
+   * Leaves the program as it was if there is a problem.
+   * @param user the file that uses it, if it must bring no private file along
+   */
+  async #problemOfAdding(
+    path: string,
+    add: () => Promise<void>,
+    user: string | undefined,
+  ): Promise<string | undefined> {
     const { root } = this.#assembled()
     if (this.#document.provides(relative(root, path))) return 'is in files'
     const undo = this.#program.checkpoint()
+    const contents = () => [...this.#program.sources.keys(), ...this.#program.running.keys()]
+    const before = new Set(contents())
     const problem = await add().then(
       () => {
+        const added = contents().filter((each) => !before.has(each) && isFile(each))
+        const [secret, why] = (user !== undefined && privateAmong(added, user)) || []
+        if (secret !== undefined)
+          return `${secret === path ? '' : `needs ${shown(secret)}, which `}${why}${PRIVATE_REMEDY}`
         if (!this.#fitsWith([])) return `does not fit ${LIMITS}`
         const isMoved = this.#assembled().root !== root && this.#document.usesSandbox
         return isMoved ? "is above the module's folder. Add it to module_include" : undefined
@@ -180,8 +206,8 @@ class Collection {
 
   async #neededPackages(): Promise<Need[]> {
     const { running } = this.#program
-    const ownTexts = [...this.#own.keys()].map((file) => readFileSync(file, 'utf8'))
-    const needs = [...this.#own.values()].flatMap(({ packages }) => packages)
+    const ownTexts = [...this.#references.keys()].map((file) => readFileSync(file, 'utf8'))
+    const needs = [...this.#loaded.values()].flat()
     const bundled = [...running].filter(
       ([file, { isBundled }]) => isBundled && CODE.test(file) && isFile(file) && packageOf(file),
     )
@@ -216,7 +242,7 @@ class Collection {
     for (const { name, importer } of need.shared ?? []) {
       const specifiers = [...this.#program.running.values()].flatMap(({ imports }) => [...imports])
       const loads = [...new Set(specifiers.filter((each) => packageName(each) === name))].flatMap(
-        (specifier) => [true, false].map((isRequired) => ({ specifier, isRequired })),
+        (path) => (['require', 'import'] as const).map((kind) => ({ kind, path })),
       )
       const trace = await traceFrom(importer, loads)
       files.push(...trace.files)
@@ -283,56 +309,30 @@ class Collection {
         )
   }
 
-  #warnOfOwnFiles({ root }: Assembly): void {
-    const { provides, warn, include } = this.#document
-    const traced = new Set(
-      [...this.#own.values()].flatMap(({ data, modules, matched, inWorkingDirectory }) => [
-        ...data,
-        ...modules,
-        ...matched,
-        ...inWorkingDirectory.map((path) => resolve(path)),
-      ]),
-    )
+  #warnOfDoubts(): void {
+    const { provides, warn, include, hasPackages } = this.#document
     const { sources, running } = this.#program
-    const likely = likelyFiles([...this.#own.keys()]).filter(
-      (path) =>
-        !traced.has(path) &&
-        !sources.has(path) &&
-        !running.has(path) &&
-        !provides(relative(root, path)),
-    )
-    if (likely.length > 0) {
-      const more = likely.length > NAMED_MAX ? ` and ${likely.length - NAMED_MAX} more` : ''
-      warn(
-        `does not get ${likely.slice(0, NAMED_MAX).map(shown).join(', ')}${more}, which its code may open by a computed path. If so, add them to module_include`,
-      )
-    }
-    for (const [file, { matched, inWorkingDirectory, loadsByName }] of this.#own) {
-      const left = matched.filter(
-        (path) => !this.#program.sources.has(path) && !provides(relative(root, path)),
-      )
-      // One warning for each folder beside the file, or beside a folder above it.
-      const branchOf = (path: string) =>
-        relative(join(file, '..'), path).replace(/^((?:\.\.\/)*[^/]+).*/, '$1')
-      for (const paths of groupBy(left, branchOf).values()) {
-        const folder = shown(commonFolder(paths))
-        warn(
-          `does not get the folder ${folder}, which ${basename(file)} uses. If it reads those files, add the folder to module_include`,
-        )
-      }
-      for (const path of inWorkingDirectory.filter((each) => !provides(posix.join('..', each))))
-        warn(
-          `reads ${path} in its working directory, which on an agent is its sandbox. Add it to files`,
-        )
-      if (loadsByName && matched.length === 0 && include.length === 0)
-        warn(
-          `loads modules by a computed name in ${basename(file)}. Add their folder or packages to module_include`,
-        )
-    }
+    const { root } = this.#assembled()
+    const doubts = doubtsOf(this.#references, {
+      hasFile: (path) => sources.has(path) || provides(relative(root, path)),
+      runs: (path) => running.has(path),
+      hasPackage: (name) =>
+        hasPackages ||
+        SHARED.test(name) ||
+        this.#needs.some(({ links }) => links.some((link) => link.name === name)),
+      provides,
+      hasIncludes: include.length > 0,
+    })
+    for (const doubt of doubts) warn(doubt)
   }
 }
 
-function shown(path: string): string {
-  const near = relative('.', path)
-  return near.startsWith('..') ? path : `./${near}`
+function isPackage(specifier: string): boolean {
+  return !/^(?:[./#]|\w+:)/.test(specifier) && !SHARED.test(specifier)
+}
+
+/** The first private file, and why. If git ignores the file that uses them, code is the output of a build. */
+function privateAmong(paths: readonly string[], user: string): [string, string] | undefined {
+  const isBuilt = ignoredByGit([user]).has(user)
+  return [...privateFiles(paths)].find(([path]) => !(isBuilt && CODE.test(path)))
 }

@@ -3,6 +3,7 @@ import { readFileSync, realpathSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { importFile, importModule } from '../bundled.ts'
 import { bundleModule, isBundle } from './bundle.ts'
+import { warnOfLateImports } from './import-order.ts'
 import { hasCompiler, sharePackages } from './shared-packages.ts'
 import { survey } from './survey.ts'
 import { warnOfSettings } from './tsconfig.ts'
@@ -25,8 +26,13 @@ export async function importUserModule(file: string): Promise<unknown> {
   const source = readFileSync(entry, 'utf8')
   // On an agent, the bundle of a worker has the name of its source.
   if (isBundle(source)) return importBundle(entry, source)
-  const { needsBundle, files } = await survey(entry, 'project').finally(esbuild().stop)
-  const bundle = () => bundleModule(entry, 'project').finally(esbuild().stop)
+  const { needsBundle, files } = await survey(entry, 'project')
+    .then((found) => withWarnings(found, found.files))
+    .finally(esbuild().stop)
+  const bundle = () =>
+    bundleModule(entry, 'project')
+      .then((made) => withWarnings(made, made.inputs))
+      .finally(esbuild().stop)
   const importFiles = () => {
     warnOfSettings([...files.keys()].filter((path) => ANY_TYPESCRIPT.test(path)))
     sharePackages(new Map([...files].map(([path, file]) => [pathToFileURL(path).href, file.code])))
@@ -42,6 +48,11 @@ export async function importUserModule(file: string): Promise<unknown> {
     if (!REFUSED_IMPORT.test(`${error?.code} ${error?.message}`)) throw error
     return importBundle(entry, (await bundle()).code)
   })
+}
+
+async function withWarnings<T>(result: T, files: ReadonlyMap<string, unknown>): Promise<T> {
+  await warnOfLateImports(files.keys())
+  return result
 }
 
 function importBundle(entry: string, code: string): Promise<unknown> {

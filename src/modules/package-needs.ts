@@ -1,11 +1,13 @@
 /** What packages need on an agent besides their code in a bundle: files that they read, and modules that they load by name. */
-import { readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, extname, join, relative } from 'node:path'
 import { USES_LOCATION } from './bundle.ts'
 import { installedDependencies } from './layout.ts'
-import { findPackage, packageAt, packageFolders, packageName } from './packages.ts'
-import { type Link, type Load, referencesOf, type Trace, traceLoads } from './trace.ts'
-import { CODE, esbuild, isFile, loaderOf } from './typescript.ts'
+import { filesIn, findPackage, packageAt, packageFolders, packageName } from './packages.ts'
+import { pathsOf, readFacts, referencesInPackage } from './references.ts'
+import { requiredFile } from './survey.ts'
+import { type Link, type Load, type Trace, traceLoads } from './trace.ts'
+import { CODE, isFile } from './typescript.ts'
 
 /** Files that are only of use together. */
 export interface Need extends Trace {
@@ -24,11 +26,12 @@ export interface PackageNeeds {
   readonly loadsByName: boolean
 }
 
+/** These two spare the readers most files of a package. */
 const MAY_USE_DISK = new RegExp(
   `${USES_LOCATION.source}|\\brequire\\.resolve\\b|\\bcreateRequire\\b`,
 )
-const COMPUTED_LOAD = /(?<![.\w$'"`])(?:require|import)\(\s*[^'"`\s)]/
-const RELATIVE_RESOLVE = /\brequire\.resolve\(\s*['"`]\./
+const MAY_COMPUTE_LOAD = /(?<![.\w$'"`])(?:require|import)\(\s*[^'"`\s)]/
+/** These two also read comments. A change of them changes the files of running services, and so restarts them. */
 const IMPORT = /\b(?:from|import|require)\s*\(?\s*(['"`])[^'"`\n]*\1/g
 const FILE_NAME = /(?<=['"`])(?:\.?\/)?[\w-][\w./-]{0,100}\.\w{1,8}(?=['"`])/g
 /** Code mentions these names, but means the files of other packages. */
@@ -47,14 +50,23 @@ export async function needsOfPackage(
   const traces: Trace[] = []
   const texts = new Map([...inputs.keys()].map((file) => [file, readFileSync(file, 'utf8')]))
   let loadsByName = false
+  let doubt: string | undefined
   for (const [file, text] of texts) {
-    loadsByName ||= await hasComputedLoad(file, text)
-    if (!MAY_USE_DISK.test(text)) continue
-    const references = await referencesOf(file, true)
-    const files = references.files.filter((path) => path.includes('/node_modules/'))
-    const unseen = references.loads.filter(
-      ({ specifier }) => !inputs.get(file)?.has(specifier) && !inputs.has(specifier),
+    const [mayUseDisk, mayCompute] = [MAY_USE_DISK.test(text), MAY_COMPUTE_LOAD.test(text)]
+    if (!mayUseDisk && !mayCompute) continue
+    const facts = await readFacts(file)
+    loadsByName ||= mayCompute && facts.computed.has('variable')
+    // In a bundle, it would start from the bundle's folder.
+    if (facts.resolvesRelativePath) doubt ??= 'finds its files with require.resolve'
+    if (!mayUseDisk) continue
+    const references = await referencesInPackage(file, facts)
+    const files = pathsOf(references, 'data').filter((path) => path.includes('/node_modules/'))
+    const loads = references.filter(
+      ({ kind, path }) => kind !== 'data' && !inputs.get(file)?.has(path) && !inputs.has(path),
     )
+    const unseen = loads.filter(({ isCertain }) => isCertain)
+    const possible = loads.find(({ isCertain, path }) => !isCertain && requiredFile(path, file))
+    if (possible !== undefined) doubt ??= `may load ${possible.path}`
     const started = files.filter((path) => CODE.test(path)).map(required)
     traces.push({ files: [...files, ...dataNamedIn(file)], links: [], addons: [] })
     if (unseen.length + started.length > 0)
@@ -68,21 +80,15 @@ export async function needsOfPackage(
     : undefined)
   const shared = ofPeers?.links.filter(({ name }) => unbundled.includes(name)) ?? []
   const need = { name, home: folder, shared, ...merged([...traces, ...(ofPeers ? [ofPeers] : [])]) }
-  const doubt = FOLLOWED.test(name)
-    ? undefined
-    : await doubtOf(need, texts, loadsByName && peers.length === 0)
-  return { need, doubt, loadsByName }
+  if (loadsByName && peers.length === 0) doubt = 'loads modules by a computed name'
+  doubt ??= doubtOfData(need, texts)
+  return { need, doubt: FOLLOWED.test(name) ? undefined : doubt, loadsByName }
 }
 
-async function doubtOf(
+function doubtOfData(
   { home, files }: Need & { readonly home: string },
   texts: ReadonlyMap<string, string>,
-  loadsUnknown: boolean,
-): Promise<string | undefined> {
-  if (loadsUnknown) return 'loads modules by a computed name'
-  // In a bundle, it would start from the bundle's folder.
-  for (const [file, text] of texts)
-    if (await hasCode(RELATIVE_RESOLVE, file, text)) return 'finds its files with require.resolve'
+): string | undefined {
   const usesFolder = [...texts.values()].some((text) => USES_LOCATION.test(text))
   const left = usesFolder && !files.some(isData) ? filesIn(home).find(isData) : undefined
   return left && `may read files such as ${relative(home, left)}`
@@ -126,27 +132,12 @@ export function wholePackage(name: string, importer: string): Need {
   }
 }
 
-/** Without the packages that are installed in the folder. A link counts as a file. */
-export function filesIn(folder: string): string[] {
-  return readdirSync(folder, { withFileTypes: true })
-    .filter(({ name }) => name !== 'node_modules' && name !== '.git')
-    .flatMap((entry) =>
-      entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name),
-    )
-    .sort()
-}
-
-/** The texts in code that look like the relative path of a file, except in imports. */
-export function namesOfFilesIn(code: string): string[] {
-  return code.replaceAll(IMPORT, '').match(FILE_NAME) ?? []
-}
-
 export function namesText(code: string, text: string): boolean {
   return [`'`, '"', '`'].some((quote) => code.includes(quote + text + quote))
 }
 
-function required(specifier: string): Load {
-  return { specifier, isRequired: true }
+function required(path: string): Load {
+  return { kind: 'require', path }
 }
 
 function isData(path: string): boolean {
@@ -168,7 +159,8 @@ function merged(traces: readonly Trace[]): Trace {
 function dataNamedIn(file: string): string[] {
   const text = CODE.test(file) ? readFileSync(file, 'utf8') : ''
   if (!USES_LOCATION.test(text)) return []
-  const paths = new Set(namesOfFilesIn(text).map((name) => join(dirname(file), name)))
+  const names = text.replaceAll(IMPORT, '').match(FILE_NAME) ?? []
+  const paths = new Set(names.map((name) => join(dirname(file), name)))
   return [...paths].filter((path) => !CODE.test(path) && !NEVER_READ.test(path) && isFile(path))
 }
 
@@ -180,23 +172,4 @@ function peersNamedIn(folder: string, texts: readonly string[]): string[] {
       findPackage(name, join(folder, 'package.json')) !== undefined &&
       texts.some((text) => namesText(text, name)),
   )
-}
-
-export function hasComputedLoad(file: string, text: string): Promise<boolean> {
-  return hasCode(COMPUTED_LOAD, file, text)
-}
-
-/** Comments do not count, nor does a `require` that the code declares itself. */
-async function hasCode(pattern: RegExp, file: string, text: string): Promise<boolean> {
-  if (!pattern.test(text)) return false
-  const { code } = await esbuild()
-    .transform(text, {
-      loader: loaderOf(file),
-      define: { require: '__ofNode' },
-      minifyWhitespace: true,
-      legalComments: 'none',
-      logLevel: 'silent',
-    })
-    .catch(() => ({ code: '' }))
-  return pattern.test(code.replaceAll(/\brequire\b/g, 'declared').replaceAll('__ofNode', 'require'))
 }

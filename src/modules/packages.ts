@@ -73,3 +73,13 @@ function containsAddon(folder: string): boolean {
       : entry.name.endsWith('.node'),
   )
 }
+
+/** Without the packages that are installed in the folder. A link counts as a file. */
+export function filesIn(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true })
+    .filter(({ name }) => name !== 'node_modules' && name !== '.git')
+    .flatMap((entry) =>
+      entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name),
+    )
+    .sort()
+}

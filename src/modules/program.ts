@@ -1,12 +1,15 @@
 /** The user's code as agents get it: its own files if they can run as they are, and otherwise bundles. */
 import { realpathSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { FILES_BYTES_MAX } from '../../protocol/work/task-files.ts'
 import { type BundleOptions, bundleModule } from './bundle.ts'
+import { dependsOn } from './compiled.ts'
+import { type EarlyPackage, earlyPackages, warnOfLateImports } from './import-order.ts'
 import type { Source } from './module-files.ts'
 import { filesBeside, filesNamedBy, type NamedFile } from './named-files.ts'
 import { survey } from './survey.ts'
 import { type Settings, settingsOf, warnOfSettings } from './tsconfig.ts'
-import { ANY_TYPESCRIPT, CODE, dependsOn } from './typescript.ts'
+import { ANY_TYPESCRIPT, CODE } from './typescript.ts'
 
 export interface RunningFile {
   /** The specifiers that the survey or the bundler has dealt with. */
@@ -22,14 +25,21 @@ export class Program {
   readonly sources = new Map<string, Source>()
   /** Not all sources run: some have only types, or are data. */
   readonly running = new Map<string, RunningFile>()
+  /** Packages of `module_include` that overtake an import in a bundle. */
+  readonly early: EarlyPackage[] = []
   readonly #workers = new Set<string>()
   /** Where each bundle is made from, and for, by its local path. */
   readonly #bundles = new Map<string, { readonly source: string; readonly outfile: string }>()
   readonly #hasPackages: boolean
   readonly #options: BundleOptions
+  readonly #included: readonly string[]
 
-  /** @param hasPackages whether the document itself gives its tasks packages */
-  constructor(hasPackages: boolean, options: BundleOptions) {
+  /**
+   * @param hasPackages whether the document itself gives its tasks packages
+   * @param included the names of the packages that are sent whole
+   */
+  constructor(hasPackages: boolean, included: readonly string[], options: BundleOptions) {
+    this.#included = included
     this.#hasPackages = hasPackages
     this.#options = options
   }
@@ -131,6 +141,7 @@ export class Program {
     const { needsBundle, files } = await survey(path, 'agent', isProvided)
     if (needsBundle) return false
     warnOfSettings([...files.keys()].filter((each) => ANY_TYPESCRIPT.test(each)))
+    await warnOfLateImports(files.keys())
     for (const [each, { imports, settings }] of files)
       await this.#addRunning(each, imports, settings)
     return true
@@ -141,6 +152,7 @@ export class Program {
       code,
       map = '',
       inputs,
+      metafile,
     } = await bundleModule(source, 'agent', { ...this.#options, outfile })
     if (Buffer.byteLength(code) + Buffer.byteLength(map) > FILES_BYTES_MAX)
       throw new Error(
@@ -148,6 +160,8 @@ export class Program {
       )
     this.sources.set(path, Buffer.from(code)).set(`${path}.map`, Buffer.from(map))
     this.#bundles.set(path, { source, outfile })
+    this.early.push(...(await earlyPackages(metafile, dirname(source), this.#included)))
+    await warnOfLateImports(inputs.keys())
     for (const [input, imports] of inputs) {
       if (!this.running.has(input)) this.running.set(input, { imports, isBundled: true })
       for (const named of await filesBeside(input)) await this.addFile(named)

@@ -9,13 +9,13 @@ import { createRequire, isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, PluginBuild } from 'esbuild'
 import { warnOnce } from '../base/input/warn-once.ts'
+import { compiled } from './compiled.ts'
 import { findPackage, packageOf } from './packages.ts'
 import { SHARED } from './shared-packages.ts'
 import { isAlias, type Settings, settingsOf, tsconfigOf } from './tsconfig.ts'
 import {
   ANY_TYPESCRIPT,
   CODE,
-  compileOptions,
   esbuild,
   isEsModule,
   isFile,
@@ -179,7 +179,7 @@ async function load(
   const source = readFileSync(path, 'utf8')
   if (!ANY_TYPESCRIPT.test(path)) return { contents: withAttributes(source) }
   const settings = settingsFor(path)
-  const { code } = await esbuild().transform(source, compileOptions(path, settings))
+  const code = await compiled(path, settings)
   if (/^var __decorat/m.test(code))
     throw new Error('older agents compile decorators without their settings')
   if (isEsModule(source) && (await needsCommonJs(code))) throw new Error('it must be converted')

@@ -1,25 +1,22 @@
-/** Asks `@vercel/nft` which files and modules code uses at run time. It evaluates constant paths, and runs none of the code. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { createRequire, isBuiltin } from 'node:module'
-import { homedir } from 'node:os'
+/** Follows the loads of packages with `@vercel/nft`, to find all their files that Node reads. */
+import { realpathSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { basename, dirname, join } from 'node:path'
-import type { NodeFileTraceOptions } from '@vercel/nft'
-import { installedFile } from '../installed.ts'
+import { compiled } from './compiled.ts'
 import { isProvided } from './layout.ts'
 import { findPackage, isNative, packageName } from './packages.ts'
-import { ANY_TYPESCRIPT, CODE, esbuild, isFile, loaderOf } from './typescript.ts'
+import {
+  isInProjectOf,
+  nft,
+  type Reference,
+  readFacts,
+  requiresIn,
+  runTracer,
+} from './references.ts'
+import { CODE, isFile } from './typescript.ts'
 
-export interface Load {
-  /** An absolute path if a pattern has matched it. */
-  readonly specifier: string
-  readonly isRequired: boolean
-}
-
-export interface References {
-  /** What the code opens or starts by its path. */
-  readonly files: readonly string[]
-  readonly loads: readonly Load[]
-}
+/** Its kind is `require` or `import`. */
+export type Load = Pick<Reference, 'kind' | 'path'>
 
 /** An import of a package in another package, or in the user's own code. */
 export interface Link {
@@ -35,56 +32,13 @@ export interface Trace {
   readonly addons: readonly string[]
 }
 
-const common = {
-  base: '/',
-  // A task runs in its sandbox, so a path in the working directory names none of the project's files.
-  processCwd: '/dev/null',
-  mixedModules: true,
-  moduleSyncCatchall: true,
-  fileIOConcurrency: 64,
-} satisfies NodeFileTraceOptions
-
-/** Only `plan` and `apply` pay for loading it. */
-function nft(): typeof import('@vercel/nft') {
-  return createRequire(installedFile('src/modules/shared-packages'))('@vercel/nft')
-}
-
-/** @param withFolders whether a folder or a pattern stands for all its files */
-export async function referencesOf(file: string, withFolders: boolean): Promise<References> {
-  const loads: Load[] = []
-  const { reasons } = await nft().nodeFileTrace([file], {
-    ...common,
-    depth: 1,
-    analysis: { emitGlobs: withFolders },
-    // Files that are sent as they are keep the paths by which code names them.
-    readlink: async () => null,
-    readFile: javaScriptOf,
-    // nft would search a whole system folder that the code names.
-    ignore: (path) => path.includes('*') && !isInProjectOf(file, `/${path}`),
-    async resolve(specifier, _importer, _job, isRequired) {
-      if (!isBuiltin(specifier)) loads.push({ specifier, isRequired })
-      return []
-    },
-  })
-  const files = [...reasons]
-    .filter(([, { type }]) => type.includes('asset') || type.includes('dependency'))
-    .map(([path]) => `/${path}`)
-    .filter((path) => path !== file && isInProjectOf(file, path))
-  return { files: files.sort(), loads }
-}
-
 /** All that Node reads from packages if `importer` loads these modules. */
 export async function traceLoads(importer: string, loads: readonly Load[]): Promise<Trace> {
   const [links, addons] = [[] as Link[], new Set<string>()]
   // The tracer gets a file beside the importer that has nothing but these imports.
   const start = join(dirname(importer), `${basename(importer)}.loads.mjs`)
-  const code = loads.map(
-    ({ specifier, isRequired }) =>
-      `${isRequired ? 'require' : 'import'}(${JSON.stringify(specifier)})`,
-  )
-  const { fileList } = await nft().nodeFileTrace([start], {
-    ...common,
-    readFile: async (path) => (path === start ? code.join('\n') : javaScriptOf(path)),
+  const { fileList } = await runTracer(start, {
+    readFile: async (path) => (path === start ? codeFor(loads) : codeToTrace(path)),
     ignore: (path) => !isInProjectOf(importer, `/${path}`),
     async resolve(specifier, parent, job, isRequired) {
       if (isBuiltin(specifier) || isProvided(specifier, parent)) return []
@@ -110,28 +64,16 @@ export async function traceLoads(importer: string, loads: readonly Load[]): Prom
   }
 }
 
-/** Agents have their own /etc and home. A project reaches up to its outermost folder with one of these, but never includes a home. */
-function isInProjectOf(file: string, path: string): boolean {
-  const markers = ['package.json', 'node_modules', 'tsconfig.json', '.git']
-  const home = homedir()
-  let project = dirname(file)
-  for (let folder = project; folder !== '/' && folder !== home; folder = dirname(folder))
-    if (markers.some((name) => existsSync(join(folder, name)))) project = folder
-  const isHidden = project === home && path.startsWith(`${home}/.`)
-  return path.includes('/node_modules/') || (path.startsWith(`${project}/`) && !isHidden)
+function codeFor(loads: readonly Load[]): string {
+  return loads.map(({ kind, path }) => `\n;${kind}(${JSON.stringify(path)})`).join('')
 }
 
-/** The tracer reads neither types nor JSX. Null if there is no such file. */
-async function javaScriptOf(path: string): Promise<string | null> {
+/** With the loads through `createRequire` in a form that nft knows. Null if there is no such file. */
+async function codeToTrace(path: string): Promise<string | null> {
   if (!isFile(path)) return null
-  const text = readFileSync(path, 'utf8')
-  if (!CODE.test(path) || !(ANY_TYPESCRIPT.test(path) || path.endsWith('x'))) return text
-  const options = { loader: loaderOf(path), target: 'es2022', logLevel: 'silent' } as const
-  // A syntax error is reported where the file is compiled.
-  return esbuild()
-    .transform(text, options)
-    .then(
-      ({ code }) => code,
-      () => '',
-    )
+  const code = await compiled(path).catch(() => undefined)
+  if (!CODE.test(path) || code?.includes('createRequire') === false) return code ?? ''
+  // It also warns of a file that does not compile.
+  const requires = requiresIn(await readFacts(path), true).filter(({ isCertain }) => isCertain)
+  return (code ?? '') + codeFor(requires)
 }

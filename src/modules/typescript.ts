@@ -62,7 +62,7 @@ export function isEsModule(source: string): boolean {
 /** The result has a map that gives stack traces the lines of the source. */
 export function compileOptions(path: string, settings: Settings): TransformOptions {
   return {
-    loader: 'ts',
+    loader: loaderOf(path),
     tsconfigRaw: { compilerOptions: settings },
     target: `node${process.versions.node}`,
     sourcefile: path,
@@ -82,18 +82,6 @@ export function compile(source: string, path: string): string {
     )
     throw new SyntaxError(lines.join('\n'))
   }
-}
-
-/** Whether a file compiles to other code with these settings than without them. */
-export async function dependsOn(settings: Settings, path: string): Promise<boolean> {
-  if (Object.keys(settings).length === 0) return false
-  const source = readFileSync(path, 'utf8')
-  const compiled = [settings, {}].map((each) =>
-    esbuild()
-      .transform(source, { ...compileOptions(path, each), sourcemap: false })
-      .then(({ code }) => code, String),
-  )
-  return new Set(await Promise.all(compiled)).size > 1
 }
 
 /** What esbuild has found wrong with the code. Any other error is thrown again. */

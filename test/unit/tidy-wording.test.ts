@@ -22,6 +22,7 @@ const readers = {
   'src/framework/local-node.ts': 'the loader of a native addon',
   'src/host/doctor/brokers.ts': 'nats-server',
   'src/host/node/modules.ts': 'Node',
+  'src/modules/references.ts': '@vercel/nft',
   'src/workloads/files.ts': 'the parsers of TOML and YAML',
   'src/workloads/import/compose/disk.ts': 'the number of a line, to show it after the file',
 }
