@@ -62,41 +62,55 @@ export function idOf({ agent_info }: AgentState): string {
 
 /**
  * The agent to change: by host name or id, or by a prefix of the id unless it is unreachable.
+ * A host name means the registered agent, unless the change `isFinal`.
  * @param caution for commands that end its tasks: the user may have to confirm a prefix
+ * @throws CommandError AMBIGUOUS_ID if a name fits several, as after a host was reinstalled
  */
 export async function agentNamed(
   client: ClusterClient,
   given: string,
-  caution: Pick<Caution<unknown>, 'yes' | 'terminal'> = { yes: true, terminal: {} },
+  { isFinal = false, yes = true, terminal = {} }: Partial<AgentCaution> = {},
 ) {
   const { get_agents } = await client.master(GetAgents)
   // A reinstalled host has two agents of one name, and only their states tell them apart.
-  const candidate = (id: string, hostname: string, state?: string) => ({
+  const candidate = (id: string, hostname: string, state: string) => ({
     id,
     names: [hostname],
-    label: state === undefined ? id : `${id} (${state})`,
+    label: `${id} (${state})`,
   })
   const candidates = [
     ...get_agents.agents.map((each) =>
-      candidate(idOf(each), each.agent_info.hostname, each.active ? undefined : 'inactive'),
+      candidate(idOf(each), each.agent_info.hostname, each.active ? 'active' : 'inactive'),
     ),
     ...get_agents.recovered_agents.map(({ id, hostname }) =>
       candidate(id?.value ?? '', hostname, 'awaited'),
     ),
   ]
   // Before prefixes count: the host `db` or the id `S1` may begin the id of a healthy agent.
-  if (!candidates.some(({ id, names }) => id === given || names.includes(given))) {
+  if (isFinal || !candidates.some(({ id, names }) => id === given || names.includes(given))) {
     const absent = (await absentAgents(client).catch(ignoreCodes('DENIED'))) ?? []
     for (const { id, hostname, state } of absent)
-      if (id === given || hostname === given) candidates.push(candidate(id, given, state))
+      if ((id === given || hostname === given) && !candidates.some((each) => each.id === id))
+        candidates.push(candidate(id, given, state))
   }
   const known = candidates.some(({ id, names }) => id.startsWith(given) || names.includes(given))
   if (!known) return { id: { value: given }, name: given }
   const { id, names } = await resolveToEnd('agent', given, candidates, {
-    ...caution,
+    yes,
+    terminal,
     describe: (candidate) => `on ${candidate.names[0]}: its tasks would be killed`,
+  }).catch((error: CommandError) => {
+    if (error.code !== 'AMBIGUOUS_ID' || !candidates.some(({ names }) => names.includes(given)))
+      throw error
+    const next = 'Give the id of the agent that you mean. Nothing was changed.'
+    throw new CommandError(error.code, error.message, next, { details: error.details })
   })
   return { id: { value: id }, name: names[0] ?? id }
+}
+
+interface AgentCaution extends Pick<Caution<unknown>, 'yes' | 'terminal'> {
+  /** Whether the agent can never return after the change. */
+  readonly isFinal: boolean
 }
 
 /** None if the master does not tell: a warning must not hold up a change. */

@@ -84,6 +84,7 @@ async function look(client: ClusterClient, project: Project): Promise<LocalAgent
     ...infos.filter((_, index) => answers[index] === undefined),
     ...[...recovered_agents, ...absent].filter(({ hostname = '' }) => !answered.includes(hostname)),
   ].find(isOfThisMachine)
+  const silentId = typeof silent?.id === 'string' ? silent.id : silent?.id?.value
   return {
     localHosts,
     hasOtherHosts: local.length < agents.length,
@@ -93,7 +94,7 @@ async function look(client: ClusterClient, project: Project): Promise<LocalAgent
       new CommandError(
         'AGENT_DISCONNECTED',
         `the agent ${silent.hostname} does not answer`,
-        `Try again when it is back. If it will not return: meseta agent gone ${silent.hostname}`,
+        `Try again when it is back. If it will not return: meseta agent gone ${silentId} --yes`,
       ),
   }
 }

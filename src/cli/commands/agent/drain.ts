@@ -1,26 +1,14 @@
 /** `meseta agent drain|deactivate|activate|gone`: takes agents out of service, and back. */
-import { setTimeout as pause } from 'node:timers/promises'
-import {
-  DeactivateAgent,
-  DrainAgent,
-  GetAgents,
-  MarkAgentGone,
-  ReactivateAgent,
-} from '../../../../protocol/operator/index.ts'
+import { DeactivateAgent, DrainAgent, MarkAgentGone } from '../../../../protocol/operator/index.ts'
 import { agentNamed, agentsOf, idOf } from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { ignoreRefusal } from '../../../cluster/refusals.ts'
+import { activateAgent, awaitDrained } from '../../../cluster/drains.ts'
 import { volumesOf } from '../../../cluster/reserved.ts'
-import { readAgents } from '../../../health/facts.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../resources/service-storage.ts'
 import * as option from '../../../settings/option.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
-import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseDuration } from '../../../terminal/times.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-
-/** How often to check whether an agent is drained. */
-const POLL_MS = 500
 
 const drain = clusterCommand({
   name: 'drain',
@@ -40,12 +28,16 @@ const drain = clusterCommand({
   own: {
     grace: option.text('maximum time for a task to end, as in 30s or 5m', 'DURATION'),
     gone: option.flag('mark the agent as gone when it is drained'),
-    wait: option.flag('wait until the agent is drained'),
+    wait: option.flag('wait until the agent is drained; fail if it becomes unreachable'),
   },
   async run({ client, options, operands, terminal }) {
     const { grace, gone, wait } = options
     if (gone) confirmed(options, 'an agent that is marked as gone can never return')
-    const agent = await agentNamed(client, operands[0]!, { yes: options.yes, terminal })
+    const agent = await agentNamed(client, operands[0]!, {
+      yes: options.yes,
+      terminal,
+      isFinal: gone,
+    })
     const ms = grace === '' ? undefined : parseDuration(grace, '--grace')
     const seconds = Math.floor((ms ?? 0) / 1000)
     const period = { seconds, nanos: Math.round(((ms ?? 0) % 1000) * 1e6) }
@@ -59,7 +51,7 @@ const drain = clusterCommand({
     })
     if (wait) {
       terminal.note(`waiting for the tasks on ${agent.name} to move or end`)
-      await drained(client, agent.id.value, terminal)
+      await awaitDrained(client, agent.id.value, agent.name, terminal)
     }
     terminal.out(`${agent.name} ${wait ? 'is drained' : 'is draining'}\n`)
     for (const line of storage) terminal.note(line)
@@ -78,23 +70,6 @@ async function storageAdvice(client: ClusterClient, id: string, gone: boolean): 
     ? 'It has the data of services. Start its agent again to move them to other hosts:'
     : 'It has the data of services, whose instances wait for it. To retire the host, move them:'
   return [first, ...[...new Set(moves)].map((each) => `  meseta ${each}`)]
-}
-
-/** Waits until no agent drains under that id: it is drained, or gone. */
-async function drained(client: ClusterClient, id: string, terminal: Terminal): Promise<void> {
-  let former: string | undefined
-  for (;;) {
-    const { get_agents } = await client.master(GetAgents)
-    const health = await readAgents(client.master).catch(ignoreRefusal)
-    const state = health?.agents.find((agent) => agent.id === id)?.state
-    if (state !== former && (state === 'disconnected' || state === 'unreachable'))
-      terminal.note(`warning: the agent is ${state}. Its tasks may run until it is back`)
-    former = state
-    const found = get_agents.agents.find(({ agent_info }) => agent_info.id?.value === id)
-    const away = get_agents.recovered_agents.some((info) => info.id?.value === id)
-    if (!away && found?.drain_info?.state !== 'DRAINING') return
-    await pause(POLL_MS)
-  }
 }
 
 const deactivate = clusterCommand({
@@ -116,7 +91,7 @@ const activate = clusterCommand({
   examples: [['meseta agent activate host7', 'it is offered to frameworks again']],
   async run({ client, operands, terminal }) {
     const { id, name } = await agentNamed(client, operands[0]!)
-    await client.master(ReactivateAgent, { reactivate_agent: { agent_id: id } })
+    await activateAgent(client, id.value, name)
     terminal.out(`${name} is active\n`)
   },
 })
@@ -126,12 +101,12 @@ const gone = clusterCommand({
   operands: '<id>',
   summary: 'Mark an agent as gone for good.',
   about:
-    'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it kills its tasks and exits; started again, it registers with a new id. Give the host name or the full id of an unreachable agent.',
+    'Its frameworks are notified that the tasks are gone, and may start them elsewhere. If the agent is still alive, it kills its tasks and exits; started again, it registers with a new id. Give the host name or the full id of an unreachable agent. If two agents have that host name, give the id.',
   examples: [['meseta agent gone host7 --yes', 'its disk is broken']],
   shared: yesSetting,
   async run({ client, options, operands, terminal }) {
     confirmed(options, 'an agent that is marked as gone can never return')
-    const { id, name } = await agentNamed(client, operands[0]!)
+    const { id, name } = await agentNamed(client, operands[0]!, { isFinal: true })
     await client.master(MarkAgentGone, { mark_agent_gone: { agent_id: id } })
     terminal.out(`${name} is gone\n`)
   },
