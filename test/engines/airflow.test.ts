@@ -48,11 +48,13 @@ async function logIn(): Promise<void> {
   token = (await soon('a login', () => request('auth/token', 'POST', login))).access_token
 }
 
+/** The Redis in Airflow's own file has no password. */
+const otherWarning = /warning(?!.*services\.redis has no password)/
 const run = 'api/v2/dags/sums/dagRuns/first'
 
 airflow.test('all services become healthy after the setup, at their first attempt', async () => {
   await airflow.run('mkdir dags logs plugins config')
-  assert.not.match(await airflow.run('meseta apply -f compose.yaml'), /warning/)
+  assert.not.match(await airflow.run('meseta apply -f compose.yaml'), otherWarning)
   await airflow.healthy(...services)
   for (const name of services) assert.equal((await airflow.info(name)).failures, [], name)
   await logIn()
@@ -83,7 +85,8 @@ airflow.test('the API server reads the log of the worker from ./logs', async () 
 airflow.test('a second apply changes nothing, though the folders have filled', async () => {
   const tasks = () => airflow.run('meseta task ls --all -o name | sort')
   const before = await tasks()
-  assert.not.match(await airflow.run('meseta apply -f compose.yaml'), /warning|changes/)
+  const said = await airflow.run('meseta apply -f compose.yaml')
+  for (const unwanted of [otherWarning, /changes/]) assert.not.match(said, unwanted)
   await airflow.healthy(...services)
   assert.is(await tasks(), before)
   assert.match(await airflow.run('cat logs/setup.log'), /^set up by \S+\n$/)

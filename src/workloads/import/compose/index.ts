@@ -12,6 +12,7 @@ import { type ImageConfigs, readImages } from './images.ts'
 import { aliasesOf, checkNetworks, kindOf, memberOf } from './members.ts'
 import { definedName, isExternal, isMadeUpName, type Mount, mountsOf } from './mount-list.ts'
 import { Mounts } from './mounts.ts'
+import { checkDatabases } from './open-databases.ts'
 import { awaiting, type Dependency, isAwaited, type Outline, outlineOf } from './outline.ts'
 import { checkOwnData, volumeLabels } from './own-data.ts'
 import { type Port, portName, withOpenPortsOf, withPortsOf } from './ports.ts'
@@ -132,6 +133,7 @@ function convert(
   const groups = ordered(groupsOf(new Map(members.map((each) => [each, kindFor(each)]))), findings)
   findings.attempt(() => checkNetworks(members, project))
   checkGroups(groups, members, findings)
+  checkDatabases(members, findings)
   if (cluster !== undefined) checkOwnData(listed, stores, cluster, findings)
   let finder: PortFinder | undefined
   const found = new Map<Group, Port[]>()

@@ -29,8 +29,13 @@ function captured(text: string, pattern: RegExp): Array<string | undefined> {
   return [...text.matchAll(pattern)].map(([, first]) => first)
 }
 
+/** The last part of an image's name, without its tag. */
+export function programOf(image: string): string {
+  return /([^/:@]+)(?::[^/@]*)?(?:@.*)?$/.exec(image)?.[1] ?? ''
+}
+
 export function wellKnownPorts(image: string): Port[] {
-  const name = /([^/:@]+)(?::[^/@]*)?(?:@.*)?$/.exec(image)?.[1] ?? ''
+  const name = programOf(image)
   return portsIn(wellKnown.find(([images]) => images.test(name))?.[1].split(' ') ?? [])
 }
 

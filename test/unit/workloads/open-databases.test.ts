@@ -1,0 +1,69 @@
+/** Databases that other tasks could use without a password: in Compose files, and in the manual. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { convert } from '../../support/compose.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('open databases')
+
+async function warningOf(service: string): Promise<string> {
+  const { warnings, errors } = await convert(`services: { db: { ${service} } }`)
+  assert.equal(errors, [])
+  return warnings.filter((each) => /password/.test(each)).join()
+}
+
+const onHost = 'image: "postgres:17", network_mode: host, environment: { POSTGRES_PASSWORD: x'
+
+test('a Compose file that leaves a database open says who can use it, and how to close it', async () => {
+  for (const [service, warning] of [
+    [`${onHost} }`, /services.db trusts 127.0.0.1, so every task on its host.*--auth-host=scram/],
+    [`${onHost}, POSTGRES_INITDB_ARGS: --auth-local=md5 }`, /trusts 127.0.0.1/],
+    [
+      'image: postgres, environment: [POSTGRES_HOST_AUTH_METHOD=trust]',
+      /every task of the cluster/,
+    ],
+    ['image: "docker.io/library/redis:7-alpine"', /has no password.*--requirepass/],
+    [
+      'image: redis, command: redis-server --appendonly yes, environment: [REDIS_PASSWORD=x]',
+      /has no/,
+    ],
+    ['image: mariadb, environment: [MARIADB_ALLOW_EMPTY_ROOT_PASSWORD=1]', /MYSQL_ROOT_PASSWORD/],
+    ['image: "mongo:8"', /MONGO_INITDB_ROOT_USERNAME/],
+    ['image: clickhouse/clickhouse-server, network_mode: host', /CLICKHOUSE_PASSWORD/],
+    ['image: elasticsearch, environment: [xpack.security.enabled=false]', /its security/],
+  ])
+    assert.match(await warningOf(service), warning, service)
+})
+
+test('a closed database, and a client in its image, get no warning', async () => {
+  for (const service of [
+    'image: postgres, environment: [POSTGRES_PASSWORD=x]',
+    `${onHost}, POSTGRES_INITDB_ARGS: --auth-host=scram-sha-256 }`,
+    `${onHost}, POSTGRES_INITDB_ARGS: -E UTF8 -A md5 }`,
+    `${onHost} }, command: psql -h db`,
+    'image: redis, command: --requirepass x',
+    'image: redis, command: redis-server /etc/redis.conf',
+    'image: redis, command: redis-cli -h db ping',
+    'image: redis, network_mode: none',
+    'image: bitnami/redis, environment: [REDIS_PASSWORD=x]',
+    'image: mysql, environment: [MYSQL_ROOT_PASSWORD=x]',
+    'image: mongo, environment: [MONGO_INITDB_ROOT_PASSWORD_FILE=/run/secrets/x]',
+  ])
+    assert.is(await warningOf(service), '', service)
+})
+
+test('each Redis and PostgreSQL that the manual runs as a service asks for a password', () => {
+  const docs = join(import.meta.dirname, '../../../docs')
+  const documents = readdirSync(docs, { recursive: true })
+    .filter((path) => path.endsWith('.md'))
+    .flatMap((path) => readFileSync(join(docs, path), 'utf8').match(/^```toml\n.*?^```/gms) ?? [])
+    .filter((text) => text.includes('[service.'))
+  const redis = documents.filter((text) => /redis-server|docker:\/\/redis/.test(text))
+  const postgresql = documents.filter((text) => /initdb|docker:\/\/postgres/.test(text))
+  assert.ok(redis.length > 0 && postgresql.length > 0)
+  for (const text of redis) assert.match(text, 'requirepass')
+  for (const text of postgresql)
+    assert.match(text, /(?:-A |--auth-host=)scram-sha-256|POSTGRES_PASSWORD.*\bto = 5432/s)
+})
+
+test.run()
