@@ -23,6 +23,7 @@ services:
       DATABASE_URL: postgresql://postgres@db/postgres
       REDIS_URL: redis://cache
     secrets:
+      - cache-password
       - db-password
       - signing-key
     depends_on:
@@ -51,7 +52,13 @@ services:
 
   cache:
     image: redis:7
-    command: --save ""
+    # Every task of the cluster can connect, so even a cache needs a password.
+    command:
+      - sh
+      - -c
+      - exec docker-entrypoint.sh redis-server --save "" --requirepass "$$(cat /run/secrets/cache-password)"
+    secrets:
+      - cache-password
     # The image has a volume here, which would keep the cache on its host.
     tmpfs: /data
 
@@ -59,6 +66,8 @@ volumes:
   db-data:
 
 secrets:
+  cache-password:
+    environment: CACHE_PASSWORD
   db-password:
     environment: DB_PASSWORD
   signing-key:

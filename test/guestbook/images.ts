@@ -38,9 +38,11 @@ fi
 exec "$@" -h '*' -k ''
 `
 
+const redisEntrypoint = '/usr/bin/docker-entrypoint.sh'
 const startRedis = `#!/bin/sh
 case "$1" in -*) set -- redis-server "$@" ;; esac
-exec "$@" --protected-mode no
+[ "$1" != redis-server ] || set -- "$@" --protected-mode no
+exec "$@"
 `
 
 export function guestbookImages(): StaticRegistry {
@@ -77,8 +79,8 @@ export function guestbookImages(): StaticRegistry {
   )
   add(
     'redis:7',
-    { Entrypoint: ['/start'], Cmd: ['redis-server'] },
-    layerOf(['/usr/bin/redis-server'], [], { '/start': startRedis }),
+    { Entrypoint: [redisEntrypoint], Cmd: ['redis-server'] },
+    layerOf(['/usr/bin/redis-server', '/bin/cat'], [], { [redisEntrypoint]: startRedis }),
   )
   const modules = [
     'hmac',

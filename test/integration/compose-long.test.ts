@@ -41,6 +41,12 @@ onHost(
     assert.is(applied.match(/warning/g).length, 1, applied)
     assert.equal(await guestbook.entries(), [])
     await guestbook.run('curl -fsS --data first 127.0.0.1:8080')
+    const visits = async () => JSON.parse(await guestbook.run('curl -fsS 127.0.0.1:8080')).visits
+    await soon('a visit in the cache', visits)
+    const stranger = await host.try(
+      'meseta run -- redis-cli -h cache.guestbook.meseta.internal ping',
+    )
+    assert.match(stranger.stdout, 'NOAUTH', stranger.stderr)
 
     const again = await guestbook.run('SIGNING_KEY=sesame meseta apply -f compose.yaml')
     assert.match(again, /signing-key changes, which replaces the instances of guestbook\/web\n/)

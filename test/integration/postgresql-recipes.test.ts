@@ -1,7 +1,7 @@
-/** The scripts for PostgreSQL in docs/run/databases.md, run by a team's user without a cluster. */
+/** The scripts for PostgreSQL in the manual, run by a team's user without a cluster. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'smol-toml'
 import { freePort } from '../../src/host/up/occupied.ts'
@@ -88,6 +88,26 @@ withServer('a read-only database is restored, and stays read-only', slow, async 
     return copy.sql('\\c archive\ntable words; show default_transaction_read_only;')
   })
   assert.is(found, 'kept\non')
+})
+
+/** Sets the server up as the entrypoint of the official image does. */
+const asImage = `[ -s data/PG_VERSION ] || echo "$PASSWORD" | initdb -D data -U postgres --pwfile=/dev/stdin --no-sync $POSTGRES_INITDB_ARGS
+exec postgres -D data -p "$PORT" -h 127.0.0.1 -k ""`
+const withoutPassword = 'psql -h 127.0.0.1 -p $PORT -U postgres -wAtc "select 1" 2>&1 || true'
+
+withServer('the image asks other tasks for the password, with the first recipe', slow, async () => {
+  const { env } = parse(exampleOf('run/storage.md', 'db')).service.db
+  const { run, serving } = await sandbox(asImage, env)
+  assert.match(await serving(() => run(withoutPassword)), 'no password supplied')
+})
+
+withServer('the manual closes a server that trusts 127.0.0.1', slow, async () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/reference/database-access.md'))
+  const [, closing] = /^meseta service exec db -- (.*)/m.exec(`${page}`)
+  const { run, serving } = await sandbox(asImage, { PGDATA: 'data' })
+  assert.is(await serving(() => run(withoutPassword)), '1\n')
+  run(closing)
+  assert.match(await serving(() => run(withoutPassword)), 'no password supplied')
 })
 
 test.run()

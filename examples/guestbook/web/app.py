@@ -15,7 +15,11 @@ VERSION = 1
 
 password = Path("/run/secrets/db-password").read_text()
 key = Path("/run/secrets/signing-key").read_bytes()
-cache = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=1)
+cache = redis.Redis.from_url(
+    os.environ["REDIS_URL"],
+    password=Path("/run/secrets/cache-password").read_text(),
+    socket_timeout=1,
+)
 
 
 def query(statement, *values):

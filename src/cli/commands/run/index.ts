@@ -45,7 +45,7 @@ export const runCommand = command({
       "an archive, with the image's own command",
     ],
     [
-      'meseta run --image docker://redis:7 --image-user --args -- --port 7000',
+      'meseta run --image docker://redis:7 --image-user --args -- --version',
       "as the image's user, with arguments for its entrypoint",
     ],
     [
