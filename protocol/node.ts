@@ -17,6 +17,12 @@ export const nodeServiceVersion = '1.0.0'
  */
 export const expiryPrefix = 'expires.'
 
+/**
+ * The annotation of a node's first actor that has the public key of the login with which the node has
+ * started. It tells two hosts of one name apart. Absent up to 0.7.0.
+ */
+export const loginKeyAnnotation = 'login_key'
+
 const actorInfo = Type.Object({
   /** Unique among the live actors of the node. */
   id: Type.String(),

@@ -74,6 +74,9 @@ export function isLater(a: Revision, b: Revision): boolean {
   return ((a.generation ?? 0) - (b.generation ?? 0) || a.version - b.version) > 0
 }
 
+/** Names a login in lists that every host fetches. The end of a public key is random enough for that. */
+export const keyEnd = (key: string): string => key.slice(-16)
+
 export interface ServerList extends Revision {
   readonly servers: ReadonlyArray<{
     readonly id: string
@@ -81,6 +84,8 @@ export interface ServerList extends Revision {
     readonly port: number
   }>
   readonly moves?: Moves | undefined
+  /** The `keyEnd` of each agent's login whose host was declared lost. Absent up to 0.7.0. */
+  readonly lost?: readonly string[] | undefined
   /** When an agent should ask again. */
   readonly again_ms: number
   /** Of the server that answers. Absent up to 0.3.0. */

@@ -1,6 +1,7 @@
 /** The agent of a host. Its tasks outlive it. */
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import type { HostFile } from '../../../src/host/files/host.ts'
+import { lostLoginIn } from '../../../src/host/files/loss.ts'
 import type { ChildSpec } from '../../../src/runtime/index.ts'
 import { agentName } from '../../../src/security/servers/server.ts'
 import { keepRunning } from '../periodic.ts'
@@ -8,7 +9,12 @@ import { NodeProcess } from './node-process.ts'
 import { watchResolver } from './resolver.ts'
 import { followServers } from './server-list.ts'
 
-export function hostAgent(daemon: Daemon, file: HostFile): ChildSpec {
+/** @param onLost gets the key of the agent's login, when a server says that its host was declared lost */
+export function hostAgent(
+  daemon: Daemon,
+  file: HostFile,
+  onLost: (login: string) => void,
+): ChildSpec {
   const { host } = daemon
   const agent = new NodeProcess(daemon, {
     node: {
@@ -25,7 +31,10 @@ export function hostAgent(daemon: Daemon, file: HostFile): ChildSpec {
   daemon.waiting.set('agent', () => agent.waiting)
   return keepRunning('agent', [
     agent.spec,
-    followServers(daemon, 'agent', file, agent),
+    followServers(daemon, 'agent', file, agent, (list) => {
+      const login = lostLoginIn(list, host)
+      if (login !== undefined) onLost(login)
+    }),
     watchResolver(daemon),
   ])
 }

@@ -13,7 +13,15 @@ import { keepRunning } from '../periodic.ts'
 import { reportChecks } from './checks.ts'
 import { watchMoves } from './moves.ts'
 import type { HostEvent, HostState } from './state.ts'
-import { dropProxy, giveWay, missingParts, prepareHost, waitingOf } from './state.ts'
+import {
+  dropProxy,
+  endLostTasks,
+  giveWay,
+  isHostLost,
+  missingParts,
+  prepareHost,
+  waitingOf,
+} from './state.ts'
 
 interface HostContext {
   readonly cx: Context
@@ -36,6 +44,7 @@ const chart = setup({
     prepareHost: step(prepareHost),
     dropProxy: step(dropProxy),
     giveWay: step(giveWay),
+    endLostTasks: step(endLostTasks),
   },
   guards: {
     isDiskFull: (_, { cause }: Cause) => isNoSpace(cause),
@@ -49,7 +58,7 @@ const chart = setup({
     // The agent of a removed server goes on undisturbed.
     needsReload: ({ context }) => {
       const { host } = context.state.daemon
-      return host.server !== undefined || host.login === undefined
+      return host.server !== undefined || host.login === undefined || isHostLost(context.state)
     },
     keepsProxy: ({ context }) => context.state.keepsProxy,
   },
@@ -75,7 +84,10 @@ const chart = setup({
       for (const [part, pid] of state.parts) if (parts.includes(part)) cx.stop(pid)
     },
     reviewProxy({ context: { state } }) {
-      state.keepsProxy = state.daemon.host.file?.proxy === true
+      state.keepsProxy = state.daemon.host.file?.proxy === true && !isHostLost(state)
+    },
+    noteLoss({ context: { state } }, { login }: { readonly login: string }) {
+      state.lostLogin = login
     },
     stopProxyIf({ context: { state, cx } }, { isFinal }: { readonly isFinal: boolean }) {
       if (!isFinal) return
@@ -99,6 +111,14 @@ const fail = { target: '#host.stopping', actions: keepFailure } as const
 const stopProxyIfFinal = {
   type: 'stopProxyIf',
   params: ({ event }: { readonly event: { readonly isFinal: boolean } }) => event,
+} as const
+
+const onLost = {
+  target: 'lost',
+  actions: {
+    type: 'noteLoss',
+    params: ({ event }: { readonly event: { readonly login: string } }) => event,
+  },
 } as const
 
 const ifDiskFull = (target: string) =>
@@ -171,6 +191,7 @@ const active = chart.createStateConfig({
       always: { guard: { type: 'haveEnded', params: ['server'] }, target: 'running' },
       on: {
         SERVER_LAUNCHED: 'running',
+        LOST: onLost,
         RELOAD: 'reloading',
         PART_ENDED: { guard: 'needsReload', target: 'reloading' },
       },
@@ -178,7 +199,20 @@ const active = chart.createStateConfig({
     running: {
       entry: 'startWatchers',
       // Only a server ends by itself.
-      on: { RELOAD: 'reloading', PART_ENDED: { guard: 'needsReload', target: 'reloading' } },
+      on: {
+        LOST: onLost,
+        RELOAD: 'reloading',
+        PART_ENDED: { guard: 'needsReload', target: 'reloading' },
+      },
+    },
+    lost: {
+      initial: 'agent',
+      states: {
+        agent: stopThen(['agent'], 'tasks'),
+        tasks: {
+          invoke: { src: 'endLostTasks', input, onDone: '#host.active.reloading', onError: fail },
+        },
+      },
     },
     reloading: {
       entry: 'reviewProxy',

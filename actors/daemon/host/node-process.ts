@@ -55,6 +55,10 @@ export class NodeProcess {
     return waitingFor([this.#child])
   }
 
+  get isConnected(): boolean {
+    return this.#child?.isConnected ?? false
+  }
+
   start(): Promise<void> {
     invariant(this.#child === undefined, 'a node has one process at a time')
     const { host, log, liveness } = this.#daemon

@@ -12,12 +12,16 @@ import { periodic } from '../periodic.ts'
 import type { NodeProcess } from './node-process.ts'
 
 const retryMs = 2000
+/** A node without a broker asks at least this often, however large the cluster is. */
+const cutOffMs = 8000
 
+/** @param onList gets the answer of each server that has proven who it is */
 export function followServers(
   { host, log }: Daemon,
   name: string,
   { certificate: ca }: HostFile,
   node: NodeProcess,
+  onList?: (list: ServerList) => void,
 ): ChildSpec {
   return periodic(`${name}-servers`, 0, (cx) => {
     const problems = new ProblemLog(log, 'warn', 'cannot save the list of servers: ')
@@ -25,6 +29,8 @@ export function followServers(
     let turn = cx.random.int(100)
     let told = host.list!
     let isConfigStale = false
+    /** The rest of the pause that the servers have asked for. */
+    let restMs = 0
 
     function adopt(list: ServerList): void {
       if (replaces(list, told)) {
@@ -45,13 +51,20 @@ export function followServers(
       log.write('info', `the servers are now ${summaryOf(list)}`)
     }
 
+    function pause(ms: number): number {
+      restMs = Math.max(0, ms - cutOffMs)
+      return ms - restMs
+    }
+
     return async (signal) => {
+      if (restMs > 0 && node.isConnected) return pause(restMs)
       let list: ServerList | undefined
       try {
         const { servers } = host.list!
         const server = servers[turn++ % servers.length]!
         list = await listOf(host, server, { ca }, { isRepeated: true })
-        if (list === undefined || signal.aborted) return retryMs
+        if (list === undefined || signal.aborted) return pause(retryMs)
+        onList?.(list)
         adopt(list)
         node.restartUnlessKnown(server)
         if (isConfigStale) host.writeConfig()
@@ -60,7 +73,7 @@ export function followServers(
       } catch (error) {
         problems.report(error)
       }
-      return list?.again_ms ?? retryMs
+      return pause(list?.again_ms ?? retryMs)
     }
   })
 }

@@ -7,7 +7,7 @@ import { distribute, storeChange } from '../../../src/host/files/changes.ts'
 import type { Host } from '../../../src/host/files/host.ts'
 import { dismiss } from '../../../src/host/files/membership.ts'
 import { callServer, listOf, trustOfServer } from '../../../src/host/files/requests.ts'
-import { issueAgent, otherName } from '../../../src/security/servers/agents.ts'
+import { issueAgent, otherName, revokeAsLost } from '../../../src/security/servers/agents.ts'
 import { withOldServers } from '../../../src/security/servers/generations.ts'
 import {
   type JoinToken,
@@ -58,8 +58,11 @@ export async function admit(
     // The copy on this server may lack a revocation.
     const token = checkToken(request, draft.join_tokens, host.now())
     const now = host.now()
-    // The lost disk has a login of this name, which could not be revoked later without the new one.
-    if (wanted?.replace === name && agent !== 'again') draft.authority.revoke(agentName(name), now)
+    // The lost disk has a login of this name, and its agent may still have tasks.
+    if (wanted?.replace === name && agent !== 'again') {
+      const logins = draft.authority.issued.filter((each) => each.name === agentName(name))
+      revokeAsLost(draft, logins, now)
+    }
     if (wanted !== undefined && request.release === undefined) draft.keys_made_by = undefined
     // The backup lacks the servers that came after it.
     if (known !== undefined && known.generation < generation)

@@ -215,7 +215,8 @@ const lost = command({
   operands: '<names...>',
   summary: 'Mark the agents of lost hosts as gone, and revoke their logins.',
   about:
-    'Run it on a server. It ends the logins of their agents and proxies. After a restore, a new host that has taken the name of a lost one keeps its own.',
+    'Run it on a server. It ends the logins of their agents and proxies. A lost host that reaches a server again ends its tasks, and keeps its data. ' +
+    'If a new host has taken the name, the command means the old one.',
   examples: [['meseta host lost host3 host4 --yes', 'both are destroyed']],
   shared: yesSetting,
   own: hostDirectorySetting,

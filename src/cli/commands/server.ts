@@ -6,11 +6,10 @@ import { hostPortText } from '../../base/input/address.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { judge, type Problem, readFactsIfLed, type ServerHealth } from '../../health/index.ts'
 import { lookFromServer } from '../../host/daemon/health.ts'
-import { Host, hostDirectorySetting } from '../../host/files/host.ts'
+import { dirFlag, Host, hostDirectorySetting } from '../../host/files/host.ts'
 import { dismiss, noteEvenCount } from '../../host/files/membership.ts'
 import { parsePid } from '../../runtime/index.ts'
-import { Authority } from '../../security/broker/authority.ts'
-import { agentName, nodeName, proxyName } from '../../security/servers/server.ts'
+import { agentName, nodeName } from '../../security/servers/server.ts'
 import { confirmed, outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { command, noun } from '../options/command.ts'
@@ -92,13 +91,13 @@ const rm = command({
       throw new CommandError('NOT_FOUND', `there is no server ${name}`, `The servers: ${names}`)
     }
     confirmed(options, `${name} stops being a server, and can return only as a new one`)
-    const authority = Authority.open(host.keys)
-    const logins = [agentName(name), proxyName(name)].filter((each) => authority?.find(each))
+    const hasAgent = host.authority?.find(agentName(name)) !== undefined
     await dismiss(host, server, terminal.note)
     terminal.out(`${name} is removed\n`)
-    const revocations = logins.map((each) => `meseta security revoke ${each} --yes`).join('; ')
-    if (logins.includes(agentName(name)))
-      terminal.note(`Its agent stays in the cluster. If the host is gone for good: ${revocations}`)
+    if (hasAgent)
+      terminal.note(
+        `Its agent stays in the cluster. If the host is gone for good: meseta host lost ${name} --yes${dirFlag(host)}`,
+      )
     noteEvenCount(servers.length - 1, terminal)
   },
 })

@@ -93,7 +93,7 @@ function sharedPlace(host: Host, { note }: Terminal): Place {
       if (owner !== undefined)
         throw usage(
           `${name} is a login of the server ${owner.name}`,
-          `It ends with its server: meseta server rm ${owner.name}`,
+          `It ends with its server: meseta server rm ${owner.name} --yes`,
         )
     },
   }

@@ -34,6 +34,7 @@ import { serverWith } from '../authority/place.ts'
 import { lookFromServer } from '../daemon/health.ts'
 import { copyError, retiredWithoutLogin } from '../files/advice.ts'
 import { Host } from '../files/host.ts'
+import { isLost, lostError } from '../files/loss.ts'
 import { checkNetwork } from '../firewall/check.ts'
 import { authorityOf, checkAuthority, renewDays } from './authority.ts'
 import { checkBackups } from './backups.ts'
@@ -72,6 +73,11 @@ async function* findAll(options: ConnectionOptions, env: Terminal['env']): Async
   const copy = copyError(own)
   if (copy !== undefined) {
     yield { check: 'copy', level: 'bad', what: copy.message, next: copy.advice }
+    return
+  }
+  if (isLost(own)) {
+    const { message, advice } = lostError(own)
+    yield { check: 'lost', level: 'bad', what: message, next: advice }
     return
   }
   const tried = await tryHost(own)

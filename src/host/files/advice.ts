@@ -6,6 +6,7 @@ import { CommandError } from '../../base/command-error.ts'
 import { type Environment, readConfigFile, valueIn } from '../../settings/config-file.ts'
 import { Host } from './host.ts'
 import { requireOriginal } from './identity.ts'
+import { isLost, lostError } from './loss.ts'
 import { retiredError, retirementOf } from './retirement.ts'
 
 const ofLeaders =
@@ -39,6 +40,8 @@ export function withAdviceOnServers(
   if (copy !== undefined) return copy
   // Its own advice says how to finish, and it needs no server on this host.
   if (code === 'DENIED' && argv.join(' ').includes('host leave')) return error
+  const isWayOut = argv.some((word) => ['join', 'init', 'leave'].includes(word))
+  if (isLost(host) && !isWayOut) return lostError(host)
   // What is left to a retired server is the login of its agent, if it has one.
   const isOfRetirement = existsSync(host.agentCredentials) ? code === 'DENIED' : isUsual
   const retirement = isOfRetirement && retirementOf(host)

@@ -20,6 +20,8 @@ export interface MachineRecord extends Hardware {
   readonly moves?: number | undefined
   /** For a host: `arriving` until the servers know of its move, `left` once it has moved on. */
   readonly stage?: 'arriving' | 'left' | undefined
+  /** For a host that was declared lost, and has ended its tasks: the key of its agent's login then. */
+  readonly lost_login?: string | undefined
 }
 
 export interface MachineIdentity {

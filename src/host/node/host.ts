@@ -6,6 +6,7 @@ import { dirname, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Static, TObject } from 'typebox'
 import { advice } from '../../../protocol/errors.ts'
+import { loginKeyAnnotation } from '../../../protocol/node.ts'
 import { isCorrupt } from '../../adapters/storage/checksummed-store.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
 import type { DaemonContext } from '../../runtime/daemon-context.ts'
@@ -30,6 +31,8 @@ export interface HostOptions {
   readonly ports: Ports
   /** Whether its login was made by `meseta security`. */
   readonly issued?: boolean
+  /** The public key of that login. */
+  readonly loginKey?: string | undefined
   readonly daemon?: DaemonContext
 }
 
@@ -125,7 +128,7 @@ function makeDirectory(path: string): void {
 
 /** Starts the children of a module on a node. @throws CommandError CONNECTION_FAILED, START_FAILED */
 export async function hostModule(
-  { module, options, name, cluster, ports, issued = false }: HostOptions,
+  { module, options, name, cluster, ports, issued = false, loginKey }: HostOptions,
   children: readonly ChildSpec[],
 ): Promise<HostedNode> {
   let fail: (failure: Failure) => void = () => {}
@@ -146,7 +149,7 @@ export async function hostModule(
       kind: module.name,
       cluster,
       ports,
-      children: [...children, ...healthReporter(module.name, children)],
+      children: [...withLoginKey(children, loginKey), ...healthReporter(module.name, children)],
       ...(module.supervision && { supervision: module.supervision }),
       lanes: module.lanes ?? [],
       ...(issued && module.vouched && { vouched: module.vouched }),
@@ -163,6 +166,12 @@ export async function hostModule(
   } catch (error) {
     throw startFailed(name, error)
   }
+}
+
+function withLoginKey(children: readonly ChildSpec[], key?: string): readonly ChildSpec[] {
+  const [first, ...others] = children
+  if (first === undefined || key === undefined) return children
+  return [{ ...first, annotations: { ...first.annotations, [loginKeyAnnotation]: key } }, ...others]
 }
 
 function startFailed(name: string, error: unknown): CommandError {

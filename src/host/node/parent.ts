@@ -5,6 +5,7 @@ import type { Node } from '../../runtime/index.ts'
 import { type Channel, type ToNode, tell } from '../processes/channel.ts'
 
 const checkTimeoutMs = 20_000
+const connectionCheckMs = 2000
 /** Parents come first, so these include the main actors. */
 const checkedActorsMax = 50
 
@@ -47,6 +48,18 @@ export class Parent {
 
   reportReadiness(channel: Channel): void {
     void this.#up.then(() => tell(channel, { type: 'ready' }))
+  }
+
+  /** Says when the node loses its broker, and when it has one again. */
+  reportConnection(node: Node, until: AbortSignal): void {
+    let wasConnected = true
+    const timer = setInterval(() => {
+      const isConnected = node.connections.actors.connected
+      if (isConnected === wasConnected) return
+      wasConnected = isConnected
+      for (const channel of this.#channels) tell(channel, { type: 'connection', isConnected })
+    }, connectionCheckMs)
+    until.addEventListener('abort', () => clearInterval(timer))
   }
 }
 

@@ -198,7 +198,8 @@ async function runNode(
     addCheck: (check) => checks.push(check),
     ...(hotRestart && { startRestartable: (server) => hotRestart.start(server) }),
   }
-  const hosting = { module, options, name, cluster, ports, issued, daemon }
+  const loginKey = issued ? String(claimsOf(login).sub) : undefined
+  const hosting = { module, options, name, cluster, ports, issued, loginKey, daemon }
   const start = async () => {
     // Checked first, so that an invalid option is reported at once, even without a broker.
     requireDirectories(module, options)
@@ -221,6 +222,7 @@ async function runNode(
   checks.push(() => takeTurns(hosted.node))
   for (const check of checks) parent.checks.add(check)
   if (settings.ready_file) reportReadiness(hosted.node, settings.ready_file, watching.signal)
+  if (issued && module.name === 'agent') parent.reportConnection(hosted.node, watching.signal)
   const replaced = watchRivals(hosting, once!, watching.signal).then((problem) =>
     problem === undefined ? undefined : { problem, isLasting: true },
   )

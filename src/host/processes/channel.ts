@@ -10,6 +10,8 @@ export type ToNode =
 
 export type FromNode =
   | { readonly type: 'ready' | 'alive' | 'replaced' }
+  /** From an agent that is ready, at each change. */
+  | { readonly type: 'connection'; readonly isConnected: boolean }
   /** It goes on serving, because the process that should replace it has ended. */
   | { readonly type: 'not-replaced'; readonly how: string }
 

@@ -52,6 +52,7 @@ export class SupervisedChild {
   #probing = new AbortController()
   #stopping = false
   #isReady = false
+  #isConnected = true
   #lastEnd: string | undefined
   #backoffMs = backoffMinMs
   #restart: TimerHandle
@@ -71,6 +72,11 @@ export class SupervisedChild {
 
   get isReady(): boolean {
     return this.#isReady
+  }
+
+  /** Whether it is ready, and has not reported the loss of its broker. */
+  get isConnected(): boolean {
+    return this.#isReady && this.#isConnected
   }
 
   /** How it last ended, as in `exit 2`, unless it has been ready since. */
@@ -144,7 +150,8 @@ export class SupervisedChild {
         this.#forget()
         child.disconnect()
         void this.#start()
-      } else if (message.type !== 'alive') this.#settle()
+      } else if (message.type === 'connection') this.#isConnected = message.isConnected
+      else if (message.type !== 'alive') this.#settle()
     })
     // A process that cannot start emits no 'exit'.
     child.once('error', (error) => ended(error.message))
@@ -162,6 +169,7 @@ export class SupervisedChild {
     this.#probing.abort()
     this.#process = undefined
     this.#isReady = false
+    this.#isConnected = true
   }
 
   #settle(): void {

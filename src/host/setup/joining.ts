@@ -13,6 +13,7 @@ import type { yesSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { version as release } from '../../version.ts'
 import type { Host } from '../files/host.ts'
+import { isLost } from '../files/loss.ts'
 import { asksForProxy } from '../files/proxy.ts'
 import { callServer, listOf, meetServer } from '../files/requests.ts'
 import { retireIfReplaced } from '../files/retired-server.ts'
@@ -90,12 +91,14 @@ export async function enrol(
   const needsProxy = role === 'agent' && present === undefined && (asked ?? file?.proxy)
   const list =
     file && host.ports.certificates.pinOf(file.certificate) === pin ? host.list : undefined
+  // Another host may have taken the name of a lost one.
+  const holdsName = file?.agent && file.name === name && !isLost(host)
   const body: JoinRequest = {
     token: text,
     name,
     release,
     ...(list && { known: { generation: list.generation ?? 0, servers: placesOf(list.servers) } }),
-    ...(options.agent && { agent: file?.agent && file.name === name ? 'again' : 'new' }),
+    ...(options.agent && { agent: holdsName ? 'again' : 'new' }),
     ...(needsProxy && { proxy: asked ? 'asked' : 'kept' }),
     ...(address !== undefined && { server: { address, port, ...(replace !== '' && { replace }) } }),
   }

@@ -1,4 +1,5 @@
 /** The keys of a cluster, and the accounts and users that they sign. */
+import { keyEnd } from '../../../protocol/servers.ts'
 import type { TaskLogin } from '../../../protocol/task-logins.ts'
 import { privateInboxTag } from '../../adapters/nats/user-token.ts'
 import type { Tokens } from './brokers.ts'
@@ -36,6 +37,15 @@ export interface Issued {
   readonly waiting?: string
   /** The public key that signed it, if its role got another one in a restore (waiting.ts). */
   readonly signer?: string
+  /** For an agent: the `keyEnd` of the logins that rotations have replaced with this one. */
+  readonly replaces?: readonly string[]
+  /** For an agent's that is revoked: its host was declared lost, and must end its tasks. */
+  readonly lost?: true
+}
+
+/** The ends of all keys that the host of a login may have: it misses a rotation while it is away. */
+export function keyEndsOf({ key, replaces = [] }: Issued): string[] {
+  return [...replaces, keyEnd(key)]
 }
 
 /** Keys are seeds. Authorities created by version 0.2 may lack the optional members. */

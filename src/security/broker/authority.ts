@@ -12,12 +12,15 @@
  */
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
+import { defined } from '../../base/defined.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import {
   accountOfRole,
   type Issued,
   isIsolated,
   type Keys,
+  keyEndsOf,
   loginOf,
   revised,
   revisionLogin,
@@ -64,7 +67,11 @@ export interface NewUser {
 interface Holder extends NewUser {
   /** The account that it had before a rotation. */
   readonly account?: string | undefined
+  readonly replaces?: Issued['replaces'] | undefined
 }
+
+/** The servers keep all logins in one document, so it must not grow with each rotation. */
+const replacedKeysMax = 3
 
 export class Authority {
   readonly ports: KeyPorts
@@ -324,6 +331,11 @@ export class Authority {
     const names: string[] = []
     this.#change(() => {
       const holders = this.holders.filter((each) => each.role === role)
+      const valid = groupBy(
+        this.issued.filter(({ revoked }) => revoked === undefined),
+        ({ name }) => name,
+      )
+      const keysOf = (name: string) => valid.get(name)?.flatMap(keyEndsOf).slice(-replacedKeysMax)
       const rotated = {
         ...withNewKey(this.#keys, role, this.ports.natsKeys),
         // Part of the agents' credentials, so it leaks with them.
@@ -338,6 +350,7 @@ export class Authority {
         account,
         tags,
         host,
+        replaces: role === 'agent' ? keysOf(name) : undefined,
         expires: expires === undefined ? undefined : new Date(expires),
       }))
     }, now)
@@ -403,7 +416,7 @@ export class Authority {
       now,
       this.ports.natsKeys,
     )
-    const login = { name, role, key, ...terms, ...(host !== undefined && { host }) }
+    const login = { name, role, key, ...terms, ...defined({ host, replaces: holder.replaces }) }
     this.#keys = { ...this.#keys, issued: [...this.issued, login] }
     const authority = this.ports.files.read(this.#certificates.certificate)
     return {

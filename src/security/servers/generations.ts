@@ -29,7 +29,8 @@ const signed = (text: string) => `meseta generation\n${text}`
 /** One for each set of keys that this generation has had. */
 export function noticesOf(shared: SharedAuthority, ports: KeyPorts = systemKeyPorts): Notice[] {
   const generation: Generation = {
-    list: serverListOf(shared),
+    // A notice has a limit of size, and a lost host asks the servers that it names.
+    list: { ...serverListOf(shared), lost: undefined },
     old_servers: shared.old_servers ?? [],
   }
   const text = JSON.stringify(generation)

@@ -10,6 +10,7 @@ import type { Notice, Revision, ServerList } from '../../../protocol/servers.ts'
 import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
 import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { version } from '../../version.ts'
+import { keyEndsOf } from '../broker/accounts.ts'
 import { Authority, type Issued } from '../broker/authority.ts'
 import type { KeyPorts } from '../broker/ports.ts'
 import { systemKeyPorts } from '../broker/ports.ts'
@@ -93,12 +94,14 @@ const againMsPerLogin = 20
 
 export function serverListOf(shared: SharedAuthority): ServerList {
   const { generation, servers, files, moves } = shared
-  const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: unknown[] }
+  const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: Issued[] }
+  const lost = issued.filter((each) => each.lost).flatMap(keyEndsOf)
   return {
     ...(generation !== undefined && { generation }),
     version: shared.version,
     servers: servers.map(({ id, address, port }) => ({ id, address, port })),
     ...(moves && { moves }),
+    ...(lost.length > 0 && { lost }),
     again_ms: Math.max(againMsMin, issued.length * againMsPerLogin),
     release: version,
   }

@@ -38,6 +38,8 @@ export class Computer {
   isCut = false
   /** When its last cut ended. */
   healedMs = 0
+  /** When its daemon last ended the tasks of its agent. */
+  tasksEndedMs: number | undefined
   /** Whether the daemon starts at boot. */
   isEnabled = false
   daemon: { readonly session: Session; running?: RunningDaemon } | undefined

@@ -12,9 +12,11 @@ import { found, isRestoredFrom } from '../../../src/host/setup/founding.ts'
 import { createJoinLines, defaultLifeMs } from '../../../src/host/setup/join-lines.ts'
 import type { Joining } from '../../../src/host/setup/joining.ts'
 import { enrol } from '../../../src/host/setup/joining.ts'
+import type { Issued } from '../../../src/security/broker/accounts.ts'
+import { revokeAsLost } from '../../../src/security/servers/agents.ts'
 import type { HostRole } from '../../../src/security/servers/join-tokens.ts'
-import { defaultPort } from '../../../src/security/servers/server.ts'
-import type { SharedAuthority } from '../../../src/security/servers/shared-authority.ts'
+import { agentName, defaultPort } from '../../../src/security/servers/server.ts'
+import type { Draft, SharedAuthority } from '../../../src/security/servers/shared-authority.ts'
 import type { Terminal } from '../../../src/terminal/terminal.ts'
 import { pick } from '../chance.ts'
 import { Violation } from '../history.ts'
@@ -189,6 +191,28 @@ export class Operator implements Roster {
     for (const each of this.world.computers)
       if (!confirmed.some(({ address }) => address === each.address)) login.excused.add(each)
     this.rules.ended.push(login)
+  }
+
+  /** The part of `host lost` that concerns the servers. @param logins default: all of its name */
+  async declareLost(lost: Computer, logins = this.agentLoginsOf(lost)): Promise<void> {
+    this.rules.lost.add(lost)
+    this.agents = this.agents.filter((each) => each !== lost)
+    await this.change(`host lost ${lost.name}`, (draft, now) => revokeAsLost(draft, logins, now))
+  }
+
+  agentLoginsOf({ view }: Computer): Issued[] {
+    const { issued } = this.anyServer().view.authority!
+    return issued.filter(({ name }) => name === agentName(view.file!.name))
+  }
+
+  async change(what: string, edit: (draft: Draft, now: Date) => void): Promise<void> {
+    await this.repeat(this.anyServer(), what, (host) =>
+      changeShared(
+        host,
+        (draft) => edit(draft, host.now()),
+        () => {},
+      ),
+    )
   }
 
   async replaceKeys(first: Computer): Promise<void> {

@@ -22,6 +22,8 @@ export class Rules {
   readonly ended: EndedLogin[] = []
   /** Machines with the disk of a host that they must not act as. */
   readonly impostors = new Set<Computer>()
+  /** Machines whose host the operator has declared lost. */
+  readonly lost = new Set<Computer>()
   readonly #world: World
 
   constructor(world: World) {
@@ -35,6 +37,9 @@ export class Rules {
     for (const computer of computers) {
       this.#checkLogins(computer)
       this.#checkGeneration(computer)
+      const mayEndTasks = this.lost.has(computer) || this.impostors.has(computer)
+      if (computer.tasksEndedMs !== undefined && !mayEndTasks)
+        this.#world.fail('G9', `${computer.name} has ended its tasks without a reason`)
       for (const { kind, hungSinceMs = Number.POSITIVE_INFINITY } of computer.programs) {
         if (this.#world.nowMs - hungSinceMs > hungMsMax)
           this.#world.fail('G4', `the ${kind} of ${computer.name} still hangs`)

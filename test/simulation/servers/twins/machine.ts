@@ -67,7 +67,10 @@ export function modelDaemonPorts(session: Session): DaemonPorts {
     backups: modelBackups(session),
     resolver: () => modelResolver(computer),
     proxyLaunch: () => (node) => ({ command: () => nodeCommand(host, node()) }),
-    endTasks: async () => world.meet('a former machine ends its tasks', computer.name),
+    endTasks: async () => {
+      computer.tasksEndedMs = world.nowMs
+      world.meet('a machine ends its tasks', computer.name)
+    },
     writeBrokerOutput() {},
   }
 }

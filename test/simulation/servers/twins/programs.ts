@@ -91,7 +91,13 @@ export class Program extends EventEmitter implements Process {
       this.#startLog()
     if (this.kind === 'broker') this.#say('Server is ready\n')
     else this.emit('message', { type: 'ready' })
+    if (this.kind === 'agent') this.#reportConnection()
     this.computer.world.onProcessChange()
+  }
+
+  #reportConnection(): void {
+    this.emit('message', { type: 'connection', isConnected: this.#canLogIn() })
+    this.#later(2000, () => this.#reportConnection())
   }
 
   #canLogIn(): boolean {
