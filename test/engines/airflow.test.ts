@@ -49,7 +49,7 @@ async function logIn(): Promise<void> {
 }
 
 /** The Redis in Airflow's own file has no password. */
-const otherWarning = /warning(?!.*services\.redis has no password)/
+const otherWarning = /warning(?!.*services\.redis asks for no password)/
 const run = 'api/v2/dags/sums/dagRuns/first'
 
 airflow.test('all services become healthy after the setup, at their first attempt', async () => {

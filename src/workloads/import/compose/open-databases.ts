@@ -22,18 +22,35 @@ interface Rule {
 }
 
 const postgresql = /^(?:postgres|postgis|pgvector|timescaledb)$/
+const mysql = /^(?:mysql|mariadb|percona)$/
+const redis = /^(?:redis|redis-stack|redis-stack-server|valkey)$/
+const requirepass = 'give it one with --requirepass'
+const isBitnami = ({ image }: Settings) => image.includes('bitnami')
+const bindsLoopback = ({ command }: Settings) =>
+  /--bind 127\.0\.0\.1(?: -?::1)?(?: --|$)/.test(command)
 const has = ({ env }: Settings, ...names: string[]) =>
   names.some((name) => env[name] || env[`${name}_FILE`])
 /** The file may hold a password. */
 const hasConfigFile = ({ command }: Settings) =>
   /\.(?:conf|ya?ml)\b|--(?:config|aclfile)\b/.test(command)
 
+/** An empty password turns the login off, as after a forgotten `.env`. */
+function isOpenRedis(settings: Settings): boolean {
+  const { command, env } = settings
+  const filled = command.replaceAll(/\$\{?(\w+)\}?/g, (variable, name) => env[name] ?? variable)
+  const isClosed = /--requirepass +(?!""|''|--)\S|--user\b|--port 0\b/
+  const texts = [filled, ...Object.values(env)]
+  return (
+    !isBitnami(settings) && !hasConfigFile(settings) && !texts.some((each) => isClosed.test(each))
+  )
+}
+
 /** The first one that applies counts. */
 const rules: readonly Rule[] = [
   {
     programs: postgresql,
     isOpen: ({ env }) => env.POSTGRES_HOST_AUTH_METHOD === 'trust',
-    remedy: 'set POSTGRES_PASSWORD in place of POSTGRES_HOST_AUTH_METHOD before its first start',
+    remedy: 'remove POSTGRES_HOST_AUTH_METHOD before its first start',
   },
   {
     programs: postgresql,
@@ -45,7 +62,22 @@ const rules: readonly Rule[] = [
     remedy: 'set POSTGRES_INITDB_ARGS to --auth-host=scram-sha-256 before its first start',
   },
   {
-    programs: /^(?:mysql|mariadb|percona)$/,
+    programs: /./,
+    isOpen: (settings) =>
+      isBitnami(settings) &&
+      has(settings, 'ALLOW_EMPTY_PASSWORD') &&
+      !Object.entries(settings.env).some(
+        ([name, value]) => /(?<!EMPTY)_PASSWORD/.test(name) && value,
+      ),
+    remedy: 'set its password in place of ALLOW_EMPTY_PASSWORD',
+  },
+  {
+    programs: mysql,
+    isOpen: ({ command }) => command.includes('--skip-grant-tables'),
+    remedy: 'remove --skip-grant-tables',
+  },
+  {
+    programs: mysql,
     isOpen: (settings) =>
       has(settings, 'MYSQL_ALLOW_EMPTY_PASSWORD', 'MARIADB_ALLOW_EMPTY_ROOT_PASSWORD') &&
       !has(settings, 'MYSQL_ROOT_PASSWORD', 'MYSQL_RANDOM_ROOT_PASSWORD') &&
@@ -53,16 +85,11 @@ const rules: readonly Rule[] = [
     remedy: 'set MYSQL_ROOT_PASSWORD before its first start',
   },
   {
-    programs: /^(?:redis|valkey)$/,
-    isOpen: (settings) =>
-      !hasConfigFile(settings) &&
-      !/--(?:requirepass|user)\b/.test(
-        [settings.command, ...Object.values(settings.env)].join(' '),
-      ) &&
-      // Bitnami's images have the same names.
-      !(has(settings, 'REDIS_PASSWORD', 'VALKEY_PASSWORD') && settings.image.includes('bitnami')),
-    remedy: 'add --requirepass to its command',
+    programs: redis,
+    isOpen: (settings) => isOpenRedis(settings) && !bindsLoopback(settings),
+    remedy: requirepass,
   },
+  { programs: redis, trustsLoopback: true, isOpen: isOpenRedis, remedy: requirepass },
   {
     programs: /^mongo$/,
     isOpen: (settings) =>
@@ -73,23 +100,32 @@ const rules: readonly Rule[] = [
   },
   {
     programs: /^clickhouse(?:-server)?$/,
+    isOpen: ({ env }) => env.CLICKHOUSE_SKIP_USER_SETUP === '1',
+    remedy: 'set CLICKHOUSE_PASSWORD in place of CLICKHOUSE_SKIP_USER_SETUP',
+  },
+  {
+    programs: /^clickhouse(?:-server)?$/,
     trustsLoopback: true,
     isOpen: (settings) => !has(settings, 'CLICKHOUSE_PASSWORD'),
     remedy: 'set CLICKHOUSE_PASSWORD',
   },
   {
     programs: /^(?:elasticsearch|opensearch)$/,
-    isOpen: ({ env }) =>
-      env['xpack.security.enabled'] === 'false' ||
+    isOpen: ({ env, image }) =>
+      // Before version 8, it is off by default.
+      (env['xpack.security.enabled'] ?? String(!/elasticsearch:[5-7]\./.test(image))) === 'false' ||
       [env.DISABLE_SECURITY_PLUGIN, env['plugins.security.disabled']].includes('true'),
-    remedy: 'leave its security on',
+    remedy: 'turn its security on',
   },
 ]
 
 export function checkDatabases(members: readonly Member[], findings: Findings): void {
   for (const { value, image, env, task, net, joins } of members) {
     const network = members.find(({ key }) => key === joins)?.net ?? net
-    const command = [task.command ?? [], task.args ?? []].flat(2).join(' ')
+    const command = [task.command ?? [], task.args ?? []]
+      .flat(2)
+      .map((word) => word || '""')
+      .join(' ')
     if (network === 'none' || !isServer(command)) continue
     const rule = rules.find(
       ({ programs, trustsLoopback, isOpen }) =>
@@ -100,7 +136,7 @@ export function checkDatabases(members: readonly Member[], findings: Findings): 
     if (rule === undefined) continue
     const problem = rule.trustsLoopback
       ? 'trusts 127.0.0.1, so every task on its host can use it without a password'
-      : 'has no password, so every task of the cluster can use it'
+      : 'asks for no password, so every task of the cluster can use it'
     findings.warn(value.at, `${problem}: ${rule.remedy}`)
   }
 }
