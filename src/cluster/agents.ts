@@ -73,14 +73,15 @@ export async function agentNamed(
 ) {
   const { get_agents } = await client.master(GetAgents)
   // A reinstalled host has two agents of one name, and only their states tell them apart.
-  const candidate = (id: string, hostname: string, state: string) => ({
+  const candidate = (id: string, hostname: string, state?: string) => ({
     id,
     names: [hostname],
-    label: `${id} (${state})`,
+    label: state === undefined ? id : `${id} (${state})`,
   })
+  const active = isFinal ? 'active' : undefined
   const candidates = [
     ...get_agents.agents.map((each) =>
-      candidate(idOf(each), each.agent_info.hostname, each.active ? 'active' : 'inactive'),
+      candidate(idOf(each), each.agent_info.hostname, each.active ? active : 'inactive'),
     ),
     ...get_agents.recovered_agents.map(({ id, hostname }) =>
       candidate(id?.value ?? '', hostname, 'awaited'),

@@ -75,7 +75,7 @@ export async function dismissLostHosts(
         note(`That was an earlier ${name}. The present one keeps its tasks and its logins.`)
       if (agents.length > 0 && loginsOf('agent', name, known).length === 0)
         note(
-          `If ${name} joined with --name, its logins still work. Repeat the command with that name.`,
+          `If ${name} joined with --name, its logins still work. Repeat the command with only that name. "meseta security ls" shows it, after "agent-".`,
         )
     }
     const others = known.absent.filter((each) => !all.some(({ agents }) => agents.includes(each)))
@@ -204,7 +204,7 @@ function notLost(name: string, { absent }: Known): CommandError {
     `${name} is not lost: its agent is connected`,
     other
       ? `Another agent of this name is ${other.state}. To give that one up: meseta agent gone ${other.id} --yes`
-      : 'To take it out of the cluster, run "meseta host leave" there.',
+      : 'If it has just failed, repeat the command in half a minute. To take it out of the cluster, run "meseta host leave" there.',
   )
 }
 

@@ -23,13 +23,13 @@ export function isLost(host: Host, login = host.record?.lost_login): boolean {
 }
 
 export function lostError(host: Host): CommandError {
-  const { name, cluster } = host.file!
+  const { name, cluster, proxy } = host.file!
   const dir = dirFlag(host)
   return new CommandError(
     'NEEDS_OPERATOR',
     `the cluster ${cluster} has declared the host ${name} lost, so it has ended its tasks. Its data stays in ${agentDirectory(host)}`,
-    `To join anew with this data, run the line from "meseta join-token create agent" here${dir && `, with${dir}`}. If another host is ${name} now, add --name.\n` +
-      `  To delete the data instead: meseta host leave --yes${dir}`,
+    `To join anew with this data, run the line from "meseta join-token create agent${proxy ? ' --proxy' : ''}" here${dir && `, with${dir}`}. If another host is ${name} now, add --name. ` +
+      `To delete the data instead: meseta host leave --yes${dir}`,
   )
 }
 

@@ -89,6 +89,8 @@ export async function enrol(
   // A server issues the login of its proxy itself.
   const asked = asksForProxy(options)
   const needsProxy = role === 'agent' && present === undefined && (asked ?? file?.proxy)
+  // The proxy of a lost host has no login to keep.
+  const wish = asked || isLost(host) ? 'asked' : 'kept'
   const list =
     file && host.ports.certificates.pinOf(file.certificate) === pin ? host.list : undefined
   // Another host may have taken the name of a lost one.
@@ -99,7 +101,7 @@ export async function enrol(
     release,
     ...(list && { known: { generation: list.generation ?? 0, servers: placesOf(list.servers) } }),
     ...(options.agent && { agent: holdsName ? 'again' : 'new' }),
-    ...(needsProxy && { proxy: asked ? 'asked' : 'kept' }),
+    ...(needsProxy && { proxy: wish }),
     ...(address !== undefined && { server: { address, port, ...(replace !== '' && { replace }) } }),
   }
   const admission = await askToJoin(host, { server, ca }, body)

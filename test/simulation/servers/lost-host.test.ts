@@ -1,6 +1,6 @@
 /** A host that was declared lost reaches a server again. Rule G9 fails a story in which any other ends its tasks. */
 import { askDaemon } from '../../../src/host/files/control.ts'
-import { isLost } from '../../../src/host/files/loss.ts'
+import { isLost, lostError } from '../../../src/host/files/loss.ts'
 import { parseShared } from '../../../src/security/servers/shared-authority.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { Computer } from './computer.ts'
@@ -82,6 +82,16 @@ story('it ends its tasks as soon in a cluster whose hosts rarely ask', async (op
   await operator.world.pass(10_000)
   await operator.declareLost(host)
   await endsInTime(operator, host)
+})
+
+story('it needs a token for its proxy to join anew, and says so', async (operator, host) => {
+  await host.run(async (view) => view.saveFile({ ...view.file!, proxy: true }))
+  host.isCut = true
+  await operator.declareLost(host)
+  await endsInTime(operator, host)
+  assert.match(lostError(host.view).advice, '"meseta join-token create agent --proxy"')
+  const refusal = await operator.join(host, await operator.joinLine('agent')).catch(String)
+  assert.match(refusal, /the token admits no proxies/)
 })
 
 story('a refused login ends no task', async (operator, host) => {
