@@ -15637,6 +15637,12 @@ components:
             type: "integer"
             minimum: 0
             maximum: 4294967295
+        discarded_messages:
+          type: "object"
+          additionalProperties:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
         unrestored:
           type: "array"
           items:

@@ -116,7 +116,13 @@ export const DescribeHost = message(
   Type.Object({
     /** The name of its state. */
     service: Type.String(),
-    types: Type.Array(Type.Object({ label: Type.String(), version: Type.Integer() })),
+    types: Type.Array(
+      Type.Object({
+        label: Type.String(),
+        version: Type.Integer(),
+        keeps_given_up: Type.Optional(Type.Boolean()),
+      }),
+    ),
     /** Its node is not a task of a service. */
     is_by_hand: Type.Optional(Type.Boolean()),
     /** The number of entities in its memory. */
@@ -137,6 +143,8 @@ export const MailStored = message(
 )
 
 export const stuckKinds = ['unreadable', 'set-aside', 'failing', 'old-mail', 'given-up'] as const
+/** These are about a whole type. */
+export const noticeKinds = ['discarded', 'unhosted'] as const
 
 export const Stuck = Type.Object({
   to: EntityAddress,

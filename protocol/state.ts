@@ -63,6 +63,15 @@ export const ExpungeVariable = message(
   Changed,
 )
 
+/** What a state holds, and what its limit, its memory and its disk allow. */
+export const Room = Type.Object({
+  variables: Type.Number(),
+  variables_max: Type.Number(),
+  bytes: Type.Number(),
+  bytes_max: Type.Number(),
+})
+export type Room = Static<typeof Room>
+
 export const ListVariables = message(
   'LIST_VARIABLES',
   'The names of the variables that begin with a prefix, sorted.',
@@ -74,11 +83,14 @@ export const ListVariables = message(
     limit: Type.Optional(Type.Integer({ minimum: 1 })),
     /** Asks for the number of names with the prefix, in place of the names. Releases up to 0.5 ignore it. */
     counts: Type.Optional(Type.Boolean()),
+    /** With `counts`, also asks for `room`. Releases up to 0.7 ignore it. */
+    measures: Type.Optional(Type.Boolean()),
   }),
   Type.Object({
     names: Type.Array(Name),
     more: Type.Optional(Type.Boolean()),
     count: Type.Optional(Type.Integer()),
+    room: Type.Optional(Room),
   }),
 )
 

@@ -3,12 +3,12 @@ import { resolve } from 'node:path'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { ActorsClient } from '../../src/framework/asking.ts'
 import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
-import { type ReplicatedStateOptions, replicatedState } from '../state/index.ts'
+import { type ReplicatedStateOptions, replicatedStateWith } from '../state/index.ts'
 import type { EntityType } from './define/definition.ts'
 import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
 import { hostBehaviour } from './host/host.ts'
-import { GIVEN_UP_MAX } from './store/given-up.ts'
+import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, givenUpFolder, RESERVED_MAX } from './store/given-up.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
 export { type EntitiesOfOptions, entitiesOf } from './client/client.ts'
@@ -70,11 +70,16 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   const twice = hosted.find((type) => byLabel.get(type.label) !== type)
   if (twice !== undefined)
     throw new TypeError(`two types of entities have the label ${twice.label}`)
-  // Given-up messages must not fill a small state.
   const share = (state.variablesMax ?? Number.POSITIVE_INFINITY) / 10
-  const givenUpMax = Math.min(GIVEN_UP_MAX, Math.ceil(share))
+  const reservedMax = Math.min(RESERVED_MAX, Math.ceil(share))
+  const spare = {
+    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX],
+    except: [...byLabel.values()].flatMap((type) =>
+      type.keepGivenUp ? givenUpFolder(type.label) : [],
+    ),
+  }
   const path = resolve(state.path ?? 'data/state')
-  const args = { types: byLabel, idleMs, activeBytes, givenUpMax, path }
+  const args = { types: byLabel, idleMs, activeBytes, reservedMax, path }
   const host = child({
     id: 'entities',
     behaviour: hostBehaviour,
@@ -84,7 +89,10 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   })
   // The state ends by itself only if its disk is damaged beyond repair. Its node must end too.
   const ending = { restart: 'transient', significant: true } as const
-  return { ...supervisor('entities-supervisor', [replicatedState(state), host]), ...ending }
+  return {
+    ...supervisor('entities-supervisor', [replicatedStateWith(state, spare), host]),
+    ...ending,
+  }
 }
 
 export interface OpenEntitiesOptions

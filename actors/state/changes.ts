@@ -10,6 +10,7 @@ import {
 } from '../../protocol/state.ts'
 import type { Handlers } from '../../src/runtime/index.ts'
 import { recordOf } from './changing.ts'
+import { roomProblem } from './room.ts'
 import { Request } from './serving.ts'
 import { type StateActor, versionOf } from './state.ts'
 
@@ -42,7 +43,8 @@ export const changes: Handlers<StateActor, Changes> = {
     const problem = commitProblem(body)
     if (problem !== undefined) return request.fail(problem)
     const { expect = [], store = [], expunge = [] } = body
-    const written = [...store.map(({ name }) => name), ...expunge]
+    const stored = store.map(({ name }) => name)
+    const written = [...stored, ...expunge]
     request.whenSettled([...expect.map(({ name }) => name), ...written], () => {
       const conflicts = expect.flatMap(({ name, version }) =>
         versionOf(state, name) === version ? [] : name,
@@ -53,11 +55,8 @@ export const changes: Handlers<StateActor, Changes> = {
         return request.fail(
           failure('CONFLICT', { problem: 'The commit is too old. Check the clocks.' }),
         )
-      const { variables } = state.catalog
-      const growth = store.length - written.filter((name) => variables.has(name)).length
-      const limit = Math.ceil(state.variablesMax * (1 + (body.excess ?? 0)))
-      if (growth > 0 && variables.size + state.adding + growth > limit)
-        return request.fail(failure('STATE_FULL', { limit: state.variablesMax }))
+      const full = roomProblem(state, stored, expunge, body.excess ?? 0, cx)
+      if (full !== undefined) return request.fail(full)
       const version = cx.newId()
       const values = store.map(({ name, value }) => ({ name, value }))
       request.write({ type: 'BATCH', version, store: values, expunge }, { conflicts, version })

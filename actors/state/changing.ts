@@ -3,6 +3,7 @@ import { failure } from '../../protocol/errors.ts'
 import { Append } from '../../protocol/log.ts'
 import { difference, encodeRecord, type Record, recordsOf } from '../../protocol/state-records.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import { growthOf } from './room.ts'
 import { close, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
 /** Longer than the writer waits for a quorum, because the writer knows why there is none. */
@@ -39,8 +40,9 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
   const data = encodeRecord(epoch, record)
   const singles = recordsOf(record)
   const names = singles.map(({ name }) => name)
-  const before = names.filter((name) => state.catalog.variables.has(name)).length
-  const added = Math.max(0, singles.filter(({ type }) => type !== 'EXPUNGE').length - before)
+  const stored = singles.flatMap(({ type, name }) => (type === 'EXPUNGE' ? [] : name))
+  const expunged = singles.flatMap(({ type, name }) => (type === 'EXPUNGE' ? name : []))
+  const added = Math.max(0, growthOf(state, stored, expunged))
   state.adding += added
   const waiting: Operation[] = []
   for (const name of names) changing.set(name, waiting)

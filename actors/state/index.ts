@@ -4,7 +4,7 @@ import { nodeModule } from '../../src/runtime/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { state } from './variables.ts'
 
-export { replicatedState } from './replicated/actor.ts'
+export { replicatedState, replicatedStateWith } from './replicated/actor.ts'
 export { reportProblems } from './replicated/problems.ts'
 export type { ReplicatedStateOptions } from './replicated/settings.ts'
 export { type StateOptions, state } from './variables.ts'

@@ -10,6 +10,7 @@ import {
 import type { Handlers } from '../../src/runtime/index.ts'
 import type { Catalog } from './catalog.ts'
 import { pageOf, sizeOf } from './reading.ts'
+import { measureDisk, roomOf } from './room.ts'
 import { Request } from './serving.ts'
 import type { Named, StateActor } from './state.ts'
 
@@ -49,10 +50,16 @@ export const queries: Handlers<StateActor, Queries> = {
     })
   },
 
-  LIST_VARIABLES(state, { limit = Number.POSITIVE_INFINITY, counts, ...range }, cx) {
+  LIST_VARIABLES(state, { limit = Number.POSITIVE_INFINITY, counts, measures, ...range }, cx) {
     const request = new Request(state, cx)
     request.whenSettled([], () => {
-      if (counts) return request.answer({ names: [], count: countOf(state.catalog, range.prefix) })
+      const counted = () => ({ names: [], count: countOf(state.catalog, range.prefix) })
+      if (counts && measures) {
+        const measured = { ...counted(), room: roomOf(state, cx) }
+        measureDisk(state, cx)
+        return request.answer(measured)
+      }
+      if (counts) return request.answer(counted())
       const names = pageOf(namesIn(state.catalog, range), () => 0, limit + 1)
       request.answer(
         names.length > limit ? { names: names.slice(0, limit), more: true } : { names },

@@ -11,11 +11,21 @@ export interface Operation {
 
 export type Named = readonly [name: string, variable: Variable]
 
+/** The variables that do not count for `variablesMax` (room.ts), by their prefixes. */
+export interface Spare {
+  readonly prefixes: readonly string[]
+  /** The parts of those that count all the same. */
+  readonly except: readonly string[]
+}
+
 export interface StateArgs {
   readonly replica: Pid
   readonly writer: Pid
   readonly follows: boolean
   readonly variablesMax: number
+  readonly spare: Spare
+  /** Where its replica is, and how much it may use there. */
+  readonly disk: { readonly path: string; readonly bytes: number } | undefined
 }
 
 export interface StateActor extends StateArgs {
@@ -36,6 +46,8 @@ export interface StateActor extends StateArgs {
   readonly changing: Map<string, Operation[]>
   /** The number of variables that the appends under way will add. */
   adding: number
+  /** The size of the variables that its disk can hold, as last measured. */
+  bytesMax: number
   /** Those that read values from the log, each with the first position that it needs. */
   readonly readers: Map<object, number>
   /** By id: the variables of one moment, which somebody reads in pages. */
@@ -68,6 +80,7 @@ export function newState(args: StateArgs): StateActor {
     monitor: undefined,
     changing: new Map(),
     adding: 0,
+    bytesMax: Number.POSITIVE_INFINITY,
     readers: new Map(),
     snapshots: new Map(),
     queue: [],

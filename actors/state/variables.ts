@@ -13,7 +13,8 @@ import { type ChildSpec, child, parsePid, pid, table } from '../../src/runtime/i
 import { changes } from './changes.ts'
 import { follow, replicaEnded } from './opening.ts'
 import { queries } from './queries.ts'
-import { close, newState, type StateActor, type StateArgs } from './state.ts'
+import { countedVariables } from './room.ts'
+import { close, newState, type Spare, type StateActor, type StateArgs } from './state.ts'
 
 export interface StateOptions {
   readonly node: string
@@ -29,9 +30,19 @@ export interface StateOptions {
 
 /** The child spec of a state. */
 export function state(options: StateOptions): ChildSpec {
+  return stateWith(options, { spare: NO_SPARE, disk: undefined })
+}
+
+export const NO_SPARE: Spare = { prefixes: [], except: [] }
+
+/** The same, with what a replicated state knows of its room. */
+export function stateWith(
+  options: StateOptions,
+  room: Pick<StateArgs, 'spare' | 'disk'>,
+): ChildSpec {
   const { node, log = 'log', id = 'state', follows = false, variablesMax = 500_000 } = options
   const [replica, writer] = [pid(log, node), pid(`${log}-writer`, node)]
-  const args: StateArgs = { replica, writer, follows, variablesMax }
+  const args: StateArgs = { replica, writer, follows, variablesMax, ...room }
   return child({ id, behaviour, args, restart: 'permanent' })
 }
 
@@ -49,9 +60,10 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
     ...queries,
     ...changes,
 
-    LOCATE_STATE({ replica, follows, hasCaughtUp, catalog, variablesMax }, _body, cx) {
+    LOCATE_STATE(state, _body, cx) {
+      const { replica, follows, hasCaughtUp, variablesMax } = state
       const progress = hasCaughtUp
-        ? { usage: catalog.variables.size / Math.max(1, variablesMax) }
+        ? { usage: countedVariables(state) / Math.max(1, variablesMax) }
         : { is_behind: true }
       cx.reply({ log: parsePid(replica).id, ...(follows && progress) })
     },

@@ -92,6 +92,8 @@ const serviceState = Type.Object({
   scaling_problem: Type.Optional(Type.String()),
   /** What its nodes report: a percentage or a count for each code. Absent: none. */
   problems: Type.Optional(NodeProblems),
+  /** By type of entity: the given-up messages that were ever discarded for lack of room. Absent: none. */
+  discarded_messages: Type.Optional(NodeProblems),
   /** Absent: none. */
   unrestored: Type.Optional(Type.Array(Unrestored)),
   /** Absent without `state_replicas`, or while its count is 0. */

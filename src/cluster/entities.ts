@@ -1,9 +1,11 @@
 /** Finds the services that host entities, and sends requests to those without their declarations. */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import {
   DescribeHost,
   type EntityAddress,
   type EntityPage,
+  type noticeKinds,
   type Stuck,
 } from '../../protocol/entities.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
@@ -56,10 +58,25 @@ export interface StuckItem extends Stuck {
   readonly event?: object
 }
 
+/** What is worth knowing about a whole type, although nothing can be retried. */
+export interface TypeNotice {
+  readonly type: string
+  readonly kind: (typeof noticeKinds)[number]
+  /** Of messages or entities. */
+  readonly count: number
+  readonly reason: string
+}
+
 /** What an operator can do about the stuck entities of one service. */
 export interface Repairs {
-  /** `gaps` says why the list may be incomplete. */
-  list(): Promise<{ readonly items: StuckItem[]; readonly gaps: string[] }>
+  /**
+   * `gaps` says why the list may be incomplete.
+   * @param isWanted tells which given-up messages must be read
+   */
+  list(
+    isWanted?: (item: Omit<Stuck, 'reason'>) => boolean,
+  ): Promise<{ readonly items: StuckItem[]; readonly gaps: string[] }>
+  notices(): Promise<TypeNotice[]>
   retry(items: readonly Stuck[]): Promise<void>
   discard(items: readonly Stuck[]): Promise<void>
   resume(address: EntityAddress): Promise<void>
@@ -68,7 +85,10 @@ export interface Repairs {
 /** How repairs reach their service. */
 export interface ServiceAccess {
   readonly nodes: readonly string[]
+  /** The labels that they host. */
+  readonly labels: readonly string[]
   readonly state: RemoteState
+  newId(): string
   askHost<M extends Message>(node: string, message: M, body: Payload<M>): Promise<Reply<M>>
   askEntity(to: EntityAddress, message: string, body: unknown): Promise<unknown>
 }
@@ -178,6 +198,8 @@ export async function repairsOf(
   const clients = new Map<string, ReturnType<typeof entitiesOf>>()
   return repairsOf({
     nodes,
+    labels: types.map(({ type }) => type),
+    newId: randomUUID,
     state: new RemoteState(ask, 'state', nodes),
     askHost: (node, message, body) => ask(pid('entities', node), message, body),
     askEntity({ entity: label, id }, message, body) {

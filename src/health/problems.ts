@@ -47,6 +47,8 @@ export const severities = {
   'quorum-on-one-host': 'notice',
   'data-replaced': 'notice',
   'entities-given-up': 'notice',
+  'entities-short-of-room': 'notice',
+  'entities-unhosted': 'notice',
   'agent-deactivated': 'notice',
   'single-master': 'notice',
   'even-masters': 'notice',

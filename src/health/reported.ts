@@ -38,6 +38,16 @@ const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
     cause: (count) => `has given up ${counted(count, 'message')} to its entities`,
     next: seeEntities,
   },
+  'entities-short-of-room': {
+    cause: (percent) =>
+      `uses ${percent} % of the room in its state. From 90 % on, it discards its oldest given-up messages, except with keepGivenUp`,
+    next: (service) =>
+      `Retry or discard them: see "meseta entity stuck --service ${service}". Or raise variablesMax, mem or storage.`,
+  },
+  'entities-unhosted': {
+    cause: (count) => `stores entities of ${counted(count, 'type')} that no node hosts`,
+    next: seeEntities,
+  },
 }
 
 export function reportedProblems({ name, problems = {} }: ServiceState): Problem[] {

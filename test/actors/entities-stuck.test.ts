@@ -50,15 +50,16 @@ test('a message that is not accepted is given up, and can be discarded or retrie
   await e.w.stop()
 })
 
-test('the list of given-up messages keeps the latest ones', async () => {
+test('in a full state, the list of given-up messages keeps the latest ones', async () => {
   const e = await entityWorld([gate()], { variablesMax: 30 })
   await sendNotes(e, numbers(10))
+  for (const id of numbers(28)) await e.ask(`${id}`, Open)
   await e.w.advance(3_000)
   assert.equal(
     (await e.stuck()).map(({ event }) => event.body),
     [7, 8, 9],
   )
-  assert.match(JSON.stringify(e.w.troubles('a')), 'discarding 7 old ones')
+  assert.match(JSON.stringify(e.w.troubles('a')), 'discarded the oldest')
   await e.w.stop()
 })
 
@@ -193,7 +194,7 @@ test('a finished machine ignores the mail for which it has an empty action, and 
   }
   const states = {
     open: { after: { 10: 'over' } },
-    over: { type: 'final', on: { FINAL: { actions: () => calls++ } } },
+    over: { type: 'final', on: { FINAL: { actions: () => calls++ }, IDLE: { actions: () => {} } } },
   }
   const actions = { ignore(_arguments) {} }
   const Late = entity(createMachine({ initial: 'open', on, states }, { actions }), {
@@ -204,11 +205,15 @@ test('a finished machine ignores the mail for which it has an empty action, and 
   await e.w.run(late.create())
   await e.w.advance(100)
   await run(e, 'sender', (_, cx) => {
-    for (const type of [...Object.keys(on), 'FINAL']) entityRef(cx, Late, 'x').send({ type })
+    for (const type of [...Object.keys(on), 'FINAL', 'IDLE'])
+      entityRef(cx, Late, 'x').send({ type })
   })
   await e.w.advance(3_000)
   const givenUp = (await e.stuck()).map(({ event }) => event.type)
-  assert.equal([givenUp, calls], [['GUARDED', 'THROWING', 'ACTING', 'ASSIGNING', 'MOVING'], 0])
+  assert.equal(
+    [givenUp, calls],
+    [['GUARDED', 'THROWING', 'ACTING', 'ASSIGNING', 'MOVING', 'FINAL'], 0],
+  )
   assert.is(await e.outcome(late.send({ type: 'EMPTY' })), 'NOT_ACCEPTED')
   await e.w.stop()
 })

@@ -1,6 +1,7 @@
 /** Nodes that host entities, and a client of theirs, on the virtual clock. */
 import { entities, entitiesOf } from '../../actors/entities/index.ts'
 import { repairsOf } from '../../actors/entities/operator/index.ts'
+import { ListVariables } from '../../protocol/state.ts'
 import { RemoteState } from '../../src/cluster/states.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
@@ -8,7 +9,9 @@ import { world } from '../../src/testing/index.ts'
 export async function entityWorld(types, { names = ['a'], ...options } = {}) {
   const w = world()
   const nodes = new Map()
+  let labels = []
   const start = async (name: string, hosted = types) => {
+    labels = hosted.map(({ label }) => label)
     const children = [entities(hosted, { replicas: names.slice(0, 3), ...options })]
     nodes.set(name, await w.start(name, { children }))
   }
@@ -31,6 +34,10 @@ export async function entityWorld(types, { names = ['a'], ...options } = {}) {
     )
   const repairs = repairsOf({
     nodes: names,
+    get labels() {
+      return labels
+    },
+    newId: () => cx.newId(),
     state: new RemoteState(askActor, 'state', names),
     askHost: (node, message, body) => askActor(pid('entities', node), message, body),
     askEntity: ({ entity, id }, message, body) =>
@@ -38,6 +45,10 @@ export async function entityWorld(types, { names = ['a'], ...options } = {}) {
   })
   return {
     repairs,
+    /** The names of the variables with a prefix. */
+    variables: async (prefix: string) =>
+      (await w.run(askActor(pid('state', names[0]), ListVariables, { prefix }))).names,
+    askActor,
     /** What `meseta entity stuck` lists. */
     stuck: async () => (await w.run(repairs.list())).items,
     w,

@@ -16,6 +16,8 @@ export interface Host {
   readonly service: string
   /** By label. */
   readonly versions: ReadonlyMap<string, number>
+  /** The labels of the types with `keepGivenUp`. */
+  readonly keeping: ReadonlySet<string>
   readonly seed: number
   /** It is still in the group, but has not answered. */
   isSilent: boolean
@@ -60,8 +62,9 @@ export class Placement {
       } else if (outcome.ok) {
         const { service, types } = outcome.value
         const versions = new Map(types.map(({ label, version }) => [label, version]))
+        const keeping = new Set(types.flatMap((type) => (type.keeps_given_up ? type.label : [])))
         const seed = crc32(parsePid(pid).node)
-        this.#members.set(pid, { pid, service, versions, seed, isSilent: false })
+        this.#members.set(pid, { pid, service, versions, keeping, seed, isSilent: false })
       }
       this.#changed()
     })

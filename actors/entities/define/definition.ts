@@ -97,6 +97,8 @@ export interface TypeOptions {
   readonly migrateMessages?: MessageMigrations
   /** A message or reminder is given up when its turn has thrown this often. Default: never. */
   readonly messageAttemptsMax?: number
+  /** Given-up messages are never discarded for lack of room. A full state refuses new work instead. */
+  readonly keepGivenUp?: boolean
   /** How long the keys of requests are kept. A lower value also applies to stored keys. Default: 24 hours. */
   readonly keysMs?: number
   /** With `false`, keys need less room: the repeat of a request that has succeeded gets `ANSWER_NOT_KEPT`. */

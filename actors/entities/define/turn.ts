@@ -64,6 +64,7 @@ export interface Logic {
 export interface Hosted extends Declarations {
   readonly label: string
   readonly messageAttemptsMax: number
+  readonly keepGivenUp: boolean
   readonly keysMs: number
   readonly keepAnswers: boolean
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined
@@ -88,6 +89,8 @@ export interface Surroundings {
   readonly cx: Context
   readonly types: ReadonlyMap<string, Hosted>
   readonly ask: EntityContext['ask']
+  /** Is called once a given-up message is stored. */
+  readonly gaveUp: () => void
 }
 
 export class LimitError extends Error {}
@@ -100,6 +103,10 @@ export class Turn {
   timers: readonly Timer[]
   running: readonly string[]
   deferred: EntityRecord['deferred']
+
+  /** The stored message that it takes, and those that somebody has asked it to discard. */
+  taken: Uint8Array | undefined
+  discarded: 'all' | Uint8Array | undefined
 
   from: EntityAddress | undefined
   request: HeldRequest | undefined

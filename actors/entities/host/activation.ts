@@ -298,7 +298,7 @@ export class Activation {
   }
 
   #takeMail(instance: Instance, mail: Mail): void {
-    const { name, version, value, mailbox } = mail
+    const { name, mailbox } = mail
     invariant(!mailbox.held.has(name), 'a held message waits until all holds of its mailbox end')
     if (instance.problem) {
       // It stays in the state, and so must those behind it.
@@ -308,12 +308,9 @@ export class Activation {
     }
     const change = this.#open()
     const hold = this.#run(name, 'a message from another entity', () =>
-      this.#deliveries.receive(value, mailbox, change),
+      this.#deliveries.receive(mail, change),
     )
-    if (hold === undefined) {
-      change.expected.push({ name, version })
-      change.expunge(name)
-    } else {
+    if (hold !== undefined) {
       if (mailbox.held.size === 0 && hold.reason !== undefined)
         this.#log('warn', `${hold.type} from ${hold.sender} waits: ${hold.reason}`)
       mailbox.hold(name, hold, this.#home.cx.monotonic())

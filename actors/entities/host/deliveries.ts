@@ -17,18 +17,19 @@ import {
 import { fullnessOf, type Turn } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
 import { decodeData } from '../store/data.ts'
-import { encodeGivenUp, givenUpName } from '../store/given-up.ts'
+import { type Fate, isMessage, release, TAKEN } from '../store/letters.ts'
 import { type Deferred, nameOf, type Timer } from '../store/record.ts'
 import { backoffMs } from './attempts.ts'
 import type { Instance } from './instance.ts'
-import type { Hold, Mailbox } from './mailbox.ts'
+import type { Hold, Mail } from './mailbox.ts'
 
 /** Failing mail moves into the record only up to this share of its limits. The rest is for the state. */
 const FULLNESS_MAX = 0.5
 /** The sender of an entity's own timers. */
 const SELF = ''
 
-interface Letter {
+/** A stored message, as this version reads it. */
+interface Reading {
   readonly event: Uint8Array
   readonly type: string
   readonly sender: string
@@ -50,14 +51,11 @@ interface Failure {
 
 export class Deliveries {
   /** The reminders and deferred messages that this version cannot take, by their events. */
-  readonly misfits = new Map<Uint8Array, Letter>()
+  readonly misfits = new Map<Uint8Array, Reading>()
   readonly #instance: Instance
-  readonly #gaveUp: () => void
 
-  /** @param gaveUp is called once a given-up message is stored */
-  constructor(instance: Instance, gaveUp: () => void) {
+  constructor(instance: Instance) {
     this.#instance = instance
-    this.#gaveUp = gaveUp
     if (instance.problem !== undefined) return
     const { timers, deferred } = instance.record
     for (const { event } of [...timers.filter(isMessage), ...deferred]) {
@@ -77,7 +75,9 @@ export class Deliveries {
   }
 
   /** Takes a message from another entity. Returns why it must stay in its mailbox, if it must. */
-  receive(event: Uint8Array, mailbox: Mailbox, change: Change): Hold | undefined {
+  receive({ name, version, value: event, mailbox }: Mail, change: Change): Hold | undefined {
+    const leave = (fate: Fate) =>
+      void release({ to: mailbox.address, event, variable: { name, version } }, fate, change)
     const letter = this.#read(event)
     const { type, sender, misfit } = letter
     if (misfit !== undefined)
@@ -86,15 +86,14 @@ export class Deliveries {
     if (blocks !== 'none') return { type, sender, blocks }
 
     const failure = this.#run(letter, change, () => {})
-    if (failure === undefined) return undefined
+    if (failure === undefined) return leave(TAKEN)
     const reason = failure.message
     if (failure.isDeferred) return { type, sender, reason, blocks: 'type' }
     // The version that wrote the message may well take it.
     if (letter.isNewer) return { type, sender, reason, blocks: 'sender' }
     const hasRoom = fullnessOf(this.#instance.record) < FULLNESS_MAX
     if (!hasRoom && !this.#isFinal(failure, 1)) return { type, sender, reason, blocks: 'none' }
-    this.#fail(letter, failure, change)
-    return undefined
+    return leave(this.#fail(letter, failure, change))
   }
 
   /** Offers a deferred message again. Returns false if it is still deferred. */
@@ -112,7 +111,7 @@ export class Deliveries {
     const failure = this.#run(letter, change, (turn) => (turn.deferred = others))
     if (failure === undefined) return true
     instance.record.deferred = others
-    this.#fail(letter, failure, change)
+    this.#failInRecord(letter, failure, change)
     return true
   }
 
@@ -125,11 +124,11 @@ export class Deliveries {
       : instance.fire(timer, change)
     if (failure === undefined) return
     instance.record.timers = others
-    if (letter) this.#fail(letter, failure, change, timer)
+    if (letter) this.#failInRecord(letter, failure, change, timer)
     else this.#postpone(timer, failure, change)
   }
 
-  #read(event: Uint8Array): Letter {
+  #read(event: Uint8Array): Reading {
     const { type: receiver, name } = this.#instance
     let stored: StampedMessage
     try {
@@ -157,13 +156,14 @@ export class Deliveries {
   }
 
   /** @param remove takes the message from the place where it has waited */
-  #run(letter: Letter, change: Change, remove: (turn: Turn) => void): Failure | undefined {
+  #run(letter: Reading, change: Change, remove: (turn: Turn) => void): Failure | undefined {
     const instance = this.#instance
     const { type, event, message } = letter
     let isDeferred = false
     const failure = instance.attempt(type, change, (turn) => {
       if (message === undefined) throw new Error(letter.misfit)
       remove(turn)
+      turn.taken = event
       isDeferred = instance.take(turn, message) === 'deferred'
       if (isDeferred) turn.deferred = [...turn.deferred, { type, event }]
     })
@@ -175,17 +175,19 @@ export class Deliveries {
     return isRefusedByState(code) || (hasNoAttempts && !isDeferred)
   }
 
-  #fail({ type, event }: Letter, failure: Failure, change: Change, last?: Timer): void {
-    const { cx, nowMs, self } = this.#instance.begin()
+  /** Has a message tried again later, or gives it up. */
+  #fail({ type, event }: Reading, failure: Failure, change: Change, last?: Timer): Fate {
+    const { cx, nowMs } = this.#instance.begin()
     const timer = last ?? { id: `${type} ${cx.newId()}`, set_ms: nowMs, event }
-    if (!this.#isFinal(failure, (timer.failures ?? 0) + 1))
-      return void this.#postpone(timer, failure, change)
-    const value = encodeGivenUp({ event, reason: failure.message })
-    const name = givenUpName(self, this.#instance.nextStamp(), cx.newId().slice(-12), value.length)
-    change.store(name, value)
-    change.isWrite = true
-    change.allow(EXCESS.background)
-    change.effects.push(this.#gaveUp, () => cx.log('warn', `gave up a message: ${failure.message}`))
+    if (this.#isFinal(failure, (timer.failures ?? 0) + 1))
+      return this.#instance.giveUp(failure.message, change)
+    this.#postpone(timer, failure, change)
+    return TAKEN
+  }
+
+  #failInRecord(letter: Reading, failure: Failure, change: Change, last?: Timer): void {
+    const fate = this.#fail(letter, failure, change, last)
+    release({ to: this.#instance.address, event: letter.event }, fate, change)
   }
 
   #postpone(timer: Timer, { message }: Failure, change: Change): void {
@@ -224,11 +226,6 @@ export class Deliveries {
       return misfit?.sender === sender && !misfit.blocksNothing
     })
   }
-}
-
-/** False for the timers of a machine, whose events are not messages. */
-export function isMessage(item: Timer | Deferred): boolean {
-  return !('source' in item) || item.source === undefined
 }
 
 function senderOf(item: Timer | Deferred): string {

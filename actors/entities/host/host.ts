@@ -32,6 +32,7 @@ import { Crashes } from './crashes.ts'
 import { markNextWork } from './idle-time.ts'
 import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
+import { Overflow } from './overflow.ts'
 import { pageHandlers, pageMessages } from './pages.ts'
 import { isQuery, Query } from './queries.ts'
 import { RecordSweep } from './record-sweep.ts'
@@ -56,7 +57,8 @@ export interface HostArgs {
   readonly types: ReadonlyMap<string, Hosted>
   readonly idleMs: number
   readonly activeBytes: number
-  readonly givenUpMax: number
+  /** The number of given-up messages that each type keeps in a full state. */
+  readonly reservedMax: number
   /** The directory of the state. The crash note lies beside it. */
   readonly path: string
 }
@@ -73,6 +75,7 @@ class EntityHost implements Swept {
   readonly slots = new Slots()
   readonly crashes: Crashes
   readonly troubles: Troubles
+  readonly overflow: Overflow
   readonly mailboxes = new Map<string, Mailbox>()
   readonly bytes = { active: 0, requests: 0, mail: 0 }
   /** By name, least recently used first. */
@@ -111,8 +114,11 @@ class EntityHost implements Swept {
     this.crashes = new Crashes(this, `${args.path}-${cx.node}.running`, (name) =>
       this.activations.get(name)?.drop('it was set aside or resumed'),
     )
-    this.troubles = new Troubles(this, args.givenUpMax)
+    this.troubles = new Troubles(this)
+    this.overflow = new Overflow(this, args.reservedMax)
   }
+
+  readonly gaveUp = (): void => this.overflow.request()
 
   readonly ask: Swept['ask'] = (to, message, body, options) =>
     this.crashes.outside(() =>
@@ -134,7 +140,7 @@ class EntityHost implements Swept {
 
   refresh(then?: () => void): void {
     this.cx.after('refresh', REFRESH_MS, () => this.refresh(), { upkeep: true })
-    this.troubles.trimGivenUp()
+    if (this.mayTakeOver) this.troubles.findUnhosted()
     this.records.recheck()
     this.crashes.sync(then)
   }
@@ -233,7 +239,11 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       host.activate(to).ask(request)
     },
     DESCRIBE_ENTITY_HOST({ placement, types, activations }, _body, cx) {
-      const versions = [...types.values()].map(({ label, version }) => ({ label, version }))
+      const versions = [...types.values()].map(({ label, version, keepGivenUp }) => ({
+        label,
+        version,
+        ...(keepGivenUp && { keeps_given_up: true }),
+      }))
       const service = placement.service ?? ''
       const is_by_hand = cx.host.env().MESETA_SERVICE === undefined
       cx.reply({ service, types: versions, is_by_hand, active: activations.size })
@@ -310,7 +320,11 @@ function tick(host: EntityHost, cx: Context): void {
   if (!host.mayTakeOver) return
   host.timers.request()
   host.mail.request()
-  if (host.hasNewShare) host.records.request()
+  host.overflow.request()
+  if (host.hasNewShare) {
+    host.records.request()
+    host.troubles.findUnhosted()
+  }
   host.hasNewShare = false
   host.troubles.report()
 }

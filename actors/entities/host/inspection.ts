@@ -1,9 +1,10 @@
 /** What an entity tells an operator about itself. */
 import type { Trouble } from '../../../protocol/entities.ts'
 import { decodeData } from '../store/data.ts'
+import { isMessage } from '../store/letters.ts'
 import { messageIdOf } from '../store/record.ts'
 import { positionOf } from '../store/state-index.ts'
-import { type Deliveries, isMessage } from './deliveries.ts'
+import type { Deliveries } from './deliveries.ts'
 import type { Instance } from './instance.ts'
 
 /** Fewer failures than these may well pass by themselves. */

@@ -26,6 +26,7 @@ import {
 } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
 import { checksumOf, decodeData, encodeData, UnstorableError } from '../store/data.ts'
+import { type Fate, isReminder, type Letter, missingFrom, release } from '../store/letters.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from '../store/receipts.ts'
 import {
   type EntityRecord,
@@ -49,6 +50,7 @@ const MIGRATION_SLACK = 1.5
 export type Served = Uint8Array | 'held' | 'deferred' | { readonly unavailable: string }
 
 export class Instance {
+  readonly address: EntityAddress
   readonly name: string
   readonly type: Hosted
   readonly record: EntityRecord
@@ -57,7 +59,6 @@ export class Instance {
   problem: AskError | undefined
   /** The state has changed since the deferred messages were last offered. */
   mayUndefer = true
-  readonly #address: EntityAddress
   readonly #around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -68,7 +69,7 @@ export class Instance {
     around: Surroundings,
     taken: (turn: Turn, change: Change) => void,
   ) {
-    this.#address = address
+    this.address = address
     this.type = around.types.get(address.entity)!
     this.#around = around
     this.#taken = taken
@@ -100,7 +101,7 @@ export class Instance {
     const { record } = this
     if (record.version > version)
       throw new Error(`it has version ${record.version}, and this node has version ${version}`)
-    const turn = new Turn(this.#address, record, this.#around)
+    const turn = new Turn(this.address, record, this.#around)
     if (record.version < version && migrate !== undefined) {
       const migrated = migrate(decodeData(stored, turn.cx), record.version)
       if (typeof migrated !== 'object' || migrated === null || migrated instanceof Promise)
@@ -202,7 +203,7 @@ export class Instance {
   }
 
   begin(): Turn {
-    return new Turn(this.#address, this.record, this.#around)
+    return new Turn(this.address, this.record, this.#around)
   }
 
   /** Runs a turn that has no caller. Returns why it has failed, if it has. */
@@ -251,7 +252,7 @@ export class Instance {
   }
 
   #reading(record: EntityRecord): Turn {
-    const turn = new Turn(this.#address, record, this.#around)
+    const turn = new Turn(this.address, record, this.#around)
     turn.isOver = true
     return turn
   }
@@ -323,6 +324,7 @@ export class Instance {
     if (turn.isRemoved && isChanged) change.allow(EXCESS.removal)
     else if (turn.request === undefined || bytesOf(turn) < bytesOf(record))
       change.allow(EXCESS.background)
+    this.#releaseMissing(turn, change)
     record.version = this.type.version
     record.snapshot = snapshot
     record.timers = timers as Timer[]
@@ -339,6 +341,40 @@ export class Instance {
     this.problem = undefined
     this.#taken(turn, change)
     return isWrite || turn.sent.length + turn.toInvocations.length > 0
+  }
+
+  /** Whatever a turn has done, each letter that it leaves out of the record gets a fate. */
+  #releaseMissing(turn: Turn, change: Change): void {
+    const { taken, discarded } = turn
+    for (const event of missingFrom(turn, this.record)) {
+      if (event === taken) continue
+      const letter = { to: this.address, event }
+      if (event === discarded) this.discard(letter, change)
+      else if (isReminder(event)) continue
+      else if (discarded === 'all') this.discard(letter, change)
+      else {
+        const what = turn.isRemoved ? 'was removed' : 'has cancelled the next attempt'
+        release(
+          letter,
+          this.giveUp(`${this.name} ${what} while the message waited`, change),
+          change,
+        )
+      }
+    }
+  }
+
+  /** The fate of a message that will not be tried again. */
+  giveUp(reason: string, change: Change): Fate {
+    const { cx, gaveUp } = this.#around
+    change.isWrite = true
+    change.allow(EXCESS.background)
+    change.effects.push(gaveUp, () => cx.log('warn', `gave up a message: ${reason}`))
+    const [stamp, unique] = [this.nextStamp(), cx.newId().slice(-12)]
+    return { is: 'given up', reason, stamp, unique, isKept: this.type.keepGivenUp }
+  }
+
+  discard(letter: Letter, change: Change): void {
+    release(letter, { is: 'discarded', cause: 'asked', unique: this.#around.cx.newId() }, change)
   }
 
   #remove(turn: Turn): void {
@@ -375,6 +411,7 @@ function operate(turn: Turn, type: string, body: unknown): boolean {
     const found = messages.find((each) => messageIdOf(each) === body)
     turn.timers = turn.timers.filter((each) => each !== found)
     turn.deferred = turn.deferred.filter((each) => each !== found)
+    turn.discarded = found?.event
     turn.cx.reply(found !== undefined)
   } else return false
   return true

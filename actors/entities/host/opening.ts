@@ -29,6 +29,6 @@ export function openEntity(
       instance.problem = failure('ENTITY_SET_ASIDE', { entity, reason: reasonOfCrash(crash) })
     else if (loaded.error !== undefined) instance.markUnreadable(loaded.error)
     else instance.adopt()
-    return { instance, deliveries: new Deliveries(instance, () => host.troubles.trimGivenUp()) }
+    return { instance, deliveries: new Deliveries(instance) }
   })
 }

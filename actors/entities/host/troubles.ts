@@ -1,23 +1,29 @@
 /** What is stuck among the entities of this node, for `meseta entity stuck` and `meseta status`. */
 import type { EntityAddress, Stuck, Trouble } from '../../../protocol/entities.ts'
-import { CommitVariables, ListVariables, NAMES_MAX } from '../../../protocol/state.ts'
+import { discardedKey } from '../../../protocol/work/problems.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { reportProblems } from '../../state/index.ts'
-import { GIVEN_UP_PREFIX, parseGivenUp, surplusOf } from '../store/given-up.ts'
-import { addressOf, messageIdOf, sentMsOfMail } from '../store/record.ts'
-import { stateOptions } from '../store/storage.ts'
+import type { Placement } from '../client/placement.ts'
+import { accessTo, labelsIn, reasonOfUnhosted } from '../store/listing.ts'
+import { addressOf, ENTITY_PREFIX, messageIdOf, sentMsOfMail } from '../store/record.ts'
 import { type Crashes, reasonOfCrash } from './crashes.ts'
 import type { Mailbox } from './mailbox.ts'
+import type { Overflow } from './overflow.ts'
 
 /** A node remembers no further troubles beyond this number. */
 const TROUBLES_MAX = 20_000
 const REASON_LENGTH_MAX = 400
-const LISTED_MAX = 20_000
-const TRIM_MS = 1_000
+/** The report of a node must stay small. */
+const DISCARDING_TYPES_MAX = 40
+/** The node that reports on this address reports what concerns the whole state. */
+const WHOLE_STATE = { entity: '@', id: '*' }
 
 interface Host {
   readonly cx: Context
   readonly state: Pid
+  readonly types: ReadonlyMap<string, unknown>
+  readonly placement: Placement
+  readonly overflow: Overflow
   readonly crashes: Crashes
   readonly mailboxes: ReadonlyMap<string, Mailbox>
   reportsOn(address: EntityAddress): boolean
@@ -25,17 +31,15 @@ interface Host {
 
 export class Troubles {
   readonly #host: Host
-  readonly #givenUpMax: number
   /** By the name of their entity. They stay when it leaves memory. */
   readonly #known = new Map<string, readonly Trouble[]>()
   #count = 0
-  #givenUp = 0
-  #isTrimDue = false
+  /** The labels of stored entities that no node hosts. */
+  #unhosted: ReadonlySet<string> = new Set()
   #reported = ''
 
-  constructor(host: Host, givenUpMax: number) {
+  constructor(host: Host) {
     this.#host = host
-    this.#givenUpMax = givenUpMax
   }
 
   /** The entities that are unreadable or failing. */
@@ -82,7 +86,8 @@ export class Troubles {
   }
 
   report(): void {
-    const { cx, mailboxes } = this.#host
+    const { cx, mailboxes, overflow } = this.#host
+    const discarded = [...overflow.discarded].slice(0, DISCARDING_TYPES_MAX)
     const kinds = [...this.#known.values()].map(([first]) => first?.kind)
     const old = [...mailboxes.values()].filter((each) => each.isOld(cx.monotonic(), cx.now()))
     const problems = {
@@ -90,7 +95,10 @@ export class Troubles {
       'entities-failing': kinds.filter((kind) => kind === 'failing').length,
       'entities-set-aside': this.#setAside().length,
       'entities-old-mail': old.length,
-      'entities-given-up': this.#givenUp,
+      'entities-given-up': this.#host.reportsOn(WHOLE_STATE) ? overflow.givenUp : 0,
+      'entities-short-of-room': overflow.percent,
+      'entities-unhosted': this.#unhosted.size,
+      ...Object.fromEntries(discarded.map(([label, count]) => [discardedKey(label), count])),
     }
     const text = JSON.stringify(problems)
     // A state that has restarted has forgotten the problems, so only "none" is not repeated.
@@ -99,30 +107,21 @@ export class Troubles {
     this.#reported = text
   }
 
-  /** Soon counts the given-up messages, and removes the oldest if there are too many. */
-  trimGivenUp(): void {
-    const { cx, state } = this.#host
-    if (this.#isTrimDue) return
-    this.#isTrimDue = true
-    const range = { prefix: GIVEN_UP_PREFIX, limit: LISTED_MAX }
-    cx.after('trim', TRIM_MS, () => {
-      this.#isTrimDue = false
-      cx.ask(state, ListVariables, range, stateOptions, (listed) => {
-        if (listed.ok) this.#trim(listed.value.names)
-      })
-    })
-  }
-
-  #trim(names: readonly string[]): void {
-    const { cx, state } = this.#host
-    this.#givenUp = names.filter((name) => this.#host.reportsOn(parseGivenUp(name).to)).length
-    const surplus = surplusOf(names, this.#givenUpMax)
-    if (surplus.length > 0)
-      cx.log('warn', `the list of given-up messages is full: discarding ${surplus.length} old ones`)
-    while (surplus.length > 0) {
-      const expunge = surplus.splice(0, NAMES_MAX)
-      cx.ask(state, CommitVariables, { expunge }, stateOptions, () => this.trimGivenUp())
-    }
+  /** Looks for stored entities whose label no node hosts, as after a renaming. Their timers do not fire. */
+  findUnhosted(): void {
+    const { cx, state, types, placement } = this.#host
+    cx.job(
+      () => labelsIn(accessTo(state, cx), ENTITY_PREFIX),
+      (outcome) => {
+        if (!outcome.ok) return
+        const unhosted = [...outcome.value].filter(
+          ([label]) => !types.has(label) && placement.hostsOf(label).length === 0,
+        )
+        for (const [label, count] of unhosted)
+          if (!this.#unhosted.has(label)) cx.log('warn', reasonOfUnhosted(label, count))
+        this.#unhosted = new Set(unhosted.map(([label]) => label))
+      },
+    )
   }
 
   #setAside(): Stuck[] {

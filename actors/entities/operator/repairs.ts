@@ -13,27 +13,48 @@ import {
   FetchVariable,
   FetchVariables,
   NAMES_MAX,
+  RESTORING,
 } from '../../../protocol/state.ts'
-import type { Repairs, ServiceAccess, StuckItem } from '../../../src/cluster/entities.ts'
+import { CommandError } from '../../../src/base/command-error.ts'
+import { counted } from '../../../src/base/counted.ts'
+import type {
+  Repairs,
+  ServiceAccess,
+  StuckItem,
+  TypeNotice,
+} from '../../../src/cluster/entities.ts'
 import type { MessageEvent } from '../define/messages.ts'
 import { CRASHES, decodeCrashes } from '../host/crashes.ts'
-import { decodeData } from '../store/data.ts'
-import { decodeGivenUp, GIVEN_UP_PREFIX, parseGivenUp } from '../store/given-up.ts'
-import { MAIL_PREFIX, mailName, messageIdOf, nameOf } from '../store/record.ts'
+import { decoded } from '../host/queries.ts'
+import { Change } from '../store/change.ts'
+import {
+  DISCARDED_PREFIX,
+  decodeGivenUp,
+  GIVEN_UP_PREFIX,
+  parseGivenUp,
+  totalsOf,
+} from '../store/given-up.ts'
+import { type Fate, lettersAt, release } from '../store/letters.ts'
+import { labelsIn, namesIn, reasonOfUnhosted } from '../store/listing.ts'
+import { ENTITY_PREFIX, MAIL_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
 
 export function repairsOf(service: ServiceAccess): Repairs {
   // A node that misses this notices the change within a minute.
   const refresh = () =>
     Promise.allSettled(service.nodes.map((node) => service.askHost(node, RefreshStuck, {})))
   return {
-    list: () => list(service),
+    list: (isWanted = () => true) => list(service, isWanted),
+    notices: () => notices(service),
     retry: (items) => retry(service, items).finally(refresh),
     discard: (items) => discard(service, items).finally(refresh),
     resume: (address) => resume(service, address).finally(refresh),
   }
 }
 
-async function list(service: ServiceAccess): ReturnType<Repairs['list']> {
+async function list(
+  service: ServiceAccess,
+  isWanted: (item: Omit<Stuck, 'reason'>) => boolean,
+): ReturnType<Repairs['list']> {
   const items: StuckItem[] = []
   const gaps: string[] = []
   for (const node of service.nodes) {
@@ -50,14 +71,15 @@ async function list(service: ServiceAccess): ReturnType<Repairs['list']> {
       gaps.push(code === 'NOT_UNDERSTOOD' ? `${node} runs an older release` : `${node}: ${message}`)
     }
   }
-  const unread = await service.state.names(GIVEN_UP_PREFIX)
-  while (unread.length > 0) {
-    const { variables } = await service.state.ask(FetchVariables, {
-      names: unread.slice(0, NAMES_MAX),
-    })
-    for (const [index, variable] of unread.splice(0, variables.length).entries()) {
-      const { value } = variables[index]!
-      if (value !== undefined) items.push(givenUpItem(variable, value))
+  const names = await namesIn(service.state, GIVEN_UP_PREFIX, (name) => isWanted(givenUpItem(name)))
+  for (let done = 0; done < names.length; ) {
+    const page = names.slice(done, done + NAMES_MAX)
+    const { variables } = await service.state.ask(FetchVariables, { names: page })
+    done += variables.length
+    for (const [index, { value }] of variables.entries()) {
+      if (value === undefined) continue
+      const { event, reason } = decodeGivenUp(value)
+      items.push({ ...givenUpItem(page[index]!), reason, ...shown(event) })
     }
   }
   return { items: await withFatalMail(service, items), gaps }
@@ -77,58 +99,71 @@ async function withFatalMail({ state }: ServiceAccess, items: StuckItem[]): Prom
     const variable = crash.work
     const { value } = await state.ask(FetchVariable, { name: variable })
     if (value === undefined) continue
-    const { type, body, from } = decodeData(value) as MessageEvent
-    const event = { type, body, from }
-    completed[index] = { ...item, message: messageIdOf(variable), variable, event }
+    completed[index] = { ...item, message: messageIdOf(variable), variable, ...shown(value) }
   }
   return completed
 }
 
-function givenUpItem(variable: string, value: Uint8Array): StuckItem {
+function givenUpItem(variable: string): Omit<Stuck, 'reason'> {
   const { to, stamp } = parseGivenUp(variable)
-  const { event, reason } = decodeGivenUp(value)
-  const { type, body, from } = decodeData(event) as MessageEvent
-  return {
-    to,
-    kind: 'given-up',
-    reason,
-    since_ms: Math.floor(stamp / 1000),
-    message: messageIdOf(variable),
-    variable,
-    event: { type, body, from },
-  }
+  const since_ms = Math.floor(stamp / 1000)
+  return { to, kind: 'given-up', since_ms, message: messageIdOf(variable), variable }
 }
 
-/** One after another, so that the messages arrive in the order in which they were given up. */
-async function retry({ state, askEntity }: ServiceAccess, items: readonly Stuck[]): Promise<void> {
+/** A damaged message must not hide the others. */
+function shown(event: Uint8Array): Pick<StuckItem, 'event'> {
+  const message = decoded(event) as MessageEvent | undefined
+  return message ? { event: { type: message.type, body: message.body, from: message.from } } : {}
+}
+
+async function notices({ state, labels }: ServiceAccess): Promise<TypeNotice[]> {
+  const found: TypeNotice[] = []
+  for (const { label, cause, count } of totalsOf(await namesIn(state, DISCARDED_PREFIX))) {
+    const reason = `the state has discarded ${counted(count, 'given-up message')} for lack of room`
+    if (cause === 'room') found.push({ type: label, kind: 'discarded', count, reason })
+  }
+  for (const [type, count] of await labelsIn(state, ENTITY_PREFIX))
+    if (!labels.includes(type))
+      found.push({ type, kind: 'unhosted', count, reason: reasonOfUnhosted(type, count) })
+  return found
+}
+
+async function retry(service: ServiceAccess, items: readonly Stuck[]): Promise<void> {
   const asked = new Set<string>()
-  for (const { to, kind, variable: name } of items) {
-    if (kind !== 'given-up' || name === undefined) {
-      if (!asked.has(nameOf(to))) await askEntity(to, RETRY, null)
-      asked.add(nameOf(to))
-      continue
-    }
-    const { version, value } = await state.ask(FetchVariable, { name })
-    if (value === undefined) continue
-    const { stamp, unique } = parseGivenUp(name)
-    const mail = { name: mailName(to, stamp, unique), value: decodeGivenUp(value).event }
-    // After a conflict, somebody else has retried or discarded it.
-    await state.ask(CommitVariables, {
-      expect: [{ name, version }],
-      store: [mail],
-      expunge: [name],
-    })
+  for (const { to, kind } of items) {
+    if (kind === 'given-up' || asked.has(nameOf(to))) continue
+    asked.add(nameOf(to))
+    await service.askEntity(to, RETRY, null)
   }
+  const names = items.flatMap(({ kind, variable }) => (kind === 'given-up' && variable) || [])
+  // Sorted, so that the messages arrive in the order in which they were given up.
+  await releaseAll(service, names.sort(), () => ({ is: 'retried' }))
 }
 
-async function discard(
-  { state, askEntity }: ServiceAccess,
-  items: readonly Stuck[],
-): Promise<void> {
+async function discard(service: ServiceAccess, items: readonly Stuck[]): Promise<void> {
   const names = items.flatMap(({ variable }) => variable ?? [])
-  while (names.length > 0) await state.ask(CommitVariables, { expunge: names.splice(0, NAMES_MAX) })
+  const fate = (): Fate => ({ is: 'discarded', cause: 'asked', unique: service.newId() })
+  await releaseAll(service, [...new Set(names)], fate)
   for (const { to, message, variable } of items)
-    if (variable === undefined) await askEntity(to, DISCARD, message)
+    if (variable === undefined) await service.askEntity(to, DISCARD, message)
+}
+
+/** @param fateOf is called for each commit */
+async function releaseAll(
+  service: ServiceAccess,
+  names: readonly string[],
+  fateOf: () => Fate,
+): Promise<void> {
+  for await (const letters of lettersAt(service.state, names)) {
+    const [change, fate] = [new Change(0), fateOf()]
+    for (const letter of letters) release(letter, fate, change)
+    const { conflicts } = await service.state.ask(CommitVariables, change.request)
+    if (conflicts.includes(RESTORING))
+      throw new CommandError('CONFLICT', 'the state is being restored', 'Try again after that.')
+    // Somebody else has taken some of them.
+    const others = letters.map(({ variable }) => variable.name)
+    if (conflicts.length > 0) await releaseAll(service, others, fateOf)
+  }
 }
 
 async function resume({ state }: ServiceAccess, address: EntityAddress): Promise<void> {

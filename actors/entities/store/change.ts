@@ -1,4 +1,6 @@
 /** The turns of one entity that share a commit: what they write, and what may happen once that is safe. */
+import type { Payload } from '../../../protocol/message.ts'
+import { type CommitVariables, RESTORING } from '../../../protocol/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 
 /** One more turn and the record must still fit into a commit. */
@@ -23,6 +25,7 @@ export class Change {
   /** The events for watchers. */
   readonly emitted: Uint8Array[] = []
   #emittedBytes = 0
+  #tallies: Map<string, { readonly name: string; readonly count: number }> | undefined
   /** Whether the record must be written. Otherwise the commit only proves that it is current. */
   isWrite = false
   bytes = 0
@@ -40,6 +43,21 @@ export class Change {
     return this.stored.size + this.expunged.size < NAMES_MAX && this.bytes < BYTES_MAX
   }
 
+  /** The variables that count its discarded messages (letters.ts). */
+  get tallies(): Map<string, { readonly name: string; readonly count: number }> {
+    this.#tallies ??= new Map()
+    return this.#tallies
+  }
+
+  /** For a change that is not an entity's, and so is sent alone. */
+  get request(): Payload<typeof CommitVariables> {
+    return {
+      expect: [{ name: RESTORING, version: '' }, ...this.expected],
+      store: [...this.stored].map(([name, value]) => ({ name, value })),
+      expunge: [...this.expunged],
+    }
+  }
+
   allow(excess: number): void {
     this.excess = Math.max(this.excess, excess)
   }
@@ -53,6 +71,12 @@ export class Change {
     this.expunged.delete(name)
     this.stored.set(name, value)
     this.bytes += name.length + value.length
+  }
+
+  /** Takes back a `store`. */
+  unstore(name: string): void {
+    this.bytes -= name.length + this.stored.get(name)!.length
+    this.stored.delete(name)
   }
 
   expunge(name: string): void {

@@ -21,11 +21,8 @@ export function ignoresLate(snapshot: AnyMachineSnapshot, event: Event): boolean
   return (
     transitions.length > 0 &&
     transitions.every(
-      ({ source, target, actions }) =>
-        target === undefined &&
-        actions.length > 0 &&
-        // The transitions of a final state never run, so they can mean nothing else.
-        (source.type === 'final' || actions.map(codeOf).every(doesNothing)),
+      ({ target, actions }) =>
+        target === undefined && actions.length > 0 && actions.map(codeOf).every(doesNothing),
     )
   )
 }

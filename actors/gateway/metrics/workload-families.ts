@@ -22,6 +22,17 @@ export function workloadFamilies(
       ),
     },
     {
+      name: 'meseta_entity_messages_discarded_total',
+      type: 'counter',
+      help: 'Given-up messages that a service has discarded for lack of room, by type of entity.',
+      samples: services.flatMap(({ name, discarded_messages = {} }) =>
+        Object.entries(discarded_messages).map(([type, value]) => ({
+          labels: { service: name, type },
+          value,
+        })),
+      ),
+    },
+    {
       name: 'meseta_job_runs_ended_total',
       type: 'counter',
       help: 'Ended runs of a job by outcome.',

@@ -4,6 +4,7 @@
  */
 import { checker } from '../../../protocol/message.ts'
 import {
+  labelOfDiscarded,
   NodeProblems,
   nodeProblemCodes,
   nodeProblems,
@@ -45,6 +46,20 @@ export function problemsOf(state: ServicesState, { members }: Service): NodeProb
     if (total > 0) totals[code] = Math.min(total, UINT32_MAX)
   }
   return Object.keys(totals).length > 0 ? totals : undefined
+}
+
+/** By label. Each instance reports the total of the service, so the highest is the latest. */
+export function discardedMessagesOf(
+  state: ServicesState,
+  { members }: Service,
+): Record<string, number> | undefined {
+  const totals = new Map<string, number>()
+  for (const task of members)
+    for (const [key, count] of Object.entries(state.nodeProblems.get(task) ?? {})) {
+      const label = labelOfDiscarded(key)
+      if (label !== undefined) totals.set(label, Math.max(count, totals.get(label) ?? 0))
+    }
+  return totals.size > 0 ? Object.fromEntries(totals) : undefined
 }
 
 /** The last report stays while the agent does not answer. */

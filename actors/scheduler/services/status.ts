@@ -29,7 +29,7 @@ import { explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/holders.ts'
 import { completedIn, completedInstances } from './completions.ts'
 import { explainHosts, hasNeededInstances, isGlobal, neededCount } from './global.ts'
-import { problemsOf } from './node-problems.ts'
+import { discardedMessagesOf, problemsOf } from './node-problems.ts'
 import { explainPreempted } from './preemption.ts'
 import {
   availableCount,
@@ -97,7 +97,11 @@ export function serviceState(
     ...loginsState(members),
     ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
     ...defined({ demand: demand?.wanted, scaling_problem: demand?.problem }),
-    ...defined({ problems: problemsOf(state, service), unrestored: service.unrestored }),
+    ...defined({
+      problems: problemsOf(state, service),
+      discarded_messages: discardedMessagesOf(state, service),
+      unrestored: service.unrestored,
+    }),
     ...defined({ replicas: replicasOf(service, isTied) }),
     ...(deployment !== undefined && { deployment: deploymentState(deployment) }),
     ...(outcome !== undefined && {

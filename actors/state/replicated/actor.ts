@@ -16,7 +16,8 @@ import {
   statechart,
 } from '../../../src/runtime/index.ts'
 import { log } from '../../log/index.ts'
-import { state as server } from '../variables.ts'
+import type { Spare } from '../state.ts'
+import { NO_SPARE, stateWith } from '../variables.ts'
 import { forward, type Route, SERVER_ID, switchTo } from './forwarding.ts'
 import {
   latestEnsemble,
@@ -32,9 +33,20 @@ import { type ReplicatedStateOptions, type Settings, settingsOf } from './settin
 
 /** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
 export function replicatedState(options: ReplicatedStateOptions = {}): ChildSpec {
+  return replicatedStateWith(options, NO_SPARE)
+}
+
+/** The same, for a component that has spare variables. */
+export function replicatedStateWith(options: ReplicatedStateOptions, spare: Spare): ChildSpec {
   // It ends by itself only if its disk is damaged beyond repair. Its node must end too.
   const ending = { restart: 'transient', significant: true } as const
-  return child({ id: 'state', behaviour, args: options, ...ending, shutdownMs: 30_000 })
+  return child({
+    id: 'state',
+    behaviour,
+    args: { ...options, spare },
+    ...ending,
+    shutdownMs: 30_000,
+  })
 }
 
 const LOG_ID = 'state-log'
@@ -45,6 +57,8 @@ const REPORT_MS = 2000
 const CHANGE_MS = 20_000
 /** All requests go to the writer's node, so the other replicas may be this far behind. */
 const LINGER_MS = 20
+
+type Args = Parameters<typeof settingsOf>[0]
 
 interface Keeper {
   readonly settings: Settings
@@ -71,7 +85,7 @@ const machine = setup({
   types: {} as {
     context: { readonly cx: Context; readonly state: Keeper }
     events: { readonly type: 'WAIT' | 'VOTE' | 'FORWARD' }
-    input: { cx: Context; args: ReplicatedStateOptions }
+    input: { cx: Context; args: Args }
   },
   actions: { begin: ({ context }) => begin(context.state, context.cx) },
 }).createMachine({
@@ -83,7 +97,7 @@ const machine = setup({
   states: { waiting: { tags: 'unready', meta }, voting: { meta }, forwarding: { meta } },
 })
 
-const behaviour = statechart<Keeper, typeof messages, ReplicatedStateOptions>({
+const behaviour = statechart<Keeper, typeof messages, Args>({
   label: 'replicated state',
   messages,
   machine,
@@ -124,8 +138,9 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
 
 function begin(keeper: Keeper, cx: Context): void {
   startLog(keeper, cx)
-  const { node, variablesMax } = keeper.settings
-  cx.spawn(server({ node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax }))
+  const { node, variablesMax, spare, path, storageBytes } = keeper.settings
+  const server = { node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax }
+  cx.spawn(stateWith(server, { spare, disk: { path, bytes: storageBytes } }))
   survey(keeper, cx)
   keeper.problems.watch()
 }

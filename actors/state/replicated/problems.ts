@@ -1,7 +1,7 @@
 /** Collects the problems of a node for `meseta status` (protocol/work/problems.ts), and watches the size of its state. */
 import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
-import { NodeProblems, nodeProblemCodes } from '../../../protocol/work/problems.ts'
+import { NodeProblems } from '../../../protocol/work/problems.ts'
 import { type Context, type Disk, pid } from '../../../src/runtime/index.ts'
 import type { Settings } from './settings.ts'
 
@@ -24,7 +24,7 @@ export function reportProblems(cx: Context, problems: NodeProblems): void {
 export class ProblemReport {
   readonly #settings: Settings
   readonly #cx: Context
-  readonly #problems: NodeProblems = {}
+  readonly #problems: Record<string, number> = {}
   /** The content of the file. Undefined at first, because an earlier process may have left a file. */
   #written: string | undefined
 
@@ -34,8 +34,7 @@ export class ProblemReport {
   }
 
   update(problems: NodeProblems): void {
-    for (const code of nodeProblemCodes) {
-      const value = problems[code]
+    for (const [code, value] of Object.entries(problems)) {
       if (value === 0) delete this.#problems[code]
       else if (value !== undefined) this.#problems[code] = value
     }

@@ -4,6 +4,7 @@ import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol
 import { PROBLEMS_FILE } from '../../../protocol/work/problems.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import type { Spare } from '../state.ts'
 
 export interface ReplicatedStateOptions {
   /**
@@ -21,6 +22,7 @@ export interface Settings {
   /** The same on all nodes that share the state: the name of their service, or of their first replica. */
   readonly name: string
   readonly variablesMax: number | undefined
+  readonly spare: Spare
   readonly node: string
   readonly path: string
   /** The size of its volume. Infinity if that is unknown. */
@@ -34,7 +36,10 @@ export interface Settings {
 }
 
 /** @throws Error in a service or job whose data would not last */
-export function settingsOf(options: ReplicatedStateOptions, { node, host }: Context): Settings {
+export function settingsOf(
+  options: ReplicatedStateOptions & { readonly spare: Spare },
+  { node, host }: Context,
+): Settings {
   const env = host.env()
   const given = env[STATE_REPLICAS]?.split(',')
   if (given === undefined && (env.MESETA_SERVICE ?? env.MESETA_JOB) !== undefined)
@@ -51,6 +56,7 @@ export function settingsOf(options: ReplicatedStateOptions, { node, host }: Cont
   return {
     name,
     variablesMax,
+    spare: options.spare,
     node,
     path: resolve(path),
     storageBytes,

@@ -7,7 +7,9 @@ import { runEntities } from './run.ts'
 const test = suite('entities in simulation')
 const slow = { timeoutMs: 400_000 }
 
-for (const seed of ['revert', 'full', 'split', 'large'].map((kind) => `${kind}:${testSeed}`)) {
+for (const seed of ['revert', 'full', 'split', 'large', 'overflow'].map(
+  (kind) => `${kind}:${testSeed}`,
+)) {
   test(`the entities of seed ${seed} break no rule`, slow, async () => {
     const { findings, answered } = await runEntities(drawPlan(seed))
     const repeat = `npm run simulate -- --seed entities:${seed} --trace`

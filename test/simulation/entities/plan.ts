@@ -36,11 +36,14 @@ const kinds = Object.entries({
   split: 2,
   large: 1,
   long: 1,
+  money: 3,
+  overflow: 2,
 }).flatMap(([kind, weight]) => Array<string>(weight).fill(kind))
 
 /**
  * A prefix such as `revert:` chooses the kind of world. Three kinds end with an update of all nodes: `update`,
- * `revert`, where a first update is taken back, and `full`, where version 1 has room for few variables.
+ * `revert`, where a first update is taken back, and `full`, where version 1 has room for few variables. Two kinds
+ * also move money (money.ts): `money`, and `overflow`, whose state cannot keep all that is given up.
  */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
@@ -100,13 +103,16 @@ export function drawPlan(seed: string) {
     idleMs: pick(draw, [1, 3_000, 120_000, 120_000]),
     activeBytes: pick(draw, [1, 12_000, 50_000_000, 50_000_000]),
     variablesMax: kind === 'full' ? pick(draw, [15, 30, 60]) : undefined,
+    hasMoney: kind === 'money' || kind === 'overflow',
     /** With 1, a flaky reminder is given up. A full state would have no room to keep it. */
-    messageAttemptsMax: kind !== 'full' && draw.int(3) === 0 ? 1 : Number.POSITIVE_INFINITY,
+    messageAttemptsMax:
+      kind !== 'full' && kind !== 'overflow' && draw.int(3) === 0 ? 1 : Number.POSITIVE_INFINITY,
     /** The mean time between two requests. */
     paceMs: pick(draw, [50, 100, 200]),
     forMs,
     faults: faults.sort((a, b) => a.atMs - b.atMs),
   }
+  if (kind === 'overflow') return { ...plan, variablesMax: 300, paceMs: 200 }
   if (kind !== 'split') return plan
   // The node with the singleton is cut off from the other nodes, but not from all callers. Then nodes die in turns.
   const clocks = new Map(replicas.map((name, at) => [name, { offsetMs: 900 * at, speed: 1 }]))

@@ -5,6 +5,7 @@ import { type EntityContext, type EntityInput, entity } from '../../../actors/en
 import { message } from '../../../protocol/message.ts'
 import { type Context, child, pid, table } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
+import { moneyTypes } from './money.ts'
 
 /** `op` is the name of a request, and differs from that of all others. */
 const Op = Type.Object({ op: Type.String() })
@@ -252,7 +253,7 @@ export function typesOf(version: 1 | 2, outside: Outside, messageAttemptsMax: nu
     }),
   })
 
-  return { register, ledger, lock, job }
+  return { register, ledger, lock, job, ...moneyTypes(outside.turn) }
 }
 
 export type Types = ReturnType<typeof typesOf>

@@ -3,6 +3,7 @@ import type { Message } from '../../../protocol/message.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import { pick } from '../chance.ts'
+import { Pay, PURSES, purseRequests } from './money.ts'
 import * as programs from './programs.ts'
 import type { Caller, World } from './world.ts'
 
@@ -115,6 +116,18 @@ export class Requests {
     return request
   }
 
+  /** Pays, and changes the purses, for this long. */
+  async moveMoney(forMs: number): Promise<void> {
+    const [draw, world] = [this.#draw, this.#world]
+    const untilMs = world.clock.monotonic() + forMs
+    while (world.clock.monotonic() < untilMs) {
+      await world.sleep(draw.int(600))
+      if (this.open.size >= 60) continue
+      if (draw.int(2) === 0) void this.send('mint', 'main', Pay)
+      else void this.send('purse', pick(draw, PURSES), pick<Message | string>(draw, purseRequests))
+    }
+  }
+
   /** One client writes these registers, and another reads them. No write would stop its outdated copy. */
   #share(): void {
     const id = `r-${this.#draw.int(4)}`
@@ -133,7 +146,7 @@ export class Requests {
     return able.length === 0 ? undefined : callers.get(pick(this.#draw, able))
   }
 
-  #idOf(label: Label): string {
+  #idOf(label: keyof typeof choices): string {
     const fresh = `${label[0]}${this.all.length + 2}`
     if (label === 'job') return fresh
     if (label === 'ledger') return pick(this.#draw, programs.LEDGERS)

@@ -1,25 +1,9 @@
 /** The rules of entities: what their callers have seen, compared with what is stored in the end. */
 import { isLinearizable, type Model, type Operation } from '../../support/linearizability.ts'
+import type { Finding } from './findings.ts'
 import { type Alarm, type Book, type Job, LEDGERS } from './programs.ts'
 import { isServed, mayFollow, type Request } from './requests.ts'
 import type { World } from './world.ts'
-
-export type Rule =
-  | 'linearizable'
-  | 'once'
-  | 'durable'
-  | 'all or nothing'
-  | 'timers'
-  | 'messages'
-  | 'promises'
-  | 'answers'
-  | 'leftovers'
-  | 'stuck'
-  | 'singleton'
-  | 'crash'
-  | 'assertion'
-
-export type Finding = readonly [rule: Rule, what: string]
 
 /** What is stored in the end. */
 export interface Stored {

@@ -11,6 +11,8 @@ import { RemoteState } from '../../../src/cluster/states.ts'
 import { type Pid, pid } from '../../../src/runtime/index.ts'
 import { watchAssertions } from '../assertions.ts'
 import { assertionRule } from '../outcome.ts'
+import type { Finding } from './findings.ts'
+import { checkMoney, PURSES } from './money.ts'
 import type { Plan } from './plan.ts'
 import {
   type Book,
@@ -24,14 +26,7 @@ import {
   WITNESS,
 } from './programs.ts'
 import { isServed, Requests, unwrapped } from './requests.ts'
-import {
-  checkHistories,
-  checkJobs,
-  checkLedgers,
-  checkWorld,
-  type Finding,
-  type Stored,
-} from './rules.ts'
+import { checkHistories, checkJobs, checkLedgers, checkWorld, type Stored } from './rules.ts'
 import { ACT_MS, World } from './world.ts'
 
 /** After the last fault, everything must answer within this time. */
@@ -106,6 +101,7 @@ async function disturb(world: World, requests: Requests): Promise<void> {
       await requests.send('register', id, Fill, { timeoutMs: 5_000 })
   }
   if (plan.kind === 'large') void Promise.all(['ballast-1', 'ballast-2'].map(fill))
+  if (plan.hasMoney) void requests.moveMoney(plan.forMs)
   await requests.run(plan.forMs)
   while (world.faults > 0) await world.sleep(100)
   // Delayed messages arrive, and the broker notices the last loss of power.
@@ -163,6 +159,8 @@ function operatorOf(world: World): Repairs {
   const { entities } = world.callers.get(WITNESS)!
   return repairsOf({
     nodes: world.plan.nodes,
+    labels: Object.keys(entities),
+    newId: () => world.witness!.newId(),
     state: new RemoteState((to, message, body) => ask(world, to, message, body), 'state', ['n1']),
     askHost: (node, message, body) => ask(world, pid('entities', node), message, body),
     askEntity: ({ entity, id }, message, body) =>
@@ -180,8 +178,10 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
   const readMs = Math.floor(clock.now()) + plan.offsetMs
   await requireNone('@mail/')
   await requireNone('@due/', dueName(readMs - 5_000))
+  if (plan.hasMoney) findings.unshift(...(await countMoney(world)))
   for (const { to, kind, reason } of (await operatorOf(world).list()).items)
-    findings.push(['stuck', `${to.entity}/${to.id} is still listed as ${kind}: ${reason}`])
+    if (to.entity !== 'purse' || kind !== 'given-up')
+      findings.push(['stuck', `${to.entity}/${to.id} is still listed as ${kind}: ${reason}`])
 
   const [books, jobs] = [new Map<string, Book>(), new Map()]
   const empty = { ops: [], sent: {}, received: {}, alarms: {} }
@@ -212,6 +212,24 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
   clock.jump(25 * HOUR_MS)
   await world.sleep(8_000)
   for (const prefix of ['@due/', '@keys/']) await requireNone(prefix)
+}
+
+/** Removes the purses first, so that the coins which wait in them are given up. */
+async function countMoney(world: World): Promise<Finding[]> {
+  const { mint, purse, vault } = world.callers.get(WITNESS)!.entities
+  for (const id of PURSES) await purse.get(id).remove()
+  await world.sleep(5_000)
+  const operator = operatorOf(world)
+  const { items } = await operator.list()
+  const coins = items.filter(({ to, kind }) => to.entity === 'purse' && kind === 'given-up')
+  const money = {
+    minted: ((await mint.get('main').state()) as { minted: number } | undefined)?.minted ?? 0,
+    inVault: ((await vault.get('main').state()) as { coins: number[] } | undefined)?.coins ?? [],
+    givenUp: coins.map(({ event }) => (event as { body: { number: number } }).body.number),
+    discarded: (await operator.notices()).find(({ type }) => type === 'purse')?.count ?? 0,
+  }
+  world.note('all', `${money.minted} coins, ${coins.length} given up, ${money.discarded} discarded`)
+  return [...checkMoney(money, world.plan.kind !== 'overflow')]
 }
 
 /** Asks from the host without faults. The first request to a node that has restarted may fail. */

@@ -1,6 +1,6 @@
 /** `meseta entity stuck`, and the commands that act on its list. */
 import Type from 'typebox'
-import { stuckKinds } from '../../../../protocol/entities.ts'
+import { noticeKinds, type Stuck, stuckKinds } from '../../../../protocol/entities.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
 import { jsonOf } from '../../../base/json-of.ts'
@@ -10,6 +10,7 @@ import {
   type Repairs,
   repairsOf,
   type StuckItem,
+  type TypeNotice,
 } from '../../../cluster/entities.ts'
 import { type ServiceOptions, serviceSetting } from '../../../cluster/service-actors.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
@@ -20,6 +21,10 @@ import { reaching, shared } from './reaching.ts'
 interface Row extends StuckItem {
   readonly service: string
   readonly repairs: Repairs
+}
+
+interface Notice extends TypeNotice {
+  readonly service: string
 }
 
 interface Options extends ServiceOptions {
@@ -49,20 +54,31 @@ export const stuck = command({
   summary: 'List the entities and messages that are stuck, and why.',
   about:
     'An entity can be unreadable or set aside. A timer, message or promise can keep failing. Mail can wait for another version or for room, ' +
-    'and a message can be given up. With -o json, a given-up message has its body.',
+    'and a message can be given up. With -o json, a given-up message has its body. ' +
+    'Two notices are about a whole type: messages were discarded for lack of room, or no node hosts its stored entities. With -o json or -o name, they go to standard error, unless --kind selects them.',
   examples: [
     ['meseta entity stuck --service shop', 'all of one service'],
     ['meseta entity stuck order --kind given-up -o json', 'with their bodies'],
   ],
   shared,
-  own: { ...serviceSetting, kind: kindSetting(stuckKinds) },
+  own: { ...serviceSetting, kind: kindSetting([...stuckKinds, ...noticeKinds]) },
   run: (given) =>
-    withStuck(given, async (rows) => {
+    withStuck(given, async (rows, notices) => {
       const { options, terminal } = given
-      terminal.out(renderListing(listing, rows, options.output, terminal))
-      if (options.output === 'json' || options.output === 'name') return
-      for (const kind of stuckKinds)
-        if (rows.some((row) => row.kind === kind)) terminal.note(`${kind}: ${nextSteps[kind]}`)
+      const render = <Item>(columns: Listing<Item>, items: readonly Item[]) =>
+        renderListing(columns, items, options.output, terminal)
+      if (options.output === 'json' || options.output === 'name') {
+        // Scripts take an empty list for good news, and a notice may stay for good.
+        if (noticeKinds.some((kind) => kind === options.kind))
+          return terminal.out(render(noticeListing, notices))
+        for (const { type, reason } of notices) terminal.note(`${type}: ${reason}.`)
+        return terminal.out(render(listing, rows))
+      }
+      const tables = notices.length > 0 ? [render(noticeListing, notices)] : []
+      terminal.out([render(listing, rows), ...tables].join('\n'))
+      for (const kind of [...stuckKinds, ...noticeKinds])
+        if ([...rows, ...notices].some((row) => row.kind === kind))
+          terminal.note(`${kind}: ${nextSteps[kind]}`)
     }),
 })
 
@@ -132,9 +148,9 @@ export const resume = command({
 
 function withStuck(
   { options, operands: [type, id], terminal }: Invocation<Options>,
-  use: (rows: readonly Row[]) => Outcome,
+  use: (rows: readonly Row[], notices: readonly Notice[]) => Outcome,
 ): Outcome {
-  const matches = ({ to, kind, message }: StuckItem) =>
+  const matches = ({ to, kind, message }: Omit<Stuck, 'reason'>) =>
     (type ?? to.entity) === to.entity &&
     (id ?? to.id) === to.id &&
     (options.kind ?? kind) === kind &&
@@ -146,19 +162,26 @@ function withStuck(
     const isHosted = all.some((each) => each.type === type)
     const chosen = type !== undefined && isHosted ? [await find(type)] : all
     const rows: Row[] = []
+    const notices: Notice[] = []
     for (const service of new Set(chosen.map((each) => each.service))) {
       const repairs = await repairsOf(
         reach,
         all.filter((each) => each.service === service),
       )
-      const { items, gaps } = await repairs.list()
+      const { items, gaps } = await repairs.list(matches)
       for (const gap of gaps) terminal.note(`The list may be incomplete: ${oneLine(gap)}.`)
       for (const item of items.filter(matches)) rows.push({ ...item, service, repairs })
+      for (const notice of id === undefined ? await repairs.notices() : [])
+        if ((type ?? notice.type) === notice.type && (options.kind ?? notice.kind) === notice.kind)
+          notices.push({ ...notice, service })
     }
     // This reports a mistyped name.
-    if (type !== undefined && !isHosted && rows.length === 0) await find(type)
+    if (type !== undefined && !isHosted && rows.length + notices.length === 0) await find(type)
     const keyOf = ({ service, to }: Row) => `${service} ${to.entity} ${to.id}`
-    return use(rows.sort((a, b) => keyOf(a).localeCompare(keyOf(b))))
+    return use(
+      rows.sort((a, b) => keyOf(a).localeCompare(keyOf(b))),
+      notices,
+    )
   })
 }
 
@@ -186,13 +209,30 @@ function report(
   terminal.out(isListed ? renderListing(listing, rows, options.output, terminal) : `${text}\n`)
 }
 
-const nextSteps: Readonly<Record<StuckItem['kind'], string>> = {
+const nextSteps: Readonly<Record<StuckItem['kind'] | Notice['kind'], string>> = {
   unreadable: 'update the service to a version that can read or migrate it.',
   'set-aside':
     'update the service with corrected code, or use "meseta entity resume". If it lists a message, first use "meseta entity discard" with --message.',
   failing: 'correct the cause, then use "meseta entity retry".',
   'old-mail': 'update the service or make room, or use "meseta entity discard" with --message.',
   'given-up': 'use "meseta entity retry" or "meseta entity discard".',
+  discarded:
+    'those messages are gone. To keep later ones, retry or discard given-up messages sooner, or set keepGivenUp for the type.',
+  unhosted:
+    'if its label has changed, change it back. If the type is no longer needed, host it once more and remove its entities.',
+}
+
+const noticeListing: Listing<Notice> = {
+  empty: 'Nothing is stuck.',
+  name: ({ type }) => type,
+  document: ({ service, type, kind, count, reason }) => ({ service, type, kind, count, reason }),
+  columns: [
+    { title: 'SERVICE', value: ({ service }) => service },
+    { title: 'TYPE', value: ({ type }) => type },
+    { title: 'KIND', value: ({ kind }) => kind },
+    { title: 'COUNT', value: ({ count }) => String(count), right: true },
+    { title: 'WHY', value: ({ reason }) => reason },
+  ],
 }
 
 const listing: Listing<Row> = {

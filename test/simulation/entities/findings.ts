@@ -1,0 +1,18 @@
+/** The names of the rules of entities. */
+export type Rule =
+  | 'linearizable'
+  | 'once'
+  | 'durable'
+  | 'all or nothing'
+  | 'timers'
+  | 'messages'
+  | 'conservation'
+  | 'promises'
+  | 'answers'
+  | 'leftovers'
+  | 'stuck'
+  | 'singleton'
+  | 'crash'
+  | 'assertion'
+
+export type Finding = readonly [rule: Rule, what: string]
