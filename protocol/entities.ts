@@ -120,6 +120,8 @@ export const DescribeHost = message(
       Type.Object({
         label: Type.String(),
         version: Type.Integer(),
+        /** Changes with its version and with the timers of its machine. Absent up to release 0.7. */
+        code: Type.Optional(Type.String()),
         keeps_given_up: Type.Optional(Type.Boolean()),
       }),
     ),

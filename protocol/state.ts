@@ -112,8 +112,8 @@ export const CommitVariables = message(
     expunge: Type.Optional(Names),
     /** A request that is delayed beyond this time changes nothing. */
     until_ms: Type.Optional(Type.Number()),
-    /** The share by which it may exceed `variablesMax`, for a change that leads to fewer variables. Default 0. */
-    excess: Type.Optional(Type.Number({ minimum: 0, maximum: 2 })),
+    /** The share by which it may exceed `variablesMax`, for a change that leads to fewer variables. Default 0. Below 0, it leaves that share free. */
+    excess: Type.Optional(Type.Number({ minimum: -1, maximum: 2 })),
   }),
   Type.Object({
     /** The variables that have another version. If there are any, nothing was changed. */

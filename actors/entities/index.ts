@@ -9,6 +9,7 @@ import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
 import { hostBehaviour } from './host/host.ts'
 import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, givenUpFolder, RESERVED_MAX } from './store/given-up.ts'
+import { UPGRADED_PREFIX } from './store/record.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
 export { type EntitiesOfOptions, entitiesOf } from './client/client.ts'
@@ -73,13 +74,14 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   const share = (state.variablesMax ?? Number.POSITIVE_INFINITY) / 10
   const reservedMax = Math.min(RESERVED_MAX, Math.ceil(share))
   const spare = {
-    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX],
+    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX, UPGRADED_PREFIX],
     except: [...byLabel.values()].flatMap((type) =>
       type.keepGivenUp ? givenUpFolder(type.label) : [],
     ),
   }
+  const { replicas = [] } = state
   const path = resolve(state.path ?? 'data/state')
-  const args = { types: byLabel, idleMs, activeBytes, reservedMax, path }
+  const args = { types: byLabel, idleMs, activeBytes, reservedMax, replicas, path }
   const host = child({
     id: 'entities',
     behaviour: hostBehaviour,

@@ -11,3 +11,10 @@ export type EntityVersions = Readonly<Record<string, number>>
 
 /** The file in the sandbox of a node, with its `EntityVersions` in JSON. */
 export const ENTITY_VERSIONS_FILE = '.entity-versions'
+
+/**
+ * A node whose entities wait for the end of its update says so under this key, beside its problems. When no automatic
+ * revert can follow any more, the scheduler creates the file in its sandbox.
+ */
+export const AWAITS_UPDATE = 'awaits-update'
+export const UPDATED_FILE = '.updated'

@@ -150,6 +150,34 @@ test('a version remembers the entities that its nodes report, unless the report 
   assert.equal(await versionsAfter('{"order":2}'), [{ order: 1 }, { order: 2 }])
 })
 
+test('a node that asks learns of the end of its update, and not before', async () => {
+  let confirmations = 0
+  for (const name of agents)
+    w.world.ports(name).processes.script(
+      ({ args }) => args.some((arg) => arg.includes('/.updated')),
+      () => ({ runMs: 0, exitCode: Number(++confirmations === 0) }),
+    )
+  const report = async (problems: object) => {
+    for (const { disk, processes } of agents.map((name) => w.world.ports(name)))
+      for (const { env } of processes.running().map(({ options }) => options)) {
+        const text = Buffer.from(JSON.stringify(problems))
+        await w.world.run(disk.writeFile(`${env.MESOS_SANDBOX}/.problems`, text))
+      }
+    await w.world.advance(11_000)
+  }
+  await run(stateful(1, 1))
+  await report({ 'discarded/order': 7, 'discarded/rm -rf': 1 })
+  assert.equal([(await w.service('shop')).discarded_messages, confirmations], [{ order: 7 }, 0])
+  const update = { healthy_after: 20, deadline: 60 }
+  await w.apply({ service: { shop: { ...stateful(1, 1), update, env: { BUILD: '2' } } } })
+  await w.until(async () => nodes()[0]?.env.BUILD === '2')
+  await report({ 'awaits-update': 1 })
+  assert.is(confirmations, 0)
+  await w.reaches('shop', 'running')
+  await w.world.advance(11_000)
+  assert.ok(confirmations > 0)
+})
+
 test('a service tells the hosts of its replicas', async () => {
   await run({ ...stateful(1, 4), place: { not_on: { host: 'a3' } } })
   const hostsOf = async () => (await w.instances('shop')).map(({ hostname }) => hostname)

@@ -35,14 +35,14 @@ async function run(line: string) {
 const json = async (line: string) => JSON.parse((await run(`${line} -o json`)).stdout)
 
 /** Returns the path of its document. */
-function shop(version: number, more: object = {}): string {
+function shop(version: number, more: object = {}, paid = '{}'): string {
   const module = join(folder, 'shop.mjs')
   writeFileSync(
     module,
     `import { entities, entity } from 'meseta/entities'
 import { nodeModule, Type } from 'meseta/runtime'
 import { createMachine } from 'meseta/xstate'
-const machine = createMachine({ initial: 'unpaid', states: { unpaid: { on: { PAY: 'paid' } }, paid: {} } })
+const machine = createMachine({ initial: 'unpaid', states: { unpaid: { on: { PAY: 'paid' } }, paid: ${paid}, archived: {} } })
 const Order = entity(machine, { label: 'order', version: ${version}, migrate: (stored) => stored })
 export default nodeModule({ name: 'shop', summary: 'Keeps orders.', options: Type.Object({}), children: () => [entities([Order])] })`,
   )
@@ -91,5 +91,11 @@ test(
     assert.not.match((await run(back!)).stderr, 'cannot read')
   },
 )
+
+test('a new after reaches an idle entity once the update is complete', slow, async () => {
+  await run(`service update ${shop(3, {}, "{ after: { 1: 'archived' } }")}`)
+  const list = 'entity ls order --state archived --service eng/shop'
+  await until(async () => (await json(list)).length === 1, { what: 'the timer', intervalMs: 1000 })
+})
 
 test.run()

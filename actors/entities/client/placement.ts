@@ -16,6 +16,7 @@ export interface Host {
   readonly service: string
   /** By label. */
   readonly versions: ReadonlyMap<string, number>
+  readonly codes: ReadonlyMap<string, string | undefined>
   /** The labels of the types with `keepGivenUp`. */
   readonly keeping: ReadonlySet<string>
   readonly seed: number
@@ -62,12 +63,22 @@ export class Placement {
       } else if (outcome.ok) {
         const { service, types } = outcome.value
         const versions = new Map(types.map(({ label, version }) => [label, version]))
+        const codes = new Map(types.map(({ label, code }) => [label, code]))
         const keeping = new Set(types.flatMap((type) => (type.keeps_given_up ? type.label : [])))
         const seed = crc32(parsePid(pid).node)
-        this.#members.set(pid, { pid, service, versions, keeping, seed, isSilent: false })
+        this.#members.set(pid, { pid, service, versions, codes, keeping, seed, isSilent: false })
       }
       this.#changed()
     })
+  }
+
+  /** Whether each member has described itself. */
+  get knowsAll(): boolean {
+    return ![...this.#members.values()].includes(undefined)
+  }
+
+  hasNode(node: string): boolean {
+    return [...this.#members.keys()].some((pid) => parsePid(pid).node === node)
   }
 
   hostsOf(label: string): Host[] {

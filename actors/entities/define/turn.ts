@@ -56,8 +56,13 @@ export interface Logic {
   shown?(state: unknown): unknown
   /** What watchers see. */
   view(turn: Turn): unknown
-  /** Checks that a stored state fits this version, and sets the timers that it now needs. */
-  adopt(turn: Turn, isOlder: boolean): void
+  /**
+   * Checks that a stored state fits this version, and sets the timers that it now needs.
+   * @param planned take the place of its `after` timers, unless this is the code that has stored it
+   */
+  adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void
+  /** Of the definition of a machine. */
+  readonly checksum?: number
 }
 
 /** A type of entity as its host sees it. */

@@ -85,7 +85,7 @@ export class Activation {
   #watchers: Watchers | undefined
   /** The stamp of the record that it has last read or written. */
   #revision = 0
-  #needsIndex = false
+  #needsWrite = false
   #isArmed = false
   #isDropped = false
 
@@ -147,9 +147,9 @@ export class Activation {
     this.#pump()
   }
 
-  /** Writes the record, and with it the index of its states. */
-  reindex(): void {
-    this.#needsIndex = true
+  /** Writes the record, and with it the index of its states and its timers. */
+  rewrite(): void {
+    this.#needsWrite = true
     if (this.#instance !== undefined) this.#open()
   }
 
@@ -165,7 +165,7 @@ export class Activation {
     this.#isDropped = true
     this.#requests.refuseAll(why)
     this.#watchers?.refuseAll(typeof why === 'string' ? why : why.message)
-    if (this.#needsIndex && typeof why === 'string') this.#home.hasNewShare = true
+    if (this.#needsWrite && typeof why === 'string') this.#home.hasNewShare = true
     this.abortInvocations()
     if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
     this.#home.bytes.active -= this.#bytes
@@ -187,6 +187,7 @@ export class Activation {
     )
     this.#instance = instance
     this.#deliveries = deliveries
+    this.#needsWrite ||= instance.hasNewRuns
     if (instance.problem?.code === 'ENTITY_UNREADABLE') this.#log('error', instance.problem.message)
     const [first] = deliveries.misfits.values()
     if (first) this.#log('error', `${this.name} cannot take a stored message: ${first.misfit}`)
@@ -372,8 +373,8 @@ export class Activation {
     this.#change = undefined
     this.#isCommitting = true
     change.expected.push({ name: variable, version: this.#version })
-    if (instance.problem !== undefined) this.#needsIndex = false
-    change.isWrite ||= this.#needsIndex
+    if (instance.problem !== undefined) this.#needsWrite = false
+    change.isWrite ||= this.#needsWrite
     if (instance.problem === undefined) writeRecord(instance, variable, change)
     const record = { ...instance.record }
     const isNew = this.#version === ''
@@ -389,7 +390,7 @@ export class Activation {
       done: (version) => {
         invariant(this.#isCommitting, 'the effects of a commit happen only once')
         if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
-        if (change.isWrite) this.#needsIndex = false
+        if (change.isWrite) this.#needsWrite = false
         this.#revision = record.stamp
         this.#isCommitting = false
         if (this.#isDropped) return

@@ -38,6 +38,7 @@ import { isQuery, Query } from './queries.ts'
 import { RecordSweep } from './record-sweep.ts'
 import { reportVersions } from './report-versions.ts'
 import type { Request } from './requests.ts'
+import { codeOf, Rollout } from './rollout.ts'
 import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
 import { Troubles } from './troubles.ts'
 
@@ -59,6 +60,8 @@ export interface HostArgs {
   readonly activeBytes: number
   /** The number of given-up messages that each type keeps in a full state. */
   readonly reservedMax: number
+  /** Of nodes that are started by hand. */
+  readonly replicas: readonly string[]
   /** The directory of the state. The crash note lies beside it. */
   readonly path: string
 }
@@ -76,6 +79,7 @@ class EntityHost implements Swept {
   readonly crashes: Crashes
   readonly troubles: Troubles
   readonly overflow: Overflow
+  readonly rollout: Rollout
   readonly mailboxes = new Map<string, Mailbox>()
   readonly bytes = { active: 0, requests: 0, mail: 0 }
   /** By name, least recently used first. */
@@ -116,6 +120,7 @@ class EntityHost implements Swept {
     )
     this.troubles = new Troubles(this)
     this.overflow = new Overflow(this, args.reservedMax)
+    this.rollout = new Rollout(this, args.replicas)
   }
 
   readonly gaveUp = (): void => this.overflow.request()
@@ -239,10 +244,11 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       host.activate(to).ask(request)
     },
     DESCRIBE_ENTITY_HOST({ placement, types, activations }, _body, cx) {
-      const versions = [...types.values()].map(({ label, version, keepGivenUp }) => ({
-        label,
-        version,
-        ...(keepGivenUp && { keeps_given_up: true }),
+      const versions = [...types.values()].map((type) => ({
+        label: type.label,
+        version: type.version,
+        code: codeOf(type),
+        keeps_given_up: type.keepGivenUp,
       }))
       const service = placement.service ?? ''
       const is_by_hand = cx.host.env().MESETA_SERVICE === undefined
@@ -321,6 +327,7 @@ function tick(host: EntityHost, cx: Context): void {
   host.timers.request()
   host.mail.request()
   host.overflow.request()
+  if (host.rollout.check()) host.hasNewShare = true
   if (host.hasNewShare) {
     host.records.request()
     host.troubles.findUnhosted()

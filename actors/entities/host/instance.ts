@@ -35,6 +35,7 @@ import {
   mailName,
   messageIdOf,
   nameOf,
+  plannedOf,
   type Timer,
 } from '../store/record.ts'
 import type { MachineLogic } from '../xstate/machine.ts'
@@ -59,6 +60,8 @@ export class Instance {
   problem: AskError | undefined
   /** The state has changed since the deferred messages were last offered. */
   mayUndefer = true
+  /** An update has added invocations, whose inputs must be stored before they start. */
+  hasNewRuns = false
   readonly #around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -108,13 +111,14 @@ export class Instance {
         throw new TypeError('migrate must return the new state, and cannot be async')
       turn.snapshot = encodeData(migrated)
     }
-    logic.adopt(turn, record.version < version)
+    logic.adopt(turn, record.version < version, plannedOf(record))
     if (bytesOf(turn) > MIGRATION_SLACK * STATE_BYTES_MAX)
       throw new Error(
         `its migrated state has ${bytesOf(turn)} bytes, of at most ${STATE_BYTES_MAX}`,
       )
     const { snapshot, timers, running } = turn
     if (record.version < version) delete record.failing
+    this.hasNewRuns = running.some((run) => !record.running.includes(run))
     Object.assign(record, { version, snapshot, timers, running })
   }
 

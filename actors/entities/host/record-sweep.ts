@@ -1,27 +1,48 @@
 /**
  * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
- * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states or `keysMs`.
+ * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states, `keysMs`
+ * or `after`.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../../protocol/state.ts'
-import { addressOf, decodeRecord, ENTITY_PREFIX, emptyRecord } from '../store/record.ts'
+import type { AskError } from '../../../src/runtime/index.ts'
+import type { Hosted } from '../define/turn.ts'
+import { accessTo } from '../store/listing.ts'
+import {
+  addressOf,
+  decodeRecord,
+  ENTITY_PREFIX,
+  type EntityRecord,
+  emptyRecord,
+  nameOf,
+} from '../store/record.ts'
 import { isIndexOutdated } from '../store/state-index.ts'
 import { type Loaded, stateOptions } from '../store/storage.ts'
+import { amendment } from '../store/writing.ts'
 import { troublesOf } from './inspection.ts'
 import { openEntity } from './opening.ts'
+import { isUpdatedSinceUpgrade, retimed } from './retiming.ts'
+import type { Rollout } from './rollout.ts'
 import { Sweep, type Swept } from './sweeps.ts'
 
 const BATCH_LENGTH = 100
 /** After a batch, the sweep rests for this multiple of the time that it took, so that requests hardly notice it. */
 const REST_FACTOR = 9
 const REST_MS_MAX = 2_000
+/** When it begins again, after a write that has failed, or has found no room. */
+const RETRY_MS = 10_000
+const FULL_RETRY_MS = 600_000
+
+type Host = Swept & { readonly rollout: Rollout }
+type Found = readonly [EntityAddress, Loaded]
 
 export class RecordSweep {
-  readonly #host: Swept
+  readonly #host: Host
   readonly #sweep: Sweep
   #isRechecking = false
+  #willRetry = false
 
-  constructor(host: Swept) {
+  constructor(host: Host) {
     this.#host = host
     this.#sweep = new Sweep(host, {
       range: () => ({ prefix: ENTITY_PREFIX }),
@@ -53,29 +74,96 @@ export class RecordSweep {
     const { cx, state } = this.#host
     const names = unread.slice(0, BATCH_LENGTH).map((name) => ENTITY_PREFIX + name)
     const startMs = cx.monotonic()
-    cx.ask(state, FetchVariables, { names }, stateOptions, (outcome) => {
-      const variables = outcome.ok ? outcome.value.variables : []
-      for (const [index, variable] of variables.entries())
-        check(this.#host, addressOf(unread[index]!), loadedOf(variable))
-      const restMs = outcome.ok ? REST_FACTOR * (cx.monotonic() - startMs) : REST_MS_MAX
+    const rest = (done: number) => {
+      const restMs = done > 0 ? REST_FACTOR * (cx.monotonic() - startMs) : REST_MS_MAX
       cx.after(`rest ${cx.newId()}`, Math.min(restMs, REST_MS_MAX), () =>
-        this.#read(unread.slice(variables.length), then),
+        this.#read(unread.slice(done), then),
       )
+    }
+    cx.ask(state, FetchVariables, { names }, stateOptions, (outcome) => {
+      if (!outcome.ok) return rest(0)
+      const found = outcome.value.variables.map(
+        (variable, index): Found => [addressOf(unread[index]!), loadedOf(variable)],
+      )
+      this.#findUpdated(found, (updated) => {
+        if (updated === undefined) return rest(0)
+        for (const [address, loaded] of found) this.#check(address, loaded, updated)
+        rest(found.length)
+      })
     })
   }
-}
 
-function check(host: Swept, address: EntityAddress, loaded: Loaded): void {
-  if (!host.owns(address)) return
-  const active = host.find(address)
-  const { instance, deliveries } = openEntity(address, loaded, host, () => {})
-  const isBusy = active?.isBusy
-  if (isIndexOutdated(instance)) host.activate(address).reindex()
-  else if (instance.receipts.isDueTooLate && !instance.problem) host.activate(address).wake()
-  // A busy copy reports by itself, after its commit.
-  if (isBusy) return
-  host.troubles.note(instance.name, troublesOf(instance, deliveries))
-  if (active?.version !== loaded.version) active?.wake()
+  /** Finds the types whose records of an earlier release may be retimed. Undefined if the state does not answer. */
+  #findUpdated(found: readonly Found[], then: (updated?: ReadonlySet<Hosted>) => void): void {
+    const { cx, state, types } = this.#host
+    const older = found.filter(([, { record }]) => record.snapshot && record.format === undefined)
+    const machines = new Set(
+      older.flatMap(([{ entity }]) => (types.get(entity)?.machine ? types.get(entity)! : [])),
+    )
+    if (machines.size === 0) return void then(machines)
+    const ask = async () => {
+      for (const type of machines)
+        if (!(await isUpdatedSinceUpgrade(accessTo(state, cx), type))) machines.delete(type)
+    }
+    cx.job(ask, ({ ok }) => then(ok ? machines : undefined))
+  }
+
+  #check(address: EntityAddress, loaded: Loaded, updated: ReadonlySet<Hosted>): void {
+    const host = this.#host
+    if (!host.owns(address)) return
+    const active = host.find(address)
+    const stored = { ...loaded.record }
+    const { instance, deliveries } = openEntity(address, loaded, host, () => {})
+    const { type, record, problem, receipts } = instance
+    const isBusy = active?.isBusy
+    if (isIndexOutdated(instance)) host.activate(address).rewrite()
+    else if (receipts.isDueTooLate && !problem) host.activate(address).wake()
+    else if (!problem && (stored.format !== undefined || updated.has(type))) {
+      const amended = retimed(stored, record)
+      if (amended && host.rollout.demand(type))
+        this.#amend(address, loaded.version, stored, amended)
+    }
+    // A busy copy reports by itself, after its commit.
+    if (isBusy) return
+    host.troubles.note(instance.name, troublesOf(instance, deliveries))
+    if (active?.version !== loaded.version) active?.wake()
+  }
+
+  #amend(
+    address: EntityAddress,
+    version: string,
+    stored: EntityRecord,
+    amended: EntityRecord,
+  ): void {
+    const host = this.#host
+    const active = host.find(address)
+    // Its next commit would fail.
+    if (active?.isIdle === false) return void active.rewrite()
+    active?.drop('its record was amended')
+    const change = amendment(nameOf(address), version, stored, amended, host.cx.now())
+    host.storage.commit(() => ({
+      change,
+      mayGrow: change.stored.size > change.expunged.size + 1,
+      done: () => {},
+      failed: (why) => this.#retryLater(why),
+    }))
+  }
+
+  #retryLater(why: string | AskError): void {
+    if (this.#willRetry) return
+    this.#willRetry = true
+    const { cx } = this.#host
+    const isFull = typeof why !== 'string' && why.code === 'STATE_FULL'
+    if (isFull)
+      cx.log(
+        'warn',
+        'the state has no room for the new timers of idle entities: raise variablesMax',
+      )
+    cx.after('records', isFull ? FULL_RETRY_MS : RETRY_MS, () => {
+      this.#willRetry = false
+      this.request()
+    })
+  }
 }
 
 function loadedOf({ version, value }: Variable): Loaded {

@@ -12,9 +12,9 @@ const EMITTED_BYTES_MAX = 64 * 1024
 /**
  * The shares by which a commit may exceed `variablesMax`. Timers, mail and requests that shrink an entity must go on
  * in a full state, because they may be what empties it. A removal always fits,
- * although the entity needs a second variable until its receipts expire.
+ * although the entity needs a second variable until its receipts expire. What nobody has asked for leaves room for requests.
  */
-export const EXCESS = { background: 0.1, removal: 1.5 } as const
+export const EXCESS = { unasked: -0.1, background: 0.1, removal: 1.5 } as const
 
 export class Change {
   readonly expected: Array<{ readonly name: string; readonly version: string }> = []

@@ -7,6 +7,8 @@
  *     @due/TIME/LABEL/ID            empty; a node must wake the entity at that time
  *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until this one has taken it
  *     @state/LABEL/PATH/TIME/ID     empty; its machine has been in that state since that time
+ *
+ * given-up.ts and retiming.ts describe the others.
  */
 import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
@@ -18,6 +20,9 @@ import { Bytes } from '../../../protocol/schema.ts'
 export const ENTITY_PREFIX = '@entity/'
 export const DUE_PREFIX = '@due/'
 export const MAIL_PREFIX = '@mail/'
+export const UPGRADED_PREFIX = '@upgraded/'
+/** See docs/internals/formats.md. */
+export const FORMAT = 8
 const DIGITS = 16
 
 const Timer = Type.Object({
@@ -77,11 +82,15 @@ const FailingRun = Type.Object({
 export type FailingRun = Static<typeof FailingRun>
 
 const EntityRecord = Type.Object({
+  /** Absent if releases up to 0.7 have written all of it. */
+  format: Type.Optional(Type.Integer()),
   /** Of the entity's type. */
   version: Type.Integer(),
   /** Absent if the entity does not exist, but requests to it are remembered. */
   snapshot: Type.Optional(Bytes),
   timers: Type.Array(Timer),
+  /** Its `after` timers as newer code has found them while it was idle (retiming.ts), and its `stamp` at that time. */
+  planned: Type.Optional(Type.Object({ stamp: Type.Number(), timers: Type.Array(Timer) })),
   /** The ids of its invocations. */
   running: Type.Array(Type.String()),
   /** Those among them that have failed. */
@@ -145,6 +154,11 @@ function decoderOf<Schema extends TSchema>(name: string, schema: Schema) {
     if (problem !== undefined) throw new Error(problem)
     return value as Static<Schema>
   }
+}
+
+/** A node of release 0.7 keeps the field when it writes, but changes the stamp. */
+export function plannedOf({ planned, stamp }: EntityRecord): Timer[] | undefined {
+  return planned?.stamp === stamp ? planned.timers : undefined
 }
 
 /** The record of a removed entity stays until its receipts expire. */

@@ -1,9 +1,9 @@
 /** Completes a commit with the record of its entity, and with the variables that list it and say when to wake it. */
 import { wantedRuns } from '../host/attempts.ts'
 import type { Instance } from '../host/instance.ts'
-import type { Change } from './change.ts'
+import { Change, EXCESS } from './change.ts'
 import { storeEmitted } from './history.ts'
-import { dueName, encodeStored } from './record.ts'
+import { dueName, ENTITY_PREFIX, type EntityRecord, encodeStored, FORMAT } from './record.ts'
 import { expiryMsOf, updateIndex } from './state-index.ts'
 
 export function writeRecord(instance: Instance, variable: string, change: Change): void {
@@ -30,7 +30,27 @@ export function writeRecord(instance: Instance, variable: string, change: Change
     change.isWrite = true
   }
   if (!change.isWrite) return
+  record.format = FORMAT
+  delete record.planned
   const isEmpty = !record.snapshot && next === undefined && record.deferred.length === 0
   if (isEmpty) change.expunge(variable)
   else change.store(variable, encodeStored(record))
+}
+
+/** A commit that changes the stored record of an idle entity. Unlike a turn, it leaves a migrated state unwritten. */
+export function amendment(
+  name: string,
+  version: string,
+  stored: EntityRecord,
+  amended: EntityRecord,
+  nowMs: number,
+): Change {
+  const change = new Change(nowMs)
+  change.excess = EXCESS.unasked
+  change.expected.push({ name: ENTITY_PREFIX + name, version })
+  change.store(ENTITY_PREFIX + name, encodeStored(amended))
+  if (amended.due_ms === stored.due_ms) return change
+  if (stored.due_ms !== undefined) change.expunge(dueName(stored.due_ms, name))
+  if (amended.due_ms !== undefined) change.store(dueName(amended.due_ms, name), new Uint8Array())
+  return change
 }

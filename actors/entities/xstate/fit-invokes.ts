@@ -36,8 +36,11 @@ export function stateWithTwins(root: AnyStateMachine): string | undefined {
   return undefined
 }
 
+/** The `input` of each new `invoke`, by its id. */
+type Inputs = Map<string, unknown>
+
 /**
- * Changes `stored`, and the timers of the turn.
+ * Changes `stored`, and the timers of the turn. New children still lack their inputs, which need the restored machine.
  * @param mayStart whether to start what is new. Only a new version does, since that has effects outside
  */
 export function fitInvokes(
@@ -45,7 +48,8 @@ export function fitInvokes(
   stored: StoredTree,
   turn: Turn,
   mayStart: boolean,
-): void {
+): Inputs {
+  const inputs: Inputs = new Map()
   const snapshot = machine.resolveState(stored as never)
   const stopped = (stored.stopped ?? []).map((path) =>
     path.replace(
@@ -54,7 +58,7 @@ export function fitInvokes(
     ),
   )
   const wanted = snapshot.status === 'active' ? activeStates(snapshot).flatMap(invokesOf) : []
-  if (stored.status === 'done') return
+  if (stored.status === 'done') return inputs
   const left = new Map(Object.entries(stored.children ?? {}))
   const children = new Map<string, StoredChild>()
   const renamed = new Map<string, string>()
@@ -82,15 +86,14 @@ export function fitInvokes(
     if (invokes.length === 1 && movable.length === 1) keep(movable[0]!, invokes[0]!)
     else if (invokes.length === movable.length && movable.every(isWanted))
       for (const invoke of invokes) keep(invoke.id, invoke)
-    else if (former.length > 0 || !mayStart) return
+    else if (former.length > 0 || !mayStart) return new Map()
     else
       for (const { id, src, input, systemId, onSnapshot } of invokes) {
         const logic = outlineOf(machine).actors.get(src as string)
         // Any other logic starts only in a transition.
         if (logic === undefined || !needsStandIn(logic)) continue
-        const args = { context: snapshot.context, event: { type: INIT } }
-        const given = typeof input === 'function' ? input(args as never) : input
-        const started = { status: 'active', input: given, run: turn.cx.newId() }
+        inputs.set(id, input)
+        const started = { status: 'active', run: turn.cx.newId() }
         const child = { src, snapshot: started, systemId, syncSnapshot: onSnapshot !== undefined }
         children.set(id, child as StoredChild)
       }
@@ -111,6 +114,13 @@ export function fitInvokes(
       ? timer
       : { ...timer, source: moved(timer.source), target: moved(timer.target!) },
   )
+  return inputs
+}
+
+export function giveInputs({ root, snapshot }: Tree, inputs: Inputs): void {
+  const args = { context: snapshot.context, event: { type: INIT }, self: root }
+  for (const [id, input] of inputs)
+    snapshot.children[id]!.getSnapshot().input = typeof input === 'function' ? input(args) : input
 }
 
 /** @throws Error if a result could get lost, or go to another `invoke` */

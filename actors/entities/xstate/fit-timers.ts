@@ -9,14 +9,17 @@ import { type Actor, AFTER, activeStates, type State } from './internals.ts'
 import { stateAt, stateWithId } from './outline.ts'
 import type { Scheduled, Timers } from './timers.ts'
 
+export function isAfter({ id, source, is_uncancellable }: Timer): boolean {
+  return source !== undefined && id.startsWith(AFTER) && !is_uncancellable
+}
+
 /** Leaves one timer for each `after` of the active states. It counts from when its state was entered. */
 export function fitTimers(scheduler: Timers, actor: Actor): void {
   const snapshot = actor.getSnapshot()
   const { machine, context } = snapshot
   const outdated = new Map<Timer, Scheduled>()
   for (const each of scheduler.all)
-    if (each.source === actor && each.timer.id.startsWith(AFTER) && !each.timer.is_uncancellable)
-      outdated.set(each.timer, each)
+    if (each.source === actor && isAfter(each.timer)) outdated.set(each.timer, each)
   const added: Array<() => void> = []
   const own = [...outdated.keys()]
   for (const [state, timers] of timersByState(machine, activeStates(snapshot), own)) {
@@ -32,8 +35,8 @@ export function fitTimers(scheduler: Timers, actor: Actor): void {
       const event = { type }
       const given = typeof delay === 'string' ? machine.implementations.delays[delay] : delay
       if (former === undefined || !outdated.has(former)) {
-        const delayMs =
-          typeof given === 'function' ? given({ context, event } as never, undefined) : given
+        const args = { context, event, self: actor, system: actor.system }
+        const delayMs = typeof given === 'function' ? given(args as never, undefined) : given
         const known = typeof delayMs === 'number' ? delayMs : undefined
         added.push(() => scheduler.schedule(actor, actor, event, known, type, timers[0]?.set_ms))
         continue

@@ -11,8 +11,8 @@ import type { MessageEvent } from '../define/messages.ts'
 import { type InvocationEvent, type Logic, requireNoPromise, type Turn } from '../define/turn.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import type { Timer } from '../store/record.ts'
-import { fitInvokes, requireInvokes, stateWithTwins } from './fit-invokes.ts'
-import { fitTimers } from './fit-timers.ts'
+import { fitInvokes, giveInputs, requireInvokes, stateWithTwins } from './fit-invokes.ts'
+import { fitTimers, isAfter } from './fit-timers.ts'
 import { ignoresLate } from './ignoring.ts'
 import { activeStates, type Event } from './internals.ts'
 import { Losses } from './losses.ts'
@@ -135,15 +135,21 @@ export class MachineLogic implements Logic {
     saveTree(tree)
   }
 
-  adopt(turn: Turn, isOlder: boolean): void {
+  get checksum(): number {
+    return this.#definition.checksum
+  }
+
+  adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void {
     const { machine, checksum } = this.#definition
     const stored = decodeData(turn.snapshot!, turn.cx) as StoredTree
     if (stored.definition === checksum && !isOlder) return
     if (stored.definition !== checksum) delete stored.order
-    fitInvokes(machineOf(machine)!, stored, turn, isOlder)
+    if (planned) turn.timers = [...turn.timers.filter((timer) => !isAfter(timer)), ...planned]
+    const inputs = fitInvokes(machineOf(machine)!, stored, turn, isOlder)
     turn.snapshot = encodeData(stored)
     const tree = this.restore(turn)
     requireInvokes(tree, stored)
+    giveInputs(tree, inputs)
     for (const actor of tree.running()) fitTimers(tree.scheduler, actor)
     saveTree(tree)
   }

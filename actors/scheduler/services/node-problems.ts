@@ -1,8 +1,9 @@
 /**
- * Reads the problems that the nodes of services report (protocol/work/problems.ts). No decision depends on them.
+ * Reads the problems that the nodes of services report (protocol/work/problems.ts). No placement depends on them.
  * Nothing is stored, because a new leader reads them again.
  */
 import { checker } from '../../../protocol/message.ts'
+import { AWAITS_UPDATE } from '../../../protocol/work/entity-versions.ts'
 import {
   labelOfDiscarded,
   NodeProblems,
@@ -14,7 +15,7 @@ import type { TaskRecord } from '../core/task-records.ts'
 import { readNodeFile } from './node-files.ts'
 import type { Service } from './service.ts'
 import type { ServicesState } from './state.ts'
-import { learnEntityVersions } from './updates/entity-versions.ts'
+import { confirmUpdate, learnEntityVersions } from './updates/entity-versions.ts'
 import { serviceWorkloads } from './workload.ts'
 
 /** Longer than a request takes to time out. */
@@ -67,5 +68,6 @@ function readReport(state: ServicesState, service: Service, task: TaskRecord): v
   readNodeFile(state, service, task, PROBLEMS_FILE, (report) => {
     const isValid = report !== undefined && checkProblems(report) === undefined
     state.nodeProblems.set(task, isValid ? (report as NodeProblems) : {})
+    if (isValid && AWAITS_UPDATE in (report as object)) confirmUpdate(state, service, task)
   })
 }
