@@ -9,6 +9,8 @@ export const HOSTS_GROUP = 'meseta/entities'
 /** What every entity takes besides its own messages. */
 export const INSPECT = '@inspect'
 export const REMOVE = '@remove'
+/** Removes it with the answers to its requests and with its mail. Its keys stay. */
+export const ERASE = '@erase'
 /** For operators: tries what has failed again at once. Discards the reminder or deferred message with an id. */
 export const RETRY = '@retry'
 export const DISCARD = '@discard'

@@ -268,7 +268,7 @@ export const errors = {
   ANSWER_NOT_KEPT: {
     message: 'The request with this key has already succeeded.',
     advice:
-      'Its type has `keepAnswers: false`, so the first answer is gone. Read the entity to get its current state.',
+      'Its type has `keepAnswers: false`, or the entity was erased, so the first answer is gone. Read the entity to get its current state.',
   },
   ENTITY_UNAVAILABLE: {
     message: '{entity} is not available: {reason}',

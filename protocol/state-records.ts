@@ -80,16 +80,23 @@ export function recordsOf(record: Record): Single[] {
  * and the next election may choose that entry after all, behind entries of the successor. No client got a
  * confirmation for it, and its base is obsolete: an entry with a lower epoch than an earlier one is void.
  */
-const Entry = Type.Object({ epoch: Type.Integer({ minimum: 1 }), record: Record })
+const Entry = Type.Object({
+  epoch: Type.Integer({ minimum: 1 }),
+  record: Record,
+  ms: Type.Optional(Type.Number()),
+})
 export interface Entry {
   readonly epoch: number
   readonly record: Record
+  /** When it was written. Absent up to release 0.7. */
+  readonly ms?: number
 }
 
 const check = checker('entry', Entry)
 
-export function encodeRecord(epoch: number, record: Record): Uint8Array {
-  return pack({ epoch, record } satisfies Entry)
+export function encodeRecord(epoch: number, record: Record, ms?: number): Uint8Array {
+  const entry: Entry = ms === undefined ? { epoch, record } : { epoch, record, ms }
+  return pack(entry)
 }
 
 /** The error is a sentence. */

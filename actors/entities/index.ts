@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { ActorsClient } from '../../src/framework/asking.ts'
 import { type ChildSpec, child, supervisor } from '../../src/runtime/index.ts'
-import { type ReplicatedStateOptions, replicatedStateWith } from '../state/index.ts'
+import { PURGE_MS, type ReplicatedStateOptions, replicatedStateWith } from '../state/index.ts'
 import type { EntityType } from './define/definition.ts'
 import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
@@ -25,6 +25,7 @@ export type {
   MachineSet,
   MessageSet,
   OutageListeners,
+  RemoveOptions,
   WaitOptions,
   Watchable,
   WatchOptions,
@@ -79,9 +80,9 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
       type.keepGivenUp ? givenUpFolder(type.label) : [],
     ),
   }
-  const { replicas = [] } = state
+  const { replicas = [], purgeMs = PURGE_MS } = state
   const path = resolve(state.path ?? 'data/state')
-  const args = { types: byLabel, idleMs, activeBytes, reservedMax, replicas, path }
+  const args = { types: byLabel, idleMs, activeBytes, reservedMax, purgeMs, replicas, path }
   const host = child({
     id: 'entities',
     behaviour: hostBehaviour,

@@ -5,6 +5,7 @@
 import { LRUCache } from 'lru-cache'
 import { applySplice, type Entry, recordsOf, type Single } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
+import { Garbage, UNKNOWN_MS } from './garbage.ts'
 import { SortedNames } from './sorted-names.ts'
 
 export interface Variable {
@@ -27,6 +28,7 @@ export class Catalog {
   /** In the order of their last snapshots, oldest first. */
   readonly variables = new Map<string, Variable>()
   readonly names = new SortedNames()
+  readonly garbage = new Garbage()
   readonly values = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
     sizeCalculation: ({ length }) => length + 1,
@@ -57,12 +59,17 @@ export class Catalog {
   }
 
   /** @param caches whether to keep the values in memory. Never for batch values: their authors keep them */
-  take(position: number, bytes: number, { epoch, record }: Entry, caches: boolean): void {
+  take(
+    position: number,
+    bytes: number,
+    { epoch, record, ms = UNKNOWN_MS }: Entry,
+    caches: boolean,
+  ): void {
     if (this.#takenBytes - this.#marks.at(-1)![1] >= MARK_BYTES)
       this.#marks.push([position, this.#takenBytes])
     this.#takenBytes += bytes
     this.next = position + 1
-    if (epoch < this.#epoch) return
+    if (epoch < this.#epoch) return void this.garbage.note(position, ms)
     this.#epoch = epoch
     const isBatch = record.type === 'BATCH'
     this.hasBatches ||= isBatch
@@ -71,7 +78,7 @@ export class Catalog {
       // Without a value in memory, the next change is a snapshot.
       if (value instanceof Uint8Array) this.values.set(single.name, value)
       else this.values.delete(single.name)
-      this.#apply(position, single)
+      if (this.#apply(position, single)) this.garbage.note(position, ms)
     }
   }
 
@@ -85,6 +92,7 @@ export class Catalog {
   truncated(begin: number): void {
     this.#marks.splice(0, this.#markOf(begin))
     this.begin = Math.max(this.begin, begin)
+    this.garbage.truncated(begin)
   }
 
   #markOf(position: number): number {
@@ -98,7 +106,8 @@ export class Catalog {
     return record.type === 'DIFF' && before && applySplice(before, record.splice)
   }
 
-  #apply(position: number, record: Single): void {
+  /** Returns whether a value is gone. Compaction writes a variable again with the same version. */
+  #apply(position: number, record: Single): boolean {
     const { name } = record
     const before = this.variables.get(name)
     if (record.type === 'DIFF') {
@@ -109,7 +118,7 @@ export class Catalog {
         const diffs = { positions: [...positions, position], bytes: bytes + added }
         this.variables.set(name, { ...before, version: record.version, diffs })
       }
-      return
+      return true
     }
     this.incomplete.delete(name)
     if (before !== undefined) {
@@ -122,5 +131,6 @@ export class Catalog {
       this.liveBytes += RECORD_BYTES + name.length + bytes
       if (before === undefined) this.names.add(name)
     } else if (before !== undefined) this.names.delete(name)
+    return record.type === 'EXPUNGE' || (before?.version ?? record.version) !== record.version
   }
 }

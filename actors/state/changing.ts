@@ -37,7 +37,8 @@ export function recordOf(
 export function append(state: StateActor, record: Record, cx: Context, then: Operation): number {
   const current = inTerm(state)
   const { epoch, writer, changing } = state
-  const data = encodeRecord(epoch, record)
+  const ms = Math.floor(cx.now())
+  const data = encodeRecord(epoch, record, ms)
   const singles = recordsOf(record)
   const names = singles.map(({ name }) => name)
   const stored = singles.flatMap(({ type, name }) => (type === 'EXPUNGE' ? [] : name))
@@ -58,7 +59,7 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
     }
     state.adding -= added
     state.heardMs = cx.monotonic()
-    state.catalog.take(outcome.value.position, data.length, { epoch, record }, true)
+    state.catalog.take(outcome.value.position, data.length, { epoch, record, ms }, true)
     for (const name of names) changing.delete(name)
     then.run()
     for (const { run } of waiting) run()

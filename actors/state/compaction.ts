@@ -2,6 +2,9 @@
  * Keeps the size of the log in proportion to the variables, in positions and in bytes. When most of the log
  * has been overwritten, the variables with the oldest snapshots are written again, and everything before the
  * next oldest one is truncated. If requests write faster than that, they are slowed down.
+ *
+ * A log that has held obsolete values for half of `purgeMs` is purged: the same steps go on, however small it is,
+ * until all that it held then is truncated. That leaves nothing obsolete, so an idle state is purged once.
  */
 import { Truncate } from '../../protocol/log.ts'
 import { BATCH_BYTES } from '../../protocol/state.ts'
@@ -9,6 +12,7 @@ import type { Record } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { APPEND_TIMEOUT_MS, append } from './changing.ts'
+import { UNKNOWN_MS } from './garbage.ts'
 import { pageOf, readValues, sizeOf } from './reading.ts'
 import { inTerm, type Named, QUEUE_MAX, type StateActor } from './state.ts'
 
@@ -25,6 +29,44 @@ const STEP_BATCHED = 2_048
 /** Beyond this ratio, requests may write only so many bytes during each step, which moves several times as many. */
 const BEHIND_RATIO = 2.2
 const BEHIND_STEP_BYTES = mebibyte / 2
+/** Obsolete values of an unknown age are purged this long after a start, when an upgrade is probably over. */
+const UNKNOWN_AGE_MS = 600_000
+/** How soon a purge goes on that a reader or a failure has stopped. */
+const PURGE_RETRY_MS = 60_000
+/** Node's timers last at most 24 days. */
+const TIMER_MS_MAX = 20 * 86_400_000
+
+/** When the log must be purged. Infinite if it holds nothing obsolete. */
+function purgeDueMs({ catalog, purgeMs, startedMs }: StateActor, nowMs: number): number {
+  const sinceMs = catalog.garbage.sinceMs(nowMs)
+  if (sinceMs === undefined) return Number.POSITIVE_INFINITY
+  return sinceMs === UNKNOWN_MS ? startedMs + UNKNOWN_AGE_MS : sinceMs + purgeMs / 2
+}
+
+/** For a state that may get no further change. */
+export function purgeIfDue(state: StateActor, cx: Context): void {
+  if (state.phase === 'open' && planPurge(state, cx) !== undefined) compactIfNeeded(state, cx)
+}
+
+/** Begins or ends a purge, and sets the timer for the next. Returns the position up to which it goes. */
+function planPurge(state: StateActor, cx: Context): number | undefined {
+  const { catalog } = state
+  const nowMs = cx.now()
+  const dueMs = purgeDueMs(state, nowMs)
+  if (state.purgesTo !== undefined && catalog.begin >= state.purgesTo) state.purgesTo = undefined
+  if (state.purgesTo === undefined && dueMs <= nowMs) {
+    state.purgesTo = catalog.next
+    catalog.garbage.seal()
+  }
+  if (dueMs === state.purgeTimerMs || dueMs === Number.POSITIVE_INFINITY) return state.purgesTo
+  state.purgeTimerMs = dueMs
+  const delayMs = dueMs > nowMs ? Math.min(dueMs - nowMs, TIMER_MS_MAX) : PURGE_RETRY_MS
+  cx.after('purge', delayMs, () => {
+    state.purgeTimerMs = undefined
+    purgeIfDue(state, cx)
+  })
+  return state.purgesTo
+}
 
 /** Whether a request must wait for the end of the current step, because compaction is falling behind. */
 export function mustWaitForCompaction({ compacting, catalog }: StateActor): boolean {
@@ -41,9 +83,12 @@ export function compactIfNeeded(state: StateActor, cx: Context): void {
   const { variables, begin, next } = catalog
   const isLong = next - begin >= Math.max(LENGTH_MIN, LENGTH_RATIO * variables.size)
   const isLarge = catalog.bytesBefore(next) >= Math.max(BYTES_MIN, BYTES_RATIO * catalog.liveBytes)
-  if (!isLong && !isLarge) return
+  const goal = planPurge(state, cx)
+  if (!isLong && !isLarge && goal === undefined) return
   const isWorthIt = (to: number) =>
-    to - begin >= STEP_LENGTH || catalog.bytesBefore(to) >= STEP_BYTES
+    to - begin >= STEP_LENGTH ||
+    catalog.bytesBefore(to) >= STEP_BYTES ||
+    (goal !== undefined && to >= goal)
   const [oldest] = variables.values()
   const needed = oldest?.position ?? next
   const to = Math.min(needed, ...state.readers.values())

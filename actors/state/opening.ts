@@ -4,6 +4,7 @@ import { Elect, Positions, Read } from '../../protocol/log.ts'
 import { decodeRecord } from '../../protocol/state-records.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { Catalog } from './catalog.ts'
+import { purgeIfDue } from './compaction.ts'
 import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
 /** The log may have to be completed first. */
@@ -53,6 +54,7 @@ function load(state: StateActor, last: number, cx: Context): void {
       if (problem !== undefined) return close(state, problem, cx)
       state.phase = 'open'
       for (const { run } of state.queue.splice(0)) run()
+      purgeIfDue(state, cx)
     })
   })
 }
@@ -68,6 +70,8 @@ export function follow(state: StateActor, cx: Context): void {
       const details = { log: state.writer, epoch: state.epoch, reason: 'a newer epoch has begun' }
       close(state, failure('LOG_NOT_WRITER', details), cx)
     }
+    // The wall clock may have jumped past the timer.
+    purgeIfDue(state, cx)
     if (state.phase !== 'idle') return again()
     beginAt(state, begin, cx)
     readTo(state, learned, cx, again)

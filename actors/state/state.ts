@@ -23,6 +23,7 @@ export interface StateArgs {
   readonly writer: Pid
   readonly follows: boolean
   readonly variablesMax: number
+  readonly purgeMs: number
   readonly spare: Spare
   /** Where its replica is, and how much it may use there. */
   readonly disk: { readonly path: string; readonly bytes: number } | undefined
@@ -62,6 +63,11 @@ export interface StateActor extends StateArgs {
   nextToConfirm: Operation[]
   /** The step of compaction under way: the bytes that requests have written since it began, and those that wait for its end. */
   compacting: { writtenBytes: number; readonly waiting: Operation[] } | undefined
+  /** While the log is purged: the position at which it must begin. */
+  purgesTo: number | undefined
+  /** The time of the timer for the next purge. */
+  purgeTimerMs: number | undefined
+  readonly startedMs: number
   /** Monotonic time at which a quorum last confirmed that no other node writes. */
   heardMs: number
 }
@@ -69,7 +75,7 @@ export interface StateActor extends StateArgs {
 /** Maximum number of waiting requests. */
 export const QUEUE_MAX = 10_000
 
-export function newState(args: StateArgs): StateActor {
+export function newState(args: StateArgs, nowMs: number): StateActor {
   return {
     ...args,
     phase: 'idle',
@@ -87,6 +93,9 @@ export function newState(args: StateArgs): StateActor {
     confirming: undefined,
     nextToConfirm: [],
     compacting: undefined,
+    purgesTo: undefined,
+    purgeTimerMs: undefined,
+    startedMs: nowMs,
     heardMs: 0,
   }
 }
@@ -127,6 +136,7 @@ export function close(state: StateActor, error: Failure, cx: Context): void {
     confirming: undefined,
     nextToConfirm: [],
     compacting: undefined,
+    purgesTo: undefined,
   })
   for (const { fail } of waiting) fail(error)
   cx.log('info', 'closed the state', { why: error.message })

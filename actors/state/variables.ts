@@ -26,6 +26,8 @@ export interface StateOptions {
   readonly follows?: boolean
   /** Beyond this number, `CommitVariables` creates none. Each needs memory. Default 500,000. */
   readonly variablesMax?: number | undefined
+  /** What is overwritten or removed leaves the disks within this time. Default: 30 days. */
+  readonly purgeMs?: number | undefined
 }
 
 /** The child spec of a state. */
@@ -33,6 +35,7 @@ export function state(options: StateOptions): ChildSpec {
   return stateWith(options, { spare: NO_SPARE, disk: undefined })
 }
 
+export const PURGE_MS = 30 * 86_400_000
 export const NO_SPARE: Spare = { prefixes: [], except: [] }
 
 /** The same, with what a replicated state knows of its room. */
@@ -41,9 +44,17 @@ export function stateWith(
   room: Pick<StateArgs, 'spare' | 'disk'>,
 ): ChildSpec {
   const { node, log = 'log', id = 'state', follows = false, variablesMax = 500_000 } = options
+  requirePurgeMs(options.purgeMs)
   const [replica, writer] = [pid(log, node), pid(`${log}-writer`, node)]
-  const args: StateArgs = { replica, writer, follows, variablesMax, ...room }
+  const { purgeMs = PURGE_MS } = options
+  const args: StateArgs = { replica, writer, follows, variablesMax, purgeMs, ...room }
   return child({ id, behaviour, args, restart: 'permanent' })
+}
+
+/** @throws TypeError */
+export function requirePurgeMs(ms: unknown = PURGE_MS): void {
+  if (typeof ms !== 'number' || !(ms >= 10_000))
+    throw new TypeError('purgeMs must be a number of milliseconds, at least 10000')
 }
 
 const messages = [...stateMessages, LocateState, Demoted] as const
@@ -52,7 +63,7 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
   label: 'state',
   messages,
   init(args, cx) {
-    const state = newState(args)
+    const state = newState(args, cx.now())
     if (args.follows) follow(state, cx)
     return state
   },

@@ -44,7 +44,7 @@ export interface Inspection {
 export interface Handle {
   ask(message: string, body: unknown, options: RequestOptions): Promise<unknown>
   inspect(options: RequestOptions): Promise<Inspection>
-  remove(options: RequestOptions): Promise<boolean>
+  remove(options: RequestOptions & { readonly erase: boolean }): Promise<boolean>
 }
 
 export interface Client {

@@ -2,6 +2,7 @@
 import {
   COUNT,
   DescribeHost,
+  ERASE,
   HOSTS_GROUP,
   INSPECT,
   ListEntities,
@@ -90,7 +91,7 @@ export function entitiesOf(
       inspect,
       create: (input, options) => ask(creationOf(type), input, options),
       send: async (event, options) => ask(...requestOf(type, event), options),
-      remove: (options) => ask(REMOVE, null, options),
+      remove: (options) => ask(options?.erase ? ERASE : REMOVE, null, options),
       watch: (options) => watching.watch({ entity: label, id }, options),
       async waitFor(condition, options) {
         const problem = conditionProblem(known, condition)

@@ -12,6 +12,11 @@ import type {
 } from '../define/plain-types.ts'
 import type { Inspection } from '../host/inspection.ts'
 
+export interface RemoveOptions extends EntityRequestOptions {
+  /** Also deletes the answers that it keeps, and the mail to it. The result then tells whether there was any of that, or the entity. */
+  readonly erase?: boolean | undefined
+}
+
 /** The entity with one id. Requests reject with a CallError. */
 export interface EntityHandle<Ms extends readonly Message[], State> {
   /** Resolves with the answer, once the turn is stored. */
@@ -25,7 +30,7 @@ export interface EntityHandle<Ms extends readonly Message[], State> {
   /** That state, with its timers and its node. */
   inspect(options?: EntityRequestOptions): Promise<Inspection>
   /** Deletes it. Resolves with whether it existed. */
-  remove(options?: EntityRequestOptions): Promise<boolean>
+  remove(options?: RemoveOptions): Promise<boolean>
 }
 
 /** The entities of one type. */

@@ -9,13 +9,13 @@
 import {
   type EntityAddress,
   EntityChanged,
+  ERASE,
   INSPECT,
-  REMOVE,
   RETRY,
   WATCH,
 } from '../../../protocol/entities.ts'
 import { invariant } from '../../../src/base/invariant.ts'
-import type { AskError } from '../../../src/runtime/index.ts'
+import type { AskError, Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'
 import { Change } from '../store/change.ts'
@@ -29,11 +29,13 @@ import type { Command } from '../xstate/exchange.ts'
 import { keepFailing, type Slots } from './attempts.ts'
 import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import type { Deliveries } from './deliveries.ts'
+import { Erasure } from './erasure.ts'
 import { inspect, troublesOf } from './inspection.ts'
 import type { Instance, Served } from './instance.ts'
 import { Invocations } from './invocations.ts'
 import type { Mail, Mailbox } from './mailbox.ts'
 import { type Opener, openEntity } from './opening.ts'
+import { isRemoval } from './operations.ts'
 import { type Request, Requests } from './requests.ts'
 import { Watchers, type WatchersHome } from './watchers.ts'
 
@@ -47,6 +49,7 @@ const OWN_BYTES = 2_000
 export interface Home extends Opener, WatchersHome {
   /** By the name of their entity. */
   readonly mailboxes: Map<string, Mailbox>
+  readonly state: Pid
   readonly storage: Storage
   readonly slots: Slots
   readonly answers: AnswerBudget
@@ -58,6 +61,8 @@ export interface Home extends Opener, WatchersHome {
   owns(address: EntityAddress): boolean
   mailStored(to: EntityAddress): void
   mailTaken(): void
+  /** An entity has answers that must leave its record even if it stays idle. */
+  sawOldAnswers(): void
   dropped(activation: Activation): void
 }
 
@@ -83,6 +88,8 @@ export class Activation {
   /** What the turns of the last commit have done to invocations. */
   #commands: Command[] = []
   #watchers: Watchers | undefined
+  /** For the first request in the queue. */
+  #erasure: Erasure | undefined
   /** The stamp of the record that it has last read or written. */
   #revision = 0
   #needsWrite = false
@@ -214,7 +221,7 @@ export class Activation {
   /** Overdue timers come first, so that no request sees a state that has expired. */
   #pump(): void {
     const instance = this.#instance
-    if (instance === undefined || this.#isDropped) return
+    if (instance === undefined || this.#isDropped || this.#erasure?.isSearching) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
     if (isExpired(instance, nowMs)) instance.expire(this.#open())
@@ -222,7 +229,7 @@ export class Activation {
     while (this.#change?.hasRoom !== false) {
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
       // In a full state, a timer that adds variables would fail each attempt to make room.
-      const due = isRemoval(this.#queue[0]) ? undefined : overdue.shift()
+      const due = isRemoval(attemptOf(this.#queue[0])?.message) ? undefined : overdue.shift()
       if (due !== undefined) {
         // An earlier turn may have cancelled it, or replaced it by a copy.
         const timer = record.timers.find(({ event }) => event === due.event)
@@ -232,6 +239,7 @@ export class Activation {
           )
         continue
       }
+      if (!this.#mayGoOn(instance)) break
       const next = this.#queue.shift()
       if (next === undefined) break
       if ('attempt' in next) this.#serve(instance, next)
@@ -239,6 +247,24 @@ export class Activation {
       else this.#takeMail(instance, next)
     }
     this.#arm(nowMs)
+  }
+
+  /** An erasure gets its turn when the rest of the entity is gone. The end of its search or of a commit leads here again. */
+  #mayGoOn(instance: Instance): boolean {
+    const attempt = attemptOf(this.#queue[0])
+    if (attempt?.message !== ERASE) return true
+    if (this.#erasure === undefined) {
+      if (!instance.isNew(attempt)) return true
+      if (this.#isCommitting || this.#change !== undefined) return false
+      instance.hadRemains = false
+      this.#erasure = new Erasure(instance, this.#home, (failure) =>
+        failure === undefined ? this.#pump() : this.drop(failure),
+      )
+      return false
+    }
+    if (!this.#erasure.advance(this.#open())) return false
+    this.#erasure = undefined
+    return true
   }
 
   /** Runs code of the entity, so that it is named if it ends the node. */
@@ -288,7 +314,7 @@ export class Activation {
       this.#open().isWrite = true
       this.#invocations?.retryNow()
     }
-    if (message === REMOVE && crashes.setAside.has(this.name))
+    if (isRemoval(message) && crashes.setAside.has(this.name))
       this.#open().effects.push(() => crashes.forget(this.name))
     return this.#run(`${caller} ${number}`, message, (change) => instance.serve(attempt, change))
   }
@@ -308,9 +334,12 @@ export class Activation {
       return
     }
     const change = this.#open()
-    const hold = this.#run(name, 'a message from another entity', () =>
-      this.#deliveries.receive(mail, change),
-    )
+    // An erasure may have taken it since it was read.
+    const hold = change.expunged.has(name)
+      ? undefined
+      : this.#run(name, 'a message from another entity', () =>
+          this.#deliveries.receive(mail, change),
+        )
     if (hold !== undefined) {
       if (mailbox.held.size === 0 && hold.reason !== undefined)
         this.#log('warn', `${hold.type} from ${hold.sender} waits: ${hold.reason}`)
@@ -438,6 +467,7 @@ export class Activation {
     if (size < this.#bytes) mailboxes.get(this.name)?.retrySoon()
     bytes.active += size - this.#bytes
     this.#bytes = size
+    if (record.has_old_answers) this.#home.sawOldAnswers()
     if (this.#home.owns(this.address))
       return void troubles.note(this.name, troublesOf(instance, this.#deliveries))
     const owner = placement.hostOf(this.address)
@@ -446,8 +476,8 @@ export class Activation {
   }
 }
 
-function isRemoval(next: Request | Mail | InvocationEvent | undefined): boolean {
-  return next !== undefined && 'attempt' in next && next.attempt.message === REMOVE
+function attemptOf(next: Request | Mail | InvocationEvent | undefined): Attempt | undefined {
+  return next !== undefined && 'attempt' in next ? next.attempt : undefined
 }
 
 function sizeOfMail({ value }: Mail): number {

@@ -58,6 +58,7 @@ export interface HostArgs {
   readonly types: ReadonlyMap<string, Hosted>
   readonly idleMs: number
   readonly activeBytes: number
+  readonly purgeMs: number
   /** The number of given-up messages that each type keeps in a full state. */
   readonly reservedMax: number
   /** Of nodes that are started by hand. */
@@ -172,6 +173,10 @@ class EntityHost implements Swept {
   mailStored(to: EntityAddress): void {
     const receiver = this.placement.hostOf(to)
     if (receiver !== undefined) this.receivers.add(receiver.pid)
+  }
+
+  sawOldAnswers(): void {
+    this.records.planForOldAnswers()
   }
 
   mailTaken(): void {

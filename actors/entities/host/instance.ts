@@ -2,7 +2,7 @@
  * An entity in memory: its record, and the turns that change it. Nothing here waits or touches the world. Each
  * turn adds to a `Change`, whose effects happen once it is committed.
  */
-import { CREATE, DISCARD, type EntityAddress, REMOVE, RETRY } from '../../../protocol/entities.ts'
+import { CREATE, DISCARD, type EntityAddress, REMOVE } from '../../../protocol/entities.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
@@ -27,13 +27,13 @@ import {
 import { type Change, EXCESS } from '../store/change.ts'
 import { checksumOf, decodeData, encodeData, UnstorableError } from '../store/data.ts'
 import { type Fate, isReminder, type Letter, missingFrom, release } from '../store/letters.ts'
+import { copiesIn } from '../store/old-answers.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from '../store/receipts.ts'
 import {
   type EntityRecord,
   isSame,
   type Key,
   mailName,
-  messageIdOf,
   nameOf,
   plannedOf,
   type Timer,
@@ -43,6 +43,7 @@ import type { Tree } from '../xstate/tree.ts'
 import { keepFailing } from './attempts.ts'
 import { revealsCreation } from './first-turn.ts'
 import type { Invocations } from './invocations.ts'
+import { isRemoval, operate } from './operations.ts'
 
 /** A migration may put a state over its limit by this factor, so that the entity can still shrink. */
 const MIGRATION_SLACK = 1.5
@@ -62,6 +63,8 @@ export class Instance {
   mayUndefer = true
   /** An update has added invocations, whose inputs must be stored before they start. */
   hasNewRuns = false
+  /** The erasure under way has found answers or mail. */
+  hadRemains = false
   readonly #around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -128,7 +131,7 @@ export class Instance {
     const nowMs = this.#around.cx.now()
     const known = receipts.find(attempt, nowMs)
     if (known instanceof Uint8Array) return known
-    if (this.problem !== undefined && message !== REMOVE) return refusal(this.problem)
+    if (this.problem !== undefined && !isRemoval(message)) return refusal(this.problem)
     if (known === 'ended') return { unavailable: 'its caller has ended this request' }
     const keyed = key === undefined ? undefined : receipts.findKey(key, nowMs)
     if (known === null) return keyed?.answer ?? 'held'
@@ -166,11 +169,11 @@ export class Instance {
       ...(key !== undefined && { key }),
     }
     try {
-      if (key !== undefined && type !== REMOVE) this.#requireRoomForKey(change)
+      if (key !== undefined && !isRemoval(type)) this.#requireRoomForKey(change)
       const turn = this.begin()
       turn.request = request
       const body = decodeData(attempt.body)
-      const admission = operate(turn, type, body)
+      const admission = operate(turn, type, body, this.hadRemains)
         ? 'accepted'
         : this.take(turn, fitMessage(this.type, this.name, { type, body, ...stamp }))
       if (admission === 'accepted' && turn.answer === undefined) {
@@ -195,6 +198,23 @@ export class Instance {
       const details = { needs_version: this.type.version + 1 }
       return { answer: refusal({ ...refused, details }), hasEffect: false, isTooNew: true }
     }
+  }
+
+  /** Whether `serve` would give this request a turn. */
+  isNew(attempt: Attempt): boolean {
+    const { receipts, nowMs } = this
+    const isKeyKnown =
+      attempt.key !== undefined && receipts.findKey(attempt.key, nowMs) !== undefined
+    return receipts.find(attempt, nowMs) === 'new' && !isKeyKnown
+  }
+
+  /** Returns false if some must wait for the next commit. */
+  eraseAnswers(change: Change): boolean {
+    const erased = this.receipts.erase(change)
+    if (erased === 'nothing') return true
+    this.hadRemains = true
+    change.isWrite = true
+    return erased === 'the rest'
   }
 
   #requireRoomForKey(change: Change): void {
@@ -312,7 +332,7 @@ export class Instance {
     const answered = sum(turn.answers, ([, { length }]) => length)
     if (
       answered > 0 &&
-      turn.request?.message !== REMOVE &&
+      !isRemoval(turn.request?.message) &&
       !this.receipts.hasRoomForAnswers(answered)
     )
       throw new LimitError('the answers to its held requests are too large')
@@ -329,6 +349,9 @@ export class Instance {
     else if (turn.request === undefined || bytesOf(turn) < bytesOf(record))
       change.allow(EXCESS.background)
     this.#releaseMissing(turn, change)
+    if (isChanged && copiesIn(record) > 0) record.has_old_answers = true
+    else if (isChanged) delete record.has_old_answers
+    if (turn.discarded === 'all') this.#eraseEvents(change)
     record.version = this.type.version
     record.snapshot = snapshot
     record.timers = timers as Timer[]
@@ -381,6 +404,12 @@ export class Instance {
     release(letter, { is: 'discarded', cause: 'asked', unique: this.#around.cx.newId() }, change)
   }
 
+  #eraseEvents(change: Change): void {
+    change.isWrite ||= this.record.emitted !== undefined
+    change.emitted.length = 0
+    delete this.record.emitted
+  }
+
   #remove(turn: Turn): void {
     Object.assign(turn, { snapshot: undefined, timers: [], running: [] })
     turn.toInvocations.length = 0
@@ -400,25 +429,6 @@ export class Instance {
     this.#around.cx.log('error', described.message, fields)
     return described
   }
-}
-
-/** Carries out the messages that every entity takes. Returns false for all others. */
-function operate(turn: Turn, type: string, body: unknown): boolean {
-  if (type === REMOVE) {
-    turn.cx.reply(turn.snapshot !== undefined)
-    turn.cx.remove()
-    turn.deferred = []
-  } else if (type === RETRY) {
-    turn.timers = turn.timers.map((each) => (each.failures ? { ...each, at_ms: turn.nowMs } : each))
-  } else if (type === DISCARD) {
-    const messages = [...turn.timers.filter(({ source }) => source === undefined), ...turn.deferred]
-    const found = messages.find((each) => messageIdOf(each) === body)
-    turn.timers = turn.timers.filter((each) => each !== found)
-    turn.deferred = turn.deferred.filter((each) => each !== found)
-    turn.discarded = found?.event
-    turn.cx.reply(found !== undefined)
-  } else return false
-  return true
 }
 
 function repeat(attempt: Attempt, { key, checksum, answer }: Key) {

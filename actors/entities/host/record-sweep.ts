@@ -1,13 +1,14 @@
 /**
  * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
  * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states, `keysMs`
- * or `after`.
+ * or `after`, and removes old answers from idle entities.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../../protocol/state.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { Hosted } from '../define/turn.ts'
 import { accessTo } from '../store/listing.ts'
+import { hasOldAnswers, withoutExpired } from '../store/old-answers.ts'
 import {
   addressOf,
   decodeRecord,
@@ -32,8 +33,12 @@ const REST_MS_MAX = 2_000
 /** When it begins again, after a write that has failed, or has found no room. */
 const RETRY_MS = 10_000
 const FULL_RETRY_MS = 600_000
+/** Shares of `purgeMs`, of which the state needs half: an entity counts as idle, and the sweep begins again. */
+const IDLE_SHARE = 1 / 4
+const AGAIN_SHARE = 1 / 6
+const AGAIN_MS_MAX = 20 * 86_400_000
 
-type Host = Swept & { readonly rollout: Rollout }
+type Host = Swept & { readonly rollout: Rollout; readonly args: { readonly purgeMs: number } }
 type Found = readonly [EntityAddress, Loaded]
 
 export class RecordSweep {
@@ -41,6 +46,7 @@ export class RecordSweep {
   readonly #sweep: Sweep
   #isRechecking = false
   #willRetry = false
+  #isPlanned = false
 
   constructor(host: Host) {
     this.#host = host
@@ -60,6 +66,17 @@ export class RecordSweep {
 
   request(): void {
     this.#sweep.request()
+  }
+
+  /** Begins again in time to remove answers that have expired by then. */
+  planForOldAnswers(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
+    const { cx, args } = this.#host
+    cx.after('old answers', Math.min(AGAIN_SHARE * args.purgeMs, AGAIN_MS_MAX), () => {
+      this.#isPlanned = false
+      this.request()
+    })
   }
 
   /** Reads the entities with troubles again, since a restore or another node may have changed them. */
@@ -118,15 +135,26 @@ export class RecordSweep {
     const isBusy = active?.isBusy
     if (isIndexOutdated(instance)) host.activate(address).rewrite()
     else if (receipts.isDueTooLate && !problem) host.activate(address).wake()
-    else if (!problem && (stored.format !== undefined || updated.has(type))) {
-      const amended = retimed(stored, record)
-      if (amended && host.rollout.demand(type))
-        this.#amend(address, loaded.version, stored, amended)
+    else {
+      const mayRetime = !problem && (stored.format !== undefined || updated.has(type))
+      const timed = mayRetime ? retimed(stored, record) : undefined
+      const next = timed && host.rollout.demand(type) ? timed : stored
+      const amended = this.#withoutOldAnswers(address, next, type)
+      if (amended !== stored) this.#amend(address, loaded.version, stored, amended)
     }
     // A busy copy reports by itself, after its commit.
     if (isBusy) return
     host.troubles.note(instance.name, troublesOf(instance, deliveries))
     if (active?.version !== loaded.version) active?.wake()
+  }
+
+  #withoutOldAnswers(address: EntityAddress, record: EntityRecord, type: Hosted): EntityRecord {
+    if (!hasOldAnswers(record)) return record
+    const { cx, args } = this.#host
+    const isIdle = record.stamp / 1000 <= cx.now() - IDLE_SHARE * args.purgeMs
+    const rest = (isIdle && withoutExpired(address, record, type, cx.now())) || record
+    if (hasOldAnswers(rest)) this.planForOldAnswers()
+    return rest
   }
 
   #amend(

@@ -2,7 +2,6 @@
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { ListVariables } from '../../../protocol/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
-import type { Pid } from '../../../src/runtime/index.ts'
 import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
 import { type Activation, HORIZON_MS, type Home } from './activation.ts'
@@ -15,7 +14,6 @@ const PAUSE_MS = 20
 const RETRY_MS = 1_000
 
 export interface Swept extends Home {
-  readonly state: Pid
   reportsOn(address: EntityAddress): boolean
   find(address: EntityAddress): Activation | undefined
   activate(address: EntityAddress): Activation

@@ -14,7 +14,14 @@ import type { Payload } from '../../../protocol/message.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'
-import { type Caller, type EntityRecord, encodeStored, type Key, pageName } from './record.ts'
+import {
+  type Caller,
+  type EntityRecord,
+  encodeStored,
+  isSame,
+  type Key,
+  pageName,
+} from './record.ts'
 
 export type Attempt = Payload<typeof AskEntity>
 /** What identifies a request. */
@@ -180,7 +187,7 @@ export class Receipts {
     const record = this.#record
     const answer = key.answer && this.#keptOf(key.answer)
     record.keys.push({ ...key, answer, added_ms: nowMs, until_ms: nowMs + this.#options.keysMs })
-    // A page never changes, so the key of a held request stays in the record.
+    // Only an erasure changes a page, so the key of a held request stays in the record.
     const page = record.keys.filter(({ answer }) => answer !== null)
     if (sum(page, bytesOfKey) < PAGE_BYTES) return
     record.keys = record.keys.filter(({ answer }) => answer === null)
@@ -194,6 +201,32 @@ export class Receipts {
     if (held !== undefined) held[1] ??= answer
     for (const key of this.#record.keys)
       if (key.key === request.key) key.answer ??= this.#keptOf(answer)
+  }
+
+  /**
+   * Replaces the kept answers by ones without content, as many as fit into the commit. Each request still counts as
+   * taken, and a refusal keeps its code.
+   */
+  erase(change: Change): 'nothing' | 'some' | 'the rest' {
+    const { callers, keys, pages } = this.#record
+    let hasErased = false
+    const erased = (answer: Uint8Array | null) => {
+      const rest = answer && withoutContent(answer)
+      hasErased ||= rest !== answer
+      return rest
+    }
+    for (const receipt of callers.flatMap(({ answers }) => answers)) receipt[1] = erased(receipt[1])
+    for (const key of keys) key.answer = erased(key.answer)
+    for (const [index, page] of this.#pages.entries()) {
+      if (!change.hasRoom) return 'some'
+      const answers = page.map(({ answer }) => erased(answer))
+      if (page.every(({ answer }, at) => answer === answers[at])) continue
+      this.pagedBytes -= sum(page, bytesOfKey)
+      for (const [at, key] of page.entries()) key.answer = answers[at]!
+      this.pagedBytes += sum(page, bytesOfKey)
+      change.store(pageName(this.#address, pages[0] + index), encodeStored(page))
+    }
+    return hasErased ? 'the rest' : 'nothing'
   }
 
   expire(nowMs: number, change: Change): void {
@@ -261,6 +294,20 @@ export class Receipts {
     for (const each of page) this.#paged.set(each.key, each)
     this.pagedBytes += sum(page, bytesOfKey)
   }
+}
+
+/** The same bytes, if they have nothing to erase. */
+function withoutContent(answer: Uint8Array): Uint8Array {
+  if (isSame(answer, omittedAnswer)) return answer
+  const { ok, value, error } = decodeData(answer) as {
+    ok: boolean
+    value?: unknown
+    error?: { code: string }
+  }
+  // Removals answer with a boolean.
+  if (ok) return value === undefined || typeof value === 'boolean' ? answer : omittedAnswer
+  const rest = encodeData({ ok, error: { code: error!.code, message: 'its entity was erased' } })
+  return isSame(rest, answer) ? answer : rest
 }
 
 function isOpen({ open }: Caller, number: number): boolean {

@@ -113,6 +113,8 @@ const EntityRecord = Type.Object({
       dropped: Type.Number(),
     }),
   ),
+  /** Its state has changed since some of its answers or emitted events (old-answers.ts). */
+  has_old_answers: Type.Optional(Type.Boolean()),
   callers: Type.Array(Caller),
   /** The latest `sent_ms` of the callers that it has forgotten, and of those among them that have repeated a request. */
   forgotten_ms: Type.Tuple([Type.Number(), Type.Number()]),

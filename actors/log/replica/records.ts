@@ -111,7 +111,7 @@ export function removal(from: number, to: number): StoreOperation[] {
 
 /** Has the store free the space of the deleted records, which are those before `first`. */
 export function reclaimBefore(store: ChecksummedStore, first: number): void {
-  store.reclaim(PREFIX, recordKey(first))
+  if (first > 0) store.reclaim(PREFIX, recordKey(first))
 }
 
 /** The record of a position; an error if there is none. */

@@ -6,7 +6,7 @@
  */
 import { setup } from 'xstate'
 import { ChangeMembers, Initialize, Positions } from '../../../protocol/log.ts'
-import { LocateState, stateMessages } from '../../../protocol/state.ts'
+import { ListVariables, LocateState, stateMessages } from '../../../protocol/state.ts'
 import {
   type ChildSpec,
   type Context,
@@ -17,7 +17,7 @@ import {
 } from '../../../src/runtime/index.ts'
 import { log } from '../../log/index.ts'
 import type { Spare } from '../state.ts'
-import { NO_SPARE, stateWith } from '../variables.ts'
+import { NO_SPARE, PURGE_MS, requirePurgeMs, stateWith } from '../variables.ts'
 import { forward, type Route, SERVER_ID, switchTo } from './forwarding.ts'
 import {
   latestEnsemble,
@@ -38,6 +38,7 @@ export function replicatedState(options: ReplicatedStateOptions = {}): ChildSpec
 
 /** The same, for a component that has spare variables. */
 export function replicatedStateWith(options: ReplicatedStateOptions, spare: Spare): ChildSpec {
+  requirePurgeMs(options.purgeMs)
   // It ends by itself only if its disk is damaged beyond repair. Its node must end too.
   const ending = { restart: 'transient', significant: true } as const
   return child({
@@ -57,6 +58,7 @@ const REPORT_MS = 2000
 const CHANGE_MS = 20_000
 /** All requests go to the writer's node, so the other replicas may be this far behind. */
 const LINGER_MS = 20
+const WAKE_MS = 3_600_000
 
 type Args = Parameters<typeof settingsOf>[0]
 
@@ -138,11 +140,12 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
 
 function begin(keeper: Keeper, cx: Context): void {
   startLog(keeper, cx)
-  const { node, variablesMax, spare, path, storageBytes } = keeper.settings
-  const server = { node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax }
+  const { node, variablesMax, purgeMs, spare, path, storageBytes } = keeper.settings
+  const server = { node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax, purgeMs }
   cx.spawn(stateWith(server, { spare, disk: { path, bytes: storageBytes } }))
   survey(keeper, cx)
   keeper.problems.watch()
+  keepServerOpen(keeper, cx)
 }
 
 function startLog(keeper: Keeper, cx: Context): void {
@@ -196,6 +199,18 @@ function survey(keeper: Keeper, cx: Context): void {
       heardFrom(each, outcome.ok)
     })
   }
+}
+
+/** Only the writer purges the log, and a server becomes that with a request. In a quiet state, this is the only one. */
+function keepServerOpen(keeper: Keeper, cx: Context): void {
+  const wake = () => {
+    const { server } = keeper
+    if (server === pid(SERVER_ID, cx.node))
+      cx.ask(server, ListVariables, { limit: 1 }, {}, () => {})
+    keepServerOpen(keeper, cx)
+  }
+  const { purgeMs = PURGE_MS } = keeper.settings
+  cx.after('wake', Math.min(WAKE_MS, purgeMs / 4), wake, { upkeep: true })
 }
 
 function conclude(

@@ -16,12 +16,15 @@ export interface ReplicatedStateOptions {
   readonly path?: string
   /** Beyond this number, `CommitVariables` creates none. Each needs memory. Default 500,000. */
   readonly variablesMax?: number
+  /** What is overwritten or removed leaves the disks within this time. Default: 30 days. */
+  readonly purgeMs?: number
 }
 
 export interface Settings {
   /** The same on all nodes that share the state: the name of their service, or of their first replica. */
   readonly name: string
   readonly variablesMax: number | undefined
+  readonly purgeMs: number | undefined
   readonly spare: Spare
   readonly node: string
   readonly path: string
@@ -56,6 +59,7 @@ export function settingsOf(
   return {
     name,
     variablesMax,
+    purgeMs: options.purgeMs,
     spare: options.spare,
     node,
     path: resolve(path),

@@ -74,7 +74,9 @@ class LevelStore implements Store {
   constructor(level: Level, path: string) {
     this.#level = level
     this.#path = path
-    this.#reclaimer = new Reclaimer(level, this.#reads)
+    this.#reclaimer = new Reclaimer(level, this.#reads, (keys) =>
+      this.commit(keys.map((key) => ({ type: 'delete', key }))),
+    )
     this.#commits = new CommitQueue(path, async (group) => {
       try {
         await write(level, group)
@@ -102,6 +104,7 @@ class LevelStore implements Store {
   }
 
   async close(): Promise<void> {
+    this.#reclaimer.close()
     await this.#commits.close()
     clearTimeout(this.#noted)
     await this.#level.close()

@@ -1,14 +1,17 @@
 import { spawn, spawnSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { levelStorage } from '../../../src/adapters/storage/level-store.ts'
+import { attempt } from '../../../src/base/attempt.ts'
 import { text } from '../../support/contracts/disk.ts'
 import { storeContract } from '../../support/contracts/store.ts'
 import { programArgs } from '../../support/program.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
+import { until } from '../../support/wait.ts'
 
 const test = suite('level store')
 
@@ -28,6 +31,34 @@ test('a store that is open elsewhere is refused by name, and stays locked', asyn
   assert.match(String(spawnSync('python3', ['-c', take], { cwd: path }).stderr), 'BlockingIOError')
   await store.close()
 })
+
+for (const where of ['in its memory', 'in a table'])
+  test(`a few deleted values that LevelDB holds ${where} soon leave its files`, async () => {
+    const path = join(temporaryDirectory('store'), 'db')
+    let store = await levelStorage.open(path)
+    // Random, so that compression leaves them as they are.
+    const values = [1, 2, 3].map(() => randomBytes(40))
+    const isOnDisk = (value: Buffer) =>
+      readdirSync(path).some(
+        (name) => attempt(() => readFileSync(join(path, name)).includes(value)) ?? true,
+      )
+    await store.commit(
+      values.map((value, at) => ({ type: 'put', key: ['a/08', 'a/09', 'a/10'][at], value })),
+    )
+    if (where === 'in a table') {
+      await store.close()
+      store = await levelStorage.open(path)
+    }
+    await store.commit(['a/08', 'a/09'].map((key) => ({ type: 'delete', key })))
+    store.reclaim('a/', 'a/10')
+    await until(() => !values.slice(0, 2).some(isOnDisk), { what: 'the deleted values to go' })
+    assert.equal(
+      (await store.range('', 'z')).map(([key]) => key),
+      ['a/10'],
+    )
+    assert.ok(isOnDisk(values[2]))
+    await store.close()
+  })
 
 const commitLoop = fileURLToPath(new URL('../../support/commit-loop.ts', import.meta.url))
 

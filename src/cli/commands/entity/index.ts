@@ -98,16 +98,30 @@ const rm = command({
   name: 'rm',
   operands: '<type> <id>',
   summary: 'Remove an entity, with its state and timers.',
-  about: 'Its id can then be used again. Exits with 3 if it does not exist.',
-  examples: [['meseta entity rm order o-17', 'also if it cannot be loaded']],
+  about:
+    'Its id can then be used again. Mail that waits in it is given up. The answers to its keys stay until those expire, unless you erase it. ' +
+    'Exits with 3 if it does not exist, and with --erase if nothing is left of it.',
+  examples: [
+    ['meseta entity rm order o-17', 'also if it cannot be loaded'],
+    ['meseta entity rm customer c-4 --erase', 'also after it was removed'],
+  ],
   shared,
-  own: requestSettings,
+  own: {
+    ...requestSettings,
+    erase: option.flag('also delete the answers that it keeps, and the mail to it'),
+  },
   run: (given) =>
     withEntity(given, async (entity, { service, type }, id, timeoutMs) => {
       const { options, terminal } = given
-      if (!(await entity.remove({ timeoutMs }))) throw absent(type, id)
-      const json = options.output === 'json'
-      terminal.out(json ? renderJson({ service, type, id }) : `removed ${type}/${id}\n`)
+      const { erase } = options
+      const existed = await entity.remove({ timeoutMs, erase }).catch((error) => {
+        if (!erase || error.code !== 'NOT_UNDERSTOOD') throw error
+        const problem = `the node of ${type}/${id} runs a release that cannot erase entities`
+        throw new CommandError('FAILED', problem, 'Upgrade its host, and restart the service.')
+      })
+      if (!existed) throw absent(type, id)
+      const text = `${erase ? 'erased' : 'removed'} ${type}/${id}\n`
+      terminal.out(options.output === 'json' ? renderJson({ service, type, id }) : text)
     }),
 })
 
