@@ -9,6 +9,7 @@ import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
 import { hostBehaviour } from './host/host.ts'
 import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, givenUpFolder, RESERVED_MAX } from './store/given-up.ts'
+import { QUEUE_PREFIX } from './store/queue.ts'
 import { UPGRADED_PREFIX } from './store/record.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
@@ -75,7 +76,7 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   const share = (state.variablesMax ?? Number.POSITIVE_INFINITY) / 10
   const reservedMax = Math.min(RESERVED_MAX, Math.ceil(share))
   const spare = {
-    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX, UPGRADED_PREFIX],
+    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX, UPGRADED_PREFIX, QUEUE_PREFIX],
     except: [...byLabel.values()].flatMap((type) =>
       type.keepGivenUp ? givenUpFolder(type.label) : [],
     ),

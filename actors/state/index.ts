@@ -7,6 +7,7 @@ import { state } from './variables.ts'
 export { replicatedState, replicatedStateWith } from './replicated/actor.ts'
 export { reportProblems } from './replicated/problems.ts'
 export type { ReplicatedStateOptions } from './replicated/settings.ts'
+export { SortedNames } from './sorted-names.ts'
 export { PURGE_MS, type StateOptions, state } from './variables.ts'
 
 /** A log other than the masters' log. */

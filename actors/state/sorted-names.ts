@@ -6,6 +6,11 @@ export class SortedNames {
   /** None is empty. */
   readonly #runs: string[][] = []
 
+  has(name: string): boolean {
+    const run = this.#runs[this.#runOf(name)]
+    return run !== undefined && run[placeIn(run, name)] === name
+  }
+
   /** The name must be new. */
   add(name: string): void {
     const at = Math.min(this.#runOf(name), this.#runs.length - 1)

@@ -2,7 +2,9 @@
 import Type from 'typebox'
 import { assign, createMachine, emit, fromCallback, fromPromise, sendTo, setup } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
+import { DescribeHost } from '../../protocol/entities.ts'
 import { message } from '../../protocol/message.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -128,6 +130,72 @@ test('runningMax holds for all entities of a node, and every kind of end frees a
     await e.w.advance(100)
     assert.is([...calls.keys()].join(''), started)
   }
+  await e.w.stop()
+})
+
+const inMemory = async (e) =>
+  (await e.w.run(e.askActor(pid('entities', 'a'), DescribeHost, {}))).active
+
+test('entities that wait for runningMax leave memory, and keep their order through a restart', async () => {
+  const calls = []
+  const call = ({ input }) => new Promise((resolve) => calls.push({ input, resolve }))
+  const type = caller(call, { onDone: 'idle', invokes: { call: { runningMax: 1 } } })
+  const e = await entityWorld([type], { activeBytes: 1 })
+  for (const id of 'zmaqbc') await e.ask(id, Call)
+  await e.w.advance(5_000)
+  assert.is(await inMemory(e), 1)
+  await e.restart()
+  await e.w.advance(5_000)
+  assert.is(await inMemory(e), 1)
+  await e.ask('q', Leave)
+  for (const _ of 'zmabc') {
+    calls.at(-1).resolve()
+    await e.w.advance(100)
+  }
+  assert.is(calls.map(({ input }) => input).join(''), 'zzmabc')
+  assert.equal(await e.variables('@due/'), [])
+  await e.w.stop()
+})
+
+for (const limits of [{}, { runningMax: 5 }])
+  test(`a promise with ${JSON.stringify(limits)} keeps its pauses and its count outside memory`, async () => {
+    const starts = []
+    const call = () => Promise.reject(new Error(`down ${starts.push(e.w.clock.now())}`))
+    const type = caller(call, { invokes: { call: { ...limits, attemptsMax: 9 } } })
+    const e = await entityWorld([type], { activeBytes: 1 })
+    await e.ask('x', Call)
+    await e.w.until(() => starts.length === 7, 100_000)
+    await e.w.advance(3_000)
+    await e.restart()
+    await e.w.advance(3_000)
+    assert.equal([await inMemory(e), starts.length], [0, 7])
+    await e.w.advance(250_000)
+    assert.is(starts.length, 9)
+    for (const [index, atMs] of starts.slice(1).entries()) {
+      const [pauseMs, longestMs] = [atMs - starts[index], 1_000 * 2 ** index]
+      assert.ok(pauseMs >= longestMs / 2 && pauseMs <= longestMs + 2_100, `${index}: ${pauseMs}`)
+    }
+    await e.w.run(e.repairs.retry(await e.stuck()))
+    await e.w.advance(100)
+    assert.is(starts.length, 10)
+    await e.w.stop()
+  })
+
+test('a retry ends the pause of a promise, and an update can remove the limit that others wait for', async () => {
+  const calls = []
+  const call = ({ input }) =>
+    calls.push(input) <= 6 ? Promise.reject(new Error('down')) : new Promise(() => {})
+  const e = await entityWorld([caller(call, { invokes: { call: { runningMax: 1 } } })])
+  await e.ask('x', Call)
+  await e.w.until(() => calls.length === 6)
+  await e.w.advance(100)
+  await e.w.run(e.repairs.retry(await e.stuck()))
+  for (const id of 'ab') await e.ask(id, Call)
+  await e.w.advance(100)
+  assert.equal(calls.slice(6), ['x'])
+  await e.restart('a', [caller(call)])
+  await e.w.advance(5_000)
+  assert.equal([calls.slice(7).sort(), await e.variables('@due/!')], [['a', 'b', 'x'], []])
   await e.w.stop()
 })
 

@@ -63,6 +63,15 @@ export interface Logic {
   adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void
   /** Of the definition of a machine. */
   readonly checksum?: number
+  /** Only if some invocations have a `runningMax`. Each such limit is a pool (store/queue.ts). */
+  readonly pools?: Pools | undefined
+}
+
+export interface Pools {
+  /** The `runningMax` of each. */
+  readonly limits: ReadonlyMap<string, number>
+  /** The pool of each run in a state, if it has one. */
+  of(turn: Turn): Map<string, string | undefined>
 }
 
 /** A type of entity as its host sees it. */

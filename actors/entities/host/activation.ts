@@ -20,13 +20,14 @@ import type { Placement } from '../client/placement.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'
 import { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
+import { ticketOf } from '../store/queue.ts'
 import { type Attempt, sum } from '../store/receipts.ts'
 import { dueName, ENTITY_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
 import { isExpired } from '../store/state-index.ts'
 import type { Commit, Loaded, Storage } from '../store/storage.ts'
 import { writeRecord } from '../store/writing.ts'
 import type { Command } from '../xstate/exchange.ts'
-import { keepFailing, type Slots } from './attempts.ts'
+import { keepFailing } from './attempts.ts'
 import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import type { Deliveries } from './deliveries.ts'
 import { Erasure } from './erasure.ts'
@@ -37,13 +38,15 @@ import type { Mail, Mailbox } from './mailbox.ts'
 import { type Opener, openEntity } from './opening.ts'
 import { isRemoval } from './operations.ts'
 import { type Request, Requests } from './requests.ts'
+import type { Slots } from './slots.ts'
 import { Watchers, type WatchersHome } from './watchers.ts'
 
 /** Timers further ahead are found again by a sweep. */
 export const HORIZON_MS = 5_000
 const QUEUE_MAX = 10_000
-/** What an activation needs in memory besides its record. */
+/** What an activation needs in memory besides its record, and for each invocation. */
 const OWN_BYTES = 2_000
+const RUN_BYTES = 4_000
 
 /** What the host does for its activations. */
 export interface Home extends Opener, WatchersHome {
@@ -93,7 +96,10 @@ export class Activation {
   /** The stamp of the record that it has last read or written. */
   #revision = 0
   #needsWrite = false
-  #isArmed = false
+  /** The tickets for which it was loaded, until its next commit shows whether they are current. */
+  #calls: string[] | undefined
+  /** What it has set a timer for. */
+  #armed: 'timer' | 'pause' | undefined
   #isDropped = false
 
   constructor(address: EntityAddress, home: Home) {
@@ -119,9 +125,9 @@ export class Activation {
     return (
       !this.isBusy &&
       this.#requests.parked.length === 0 &&
-      !this.#invocations?.size &&
+      this.#invocations?.areWaiting !== false &&
       !this.#watchers?.size &&
-      !this.#isArmed
+      this.#armed !== 'timer'
     )
   }
 
@@ -154,6 +160,12 @@ export class Activation {
     this.#pump()
   }
 
+  /** One of its tickets has a slot, or belongs to a limit that is gone. */
+  call(ticket: string): void {
+    this.#calls = [...(this.#calls ?? []), ticket]
+    if (this.#instance !== undefined) this.#open()
+  }
+
   /** Writes the record, and with it the index of its states and its timers. */
   rewrite(): void {
     this.#needsWrite = true
@@ -174,7 +186,8 @@ export class Activation {
     this.#watchers?.refuseAll(typeof why === 'string' ? why : why.message)
     if (this.#needsWrite && typeof why === 'string') this.#home.hasNewShare = true
     this.abortInvocations()
-    if (this.#isArmed) this.#home.cx.cancel(`due ${this.name}`)
+    for (const ticket of this.#calls ?? []) this.#home.slots.abandon(ticket)
+    if (this.#armed) this.#home.cx.cancel(`due ${this.name}`)
     this.#home.bytes.active -= this.#bytes
     this.#countMail(-this.#mailBytes)
     this.#home.dropped(this)
@@ -387,12 +400,12 @@ export class Activation {
     const isNear = dueMs <= nowMs + HORIZON_MS && !(this.isBusy && dueMs <= nowMs)
     if (isNear)
       cx.after(`due ${this.name}`, Math.max(0, dueMs - nowMs), () => {
-        this.#isArmed = false
+        this.#armed = undefined
         this.#open()
         this.#pump()
       })
-    else if (this.#isArmed) cx.cancel(`due ${this.name}`)
-    this.#isArmed = isNear
+    else if (this.#armed) cx.cancel(`due ${this.name}`)
+    this.#armed = isNear ? (times.length > 0 ? 'timer' : 'pause') : undefined
   }
 
   #commit(): Commit {
@@ -404,7 +417,8 @@ export class Activation {
     change.expected.push({ name: variable, version: this.#version })
     if (instance.problem !== undefined) this.#needsWrite = false
     change.isWrite ||= this.#needsWrite
-    if (instance.problem === undefined) writeRecord(instance, variable, change)
+    if (instance.problem === undefined)
+      writeRecord(instance, variable, change, this.#home.slots.nextPlace)
     const record = { ...instance.record }
     const isNew = this.#version === ''
     return {
@@ -427,6 +441,7 @@ export class Activation {
         for (const effect of change.effects) effect()
         this.#watchers?.committed(record)
         this.#invoke(instance, record)
+        if (this.#calls) this.#endCalls(instance, record)
         this.#pump()
         this.#settle(instance, change)
       },
@@ -458,12 +473,29 @@ export class Activation {
     guard(record.running.at(-1) ?? '', () => this.#invocations?.follow(record, commands))
   }
 
+  /** Frees the slots that no invocation has taken, and removes the tickets that are outdated. */
+  #endCalls({ problem }: Instance, { queued = [] }: Instance['record']): void {
+    const { slots } = this.#home
+    const untaken = this.#calls!.filter((ticket) => !slots.isTaken(ticket))
+    this.#calls = undefined
+    for (const ticket of untaken) {
+      slots.end(ticket)
+      const isCurrent = queued.some((each) => ticketOf(each, this.name) === ticket)
+      if (!isCurrent && !problem) this.#open().expunge(ticket)
+    }
+  }
+
   #settle(instance: Instance, change: Change): void {
     const { record, receipts } = instance
     const { cx, bytes, placement, mailboxes, troubles } = this.#home
     const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
     const beside = 3 * receipts.pagedBytes + (this.#watchers?.bytes ?? 0)
-    const size = OWN_BYTES + (record.snapshot?.length ?? 0) + items + beside
+    const size =
+      OWN_BYTES +
+      RUN_BYTES * record.running.length +
+      (record.snapshot?.length ?? 0) +
+      items +
+      beside
     if (size < this.#bytes) mailboxes.get(this.name)?.retrySoon()
     bytes.active += size - this.#bytes
     this.#bytes = size

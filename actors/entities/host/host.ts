@@ -26,7 +26,6 @@ import type { Hosted } from '../define/turn.ts'
 import { idProblem, nameOf } from '../store/record.ts'
 import { Storage } from '../store/storage.ts'
 import { Activation } from './activation.ts'
-import { Slots } from './attempts.ts'
 import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Crashes } from './crashes.ts'
 import { markNextWork } from './idle-time.ts'
@@ -39,7 +38,8 @@ import { RecordSweep } from './record-sweep.ts'
 import { reportVersions } from './report-versions.ts'
 import type { Request } from './requests.ts'
 import { codeOf, Rollout } from './rollout.ts'
-import { type Sweep, type Swept, timerSweep } from './sweeps.ts'
+import { Slots } from './slots.ts'
+import { type Sweep, type Swept, TicketSweep, timerSweep } from './sweeps.ts'
 import { Troubles } from './troubles.ts'
 
 const TICK_MS = 2_000
@@ -76,7 +76,7 @@ class EntityHost implements Swept {
   readonly answers: AnswerBudget
   readonly placement: Placement
   readonly caller: Caller
-  readonly slots = new Slots()
+  readonly slots: Slots
   readonly crashes: Crashes
   readonly troubles: Troubles
   readonly overflow: Overflow
@@ -86,6 +86,7 @@ class EntityHost implements Swept {
   /** By name, least recently used first. */
   readonly activations = new Map<string, Activation>()
   readonly timers: Sweep = timerSweep(this)
+  readonly tickets: TicketSweep = new TicketSweep(this)
   readonly mail: Sweep = mailSweep(this)
   readonly records: RecordSweep = new RecordSweep(this)
   /** Its share of the entities has changed since `records` last began. */
@@ -108,6 +109,7 @@ class EntityHost implements Swept {
     this.types = args.types
     this.state = pid('state', cx.node)
     this.storage = new Storage(cx, this.state)
+    this.slots = new Slots(this, args.types.values())
     this.answers = new AnswerBudget(cx)
     this.placement = new Placement(cx, () => {
       this.caller.hostsChanged()
@@ -164,6 +166,10 @@ class EntityHost implements Swept {
     this.activations.delete(activation.name)
     this.activations.set(activation.name, activation)
     return activation
+  }
+
+  call(address: EntityAddress, ticket: string): void {
+    this.activate(address).call(ticket)
   }
 
   dropped({ name }: Activation): void {
@@ -330,6 +336,8 @@ function tick(host: EntityHost, cx: Context): void {
   host.passivate(nowMs - host.args.idleMs, host.args.activeBytes)
   if (!host.mayTakeOver) return
   host.timers.request()
+  host.slots.tick()
+  host.tickets.tick()
   host.mail.request()
   host.overflow.request()
   if (host.rollout.check()) host.hasNewShare = true

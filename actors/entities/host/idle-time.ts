@@ -1,5 +1,6 @@
 /** A test's clock skips idle time, but cannot see the work that a host finds by polling. A timer shows it that work. */
 import { ListVariables } from '../../../protocol/state.ts'
+import { QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
 import type { Swept } from './sweeps.ts'
@@ -12,6 +13,8 @@ export function markNextWork({ cx, state, mailboxes }: Swept): void {
     // Mail that waits may be retried in any sweep.
     if (!outcome.ok || mailboxes.size > 0) return mark(0)
     const [first] = outcome.value.names
-    if (first !== undefined) mark(Number.parseInt(first.slice(DUE_PREFIX.length), 10) - cx.now())
+    if (first?.startsWith(QUEUE_PREFIX)) mark(0)
+    else if (first !== undefined)
+      mark(Number.parseInt(first.slice(DUE_PREFIX.length), 10) - cx.now())
   })
 }

@@ -66,7 +66,7 @@ export function inspect(instance: Instance, { misfits }: Deliveries, node: strin
     }),
     invocations: record.running.length,
     ...(record.failing && {
-      failing_invocations: record.failing.map(({ run, failed_ms, ...shown }) => shown),
+      failing_invocations: record.failing.map(({ run, failed_ms, again_ms, ...shown }) => shown),
     }),
     deferred: record.deferred.map(({ type }) => type),
   }

@@ -65,6 +65,7 @@ export class Instance {
   hasNewRuns = false
   /** The erasure under way has found answers or mail. */
   hadRemains = false
+  #pools: ReadonlyMap<string, string | undefined> | undefined
   readonly #around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -268,6 +269,17 @@ export class Instance {
   /** Its machine, only for reading. @param record as it was committed */
   restore(record: EntityRecord): Tree {
     return this.#machine.restore(this.#reading(record))
+  }
+
+  /** The limit that one of its runs shares with other entities, if any. */
+  poolOf(run: string): string | undefined {
+    const { pools } = this.type.logic
+    try {
+      if (pools && !this.#pools?.has(run)) this.#pools = pools.of(this.#reading(this.record))
+    } catch {
+      // The start of the invocation throws too, and reports it.
+    }
+    return this.#pools?.get(run)
   }
 
   /** What watchers see of a committed record. Undefined only if the entity does not exist. */

@@ -2,12 +2,14 @@
 import type { Context } from '../../../src/runtime/index.ts'
 import type { InvokeLimits } from '../define/definition.ts'
 import { type InvocationEvent, ITEMS_MAX } from '../define/turn.ts'
+import { ticketOf } from '../store/queue.ts'
 import type { EntityRecord, FailingRun } from '../store/record.ts'
 import type { Command, Sent, StandIn } from '../xstate/exchange.ts'
 import { type Event, INIT, STOP } from '../xstate/internals.ts'
 import { Outside } from '../xstate/outside.ts'
-import type { Tree } from '../xstate/tree.ts'
-import { isGivenUp, pauseMs, type Slots, wantedRuns } from './attempts.ts'
+import { limitsOf, type Tree } from '../xstate/tree.ts'
+import { failureOf, isGivenUp, pauseMs, wantedRuns } from './attempts.ts'
+import type { Slots } from './slots.ts'
 
 interface Run {
   readonly id: string
@@ -15,10 +17,12 @@ interface Run {
   /** The events that wait for its start. */
   readonly mailbox: Event[]
   failures: number
-  /** Set while it pauses after a failure. */
+  /** Its last failure, until that is committed. */
+  failure?: FailingRun | undefined
+  /** Set while one without a `runningMax` pauses after a failure. */
   againMs?: number | undefined
-  /** Set while it has a slot or waits for one. */
-  release?: (() => void) | undefined
+  /** Set while one with a `runningMax` has a slot or waits for one. */
+  ticket?: string | undefined
   actor?: Outside | undefined
 }
 
@@ -51,6 +55,13 @@ export class Invocations {
     return this.#runs.size
   }
 
+  /** Whether the record has all that is needed to go on later: none runs, and no events wait for one. */
+  get areWaiting(): boolean {
+    for (const { actor, mailbox } of this.#runs.values())
+      if (actor || mailbox.length > 0) return false
+    return true
+  }
+
   /** When the next one that has failed starts again. */
   get dueMs(): number {
     return Math.min(...[...this.#runs.values()].flatMap(({ againMs }) => againMs ?? []))
@@ -63,10 +74,10 @@ export class Invocations {
     for (const command of commands) this.#obey(command)
     const wanted = new Set(wantedRuns(record))
     for (const key of this.#runs.keys()) if (!wanted.has(key)) this.#end(key)
-    const nowMs = this.#home.cx.now()
     for (const key of wanted) {
-      const run = this.#runs.get(key) ?? this.#add(key)
-      if (run.againMs !== undefined && run.againMs <= nowMs) this.#request(key, run)
+      const run = this.#runs.get(key)
+      if (run === undefined) this.#add(key)
+      else if (run.actor === undefined) this.#request(key, run)
     }
     this.#restored = undefined
   }
@@ -87,22 +98,23 @@ export class Invocations {
         'error',
         `gave up ${run.id} at attempt ${failures}. Remove the cause, and run meseta entity retry`,
       )
-    else run.againMs = cx.now() + pauseMs(failures, cx.random)
-    return {
+    run.failure = {
       run: key,
       id: run.id.slice(0, 200),
       failures,
       failed_ms: cx.now(),
       error: error.slice(0, 300),
       is_given_up,
+      ...(!is_given_up && { again_ms: Math.ceil(cx.now() + pauseMs(failures, cx.random)) }),
     }
+    return run.failure
   }
 
   /** Forgets all failures. The next commit starts what pauses or was given up. */
   retryNow(): void {
-    for (const [key, run] of this.#runs) {
+    for (const run of this.#runs.values()) {
       run.failures = 0
-      if (!run.actor && !run.release) this.#end(key)
+      run.failure = undefined
     }
   }
 
@@ -110,8 +122,13 @@ export class Invocations {
     this.#log('info', `dropped the event ${event.type}: its invocation has ended`)
   }
 
+  /** Ends them on this node. They keep their places in the state. */
   endAll(): void {
-    for (const key of this.#runs.keys()) this.#end(key)
+    for (const [key, run] of this.#runs) {
+      if (run.ticket !== undefined) this.#home.slots.abandon(run.ticket)
+      run.ticket = undefined
+      this.#end(key)
+    }
   }
 
   get #committed() {
@@ -134,26 +151,35 @@ export class Invocations {
   #add(key: string, passing?: StandIn): Run {
     const { tree, standIns } = this.#committed
     const standIn = standIns.get(key) ?? passing!
-    const { id, src } = standIn.actor
-    const { limits } = tree.definition
-    const failures = this.#record.failing?.find(({ run }) => run === key)?.failures ?? 0
-    const run = { id, limits: limits.get(id) ?? limits.get(src as string), mailbox: [], failures }
+    const [, limits] = limitsOf(tree.definition, standIn) ?? []
+    const run = { id: standIn.actor.id, limits, mailbox: [], failures: 0 }
     this.#runs.set(key, run)
     this.#request(key, run, standIn)
     return run
   }
 
+  /** Starts it, or has it wait for what the committed record says: the end of its pause, or its place. */
   #request(key: string, run: Run, standIn?: StandIn): void {
-    const { cx, slots } = this.#home
-    run.againMs = undefined
-    if (run.limits?.runningMax === undefined) return void this.#start(key, run, standIn)
-    // In a turn of the host, so that none starts while the host ends.
-    const release = slots.take(run.limits, () =>
-      cx.after(`slot ${key}`, 0, () => {
-        if (run.release === release) this.#start(key, run)
-      }),
-    )
-    run.release = release
+    const { cx, slots, entity } = this.#home
+    const failure = failureOf(this.#record, key)
+    if (run.failure !== undefined && run.failure !== failure) return
+    run.failure = undefined
+    run.failures = failure?.failures ?? 0
+    if (run.limits?.runningMax === undefined) {
+      const againMs = failure?.again_ms ?? 0
+      run.againMs = againMs > cx.now() ? againMs : undefined
+      if (run.againMs === undefined) this.#start(key, run, standIn)
+      return
+    }
+    const queued = this.#record.queued?.find((each) => each.run === key)
+    const ticket = queued && ticketOf(queued, entity)
+    if (ticket === undefined || ticket === run.ticket) return
+    this.#release(run)
+    run.ticket = ticket
+    slots.take(ticket, () => {
+      this.#home.guard(key, () => this.#start(key, run))
+      this.#restored = undefined
+    })
   }
 
   #start(key: string, run: Run, standIn = this.#committed.standIns.get(key)!): void {
@@ -162,7 +188,7 @@ export class Invocations {
       () => this.#committed.tree,
       (sent) => {
         if (run.actor !== actor) return this.noteDropped(sent)
-        if (sent.isResult) run.release?.()
+        if (sent.isResult) this.#release(run)
         this.#home.hear({ ...sent, run: key })
       },
     )
@@ -174,10 +200,15 @@ export class Invocations {
   }
 
   #abort(run: Run): void {
-    const { actor, release } = run
-    run.actor = run.release = undefined
+    const { actor } = run
+    run.actor = undefined
     actor?.stop()
-    release?.()
+    this.#release(run)
+  }
+
+  #release(run: Run): void {
+    if (run.ticket !== undefined) this.#home.slots.end(run.ticket)
+    run.ticket = undefined
   }
 
   #end(key: string): void {

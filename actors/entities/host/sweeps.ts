@@ -1,7 +1,8 @@
-/** How a host finds the entities that have work but no caller: it lists the timers that are due, and the mail. */
+/** How a host finds the entities that have work but no caller: it lists the timers that are due, the tickets, and the mail. */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { ListVariables } from '../../../protocol/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
+import { QUEUE_END, QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
 import { type Activation, HORIZON_MS, type Home } from './activation.ts'
@@ -12,6 +13,7 @@ const BACKLOG_MAX = 500
 const MAIL_BYTES_MAX = 16 * mebibyte
 const PAUSE_MS = 20
 const RETRY_MS = 1_000
+const REST_MS_PER_TICKET = 2
 
 export interface Swept extends Home {
   reportsOn(address: EntityAddress): boolean
@@ -20,7 +22,7 @@ export interface Swept extends Home {
 }
 
 interface Task {
-  range(): { readonly prefix: string; readonly before?: string }
+  range(): { readonly prefix: string; readonly after?: string; readonly before?: string }
   /** Takes a page of names. Calls `then` with the name after which the next page begins. */
   visit(names: readonly string[], then: (after: string, isCut?: boolean) => void): void
   /** Called when a sweep has seen all names. */
@@ -72,7 +74,11 @@ export class Sweep {
 
 export function timerSweep(host: Swept): Sweep {
   return new Sweep(host, {
-    range: () => ({ prefix: DUE_PREFIX, before: dueName(host.cx.now() + HORIZON_MS) }),
+    range: () => ({
+      prefix: DUE_PREFIX,
+      after: QUEUE_END,
+      before: dueName(host.cx.now() + HORIZON_MS),
+    }),
     visit(names, then) {
       for (const name of names) {
         const address = receiverOfDue(name)
@@ -81,4 +87,35 @@ export function timerSweep(host: Swept): Sweep {
       then(names.at(-1)!)
     },
   })
+}
+
+/** A host learns of most tickets from their commits, so a long queue is listed only now and then. */
+export class TicketSweep {
+  readonly #host: Swept
+  readonly #sweep: Sweep
+  #count = 0
+  /** Monotonic. */
+  #restsUntilMs = 0
+
+  constructor(host: Swept) {
+    this.#host = host
+    this.#sweep = new Sweep(host, {
+      range: () => ({ prefix: QUEUE_PREFIX }),
+      visit: (tickets, then) => {
+        this.#count += tickets.length
+        for (const ticket of tickets) if (host.owns(receiverOfDue(ticket))) host.slots.add(ticket)
+        then(tickets.at(-1)!)
+      },
+      completed: () => {
+        this.#restsUntilMs = host.cx.monotonic() + REST_MS_PER_TICKET * this.#count
+        this.#count = 0
+      },
+    })
+  }
+
+  tick(): void {
+    const { cx, hasNewShare } = this.#host
+    const isRested = !this.#sweep.isRunning && cx.monotonic() >= this.#restsUntilMs
+    if (hasNewShare || isRested) this.#sweep.request()
+  }
 }

@@ -8,7 +8,7 @@
  *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until this one has taken it
  *     @state/LABEL/PATH/TIME/ID     empty; its machine has been in that state since that time
  *
- * given-up.ts and retiming.ts describe the others.
+ * queue.ts, given-up.ts and retiming.ts describe the others.
  */
 import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
@@ -76,10 +76,16 @@ const FailingRun = Type.Object({
   id: Type.String(),
   failures: Type.Integer(),
   failed_ms: Type.Number(),
+  /** When its pause ends. Absent up to release 0.7. */
+  again_ms: Type.Optional(Type.Number()),
   error: Type.String(),
   is_given_up: Type.Boolean(),
 })
 export type FailingRun = Static<typeof FailingRun>
+
+/** The place of an invocation among those that share its `runningMax` (queue.ts). */
+const Queued = Type.Object({ run: Type.String(), pool: Type.String(), place: Type.Number() })
+export type Queued = Static<typeof Queued>
 
 const EntityRecord = Type.Object({
   /** Absent if releases up to 0.7 have written all of it. */
@@ -95,6 +101,7 @@ const EntityRecord = Type.Object({
   running: Type.Array(Type.String()),
   /** Those among them that have failed. */
   failing: Type.Optional(Type.Array(FailingRun)),
+  queued: Type.Optional(Type.Array(Queued)),
   /** Messages without a caller that wait for a later state. */
   deferred: Type.Array(Type.Object({ type: Type.String(), event: Bytes })),
   /** The time in the name of its `@due` variable. */

@@ -1,23 +1,39 @@
 /** Completes a commit with the record of its entity, and with the variables that list it and say when to wake it. */
-import { wantedRuns } from '../host/attempts.ts'
+import { failureOf, wantedRuns } from '../host/attempts.ts'
 import type { Instance } from '../host/instance.ts'
 import { Change, EXCESS } from './change.ts'
 import { storeEmitted } from './history.ts'
+import { placesOf, storeQueued, type Wanted } from './queue.ts'
 import { dueName, ENTITY_PREFIX, type EntityRecord, encodeStored, FORMAT } from './record.ts'
 import { expiryMsOf, updateIndex } from './state-index.ts'
 
-export function writeRecord(instance: Instance, variable: string, change: Change): void {
+export function writeRecord(
+  instance: Instance,
+  variable: string,
+  change: Change,
+  nextPlace: () => number,
+): void {
   const { name, record, receipts, nowMs } = instance
+  const runs = wantedRuns(record).map((run) => ({
+    run,
+    pool: instance.poolOf(run),
+    againMs: failureOf(record, run)?.again_ms,
+  }))
+  const former = record.queued ?? []
+  const limited = runs.filter((each): each is Wanted => each.pool !== undefined)
+  const queued = limited.length === 0 ? [] : placesOf(limited, former, nowMs, nextPlace)
+  change.isWrite ||=
+    queued.length !== former.length || queued.some((each, at) => each !== former[at])
   if (change.isWrite) {
     instance.nextStamp()
     storeEmitted(record, change.emitted)
     updateIndex(instance, change)
   }
   receipts.expire(nowMs, change)
-  // An entity with invocations is always due, so that a node resumes them after any failure.
+  // Unless it pauses or has a ticket, an invocation is always due, so that a node resumes it after any failure.
   const times = [
     expiryMsOf(instance),
-    ...wantedRuns(record).map(() => 0),
+    ...runs.flatMap(({ pool, againMs }) => (pool ? [] : (againMs ?? 0))),
     ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
   ]
   const dueMs = Math.ceil(Math.min(receipts.dueMs ?? Number.POSITIVE_INFINITY, ...times))
@@ -30,6 +46,7 @@ export function writeRecord(instance: Instance, variable: string, change: Change
     change.isWrite = true
   }
   if (!change.isWrite) return
+  if (queued.length + former.length > 0) storeQueued(record, queued, name, change)
   record.format = FORMAT
   delete record.planned
   const isEmpty = !record.snapshot && next === undefined && record.deferred.length === 0

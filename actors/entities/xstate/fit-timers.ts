@@ -5,7 +5,7 @@
 import type { AnyStateMachine } from 'xstate'
 import { requireDelay } from '../define/turn.ts'
 import type { Timer } from '../store/record.ts'
-import { type Actor, AFTER, activeStates, type State } from './internals.ts'
+import { type Actor, AFTER, activeStates, type Child, type State } from './internals.ts'
 import { stateAt, stateWithId } from './outline.ts'
 import type { Scheduled, Timers } from './timers.ts'
 
@@ -35,7 +35,7 @@ export function fitTimers(scheduler: Timers, actor: Actor): void {
       const event = { type }
       const given = typeof delay === 'string' ? machine.implementations.delays[delay] : delay
       if (former === undefined || !outdated.has(former)) {
-        const args = { context, event, self: actor, system: actor.system }
+        const args = { context, event, self: actor, system: (actor as Child).system }
         const delayMs = typeof given === 'function' ? given(args as never, undefined) : given
         const known = typeof delayMs === 'number' ? delayMs : undefined
         added.push(() => scheduler.schedule(actor, actor, event, known, type, timers[0]?.set_ms))

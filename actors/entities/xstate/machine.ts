@@ -8,8 +8,15 @@ import { defined } from '../../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../../src/runtime/actor/accepted.ts'
 import type { EntityContext, InvokeLimits } from '../define/definition.ts'
 import type { MessageEvent } from '../define/messages.ts'
-import { type InvocationEvent, type Logic, requireNoPromise, type Turn } from '../define/turn.ts'
+import {
+  type InvocationEvent,
+  type Logic,
+  type Pools,
+  requireNoPromise,
+  type Turn,
+} from '../define/turn.ts'
 import { decodeData, encodeData } from '../store/data.ts'
+import { poolOf } from '../store/queue.ts'
 import type { Timer } from '../store/record.ts'
 import { fitInvokes, giveInputs, requireInvokes, stateWithTwins } from './fit-invokes.ts'
 import { fitTimers, isAfter } from './fit-timers.ts'
@@ -23,7 +30,7 @@ import { restoreTree, withActors } from './restore.ts'
 import { saveTree } from './save.ts'
 import { needsStandIn } from './stand-in.ts'
 import type { StoredTree } from './stored.ts'
-import { type Definition, Tree } from './tree.ts'
+import { type Definition, limitsOf, Tree } from './tree.ts'
 
 export type Handler = (state: unknown, body: unknown, cx: EntityContext) => unknown
 type View = (snapshot: never) => unknown
@@ -40,6 +47,7 @@ export interface Dialect {
 }
 
 export class MachineLogic implements Logic {
+  readonly pools: Pools | undefined
   readonly #definition: Definition
   readonly #handlers: ReadonlyMap<string, Handler>
   readonly #dialect: Dialect
@@ -60,6 +68,21 @@ export class MachineLogic implements Logic {
     this.#handlers = handlers
     this.#dialect = dialect
     this.#view = view
+    const limits = new Map(
+      Object.entries(invokes).flatMap(([name, { runningMax }]) =>
+        runningMax ? [[poolOf(name), runningMax]] : [],
+      ),
+    )
+    this.pools = limits.size > 0 ? { limits, of: (turn) => this.#poolsIn(turn) } : undefined
+  }
+
+  #poolsIn(turn: Turn): Map<string, string | undefined> {
+    const pools = new Map<string, string | undefined>()
+    for (const [run, standIn] of this.restore(turn).standIns()) {
+      const [name, limits] = limitsOf(this.#definition, standIn) ?? []
+      pools.set(run, limits?.runningMax ? poolOf(name!) : undefined)
+    }
+    return pools
   }
 
   create(turn: Turn, first: MessageEvent): void {

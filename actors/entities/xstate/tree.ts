@@ -37,6 +37,15 @@ export interface Definition {
   readonly losses: Losses
 }
 
+/** The limits of an invocation, with their key in `invokes`. */
+export function limitsOf(
+  { limits }: Definition,
+  { actor }: StandIn,
+): [string, InvokeLimits] | undefined {
+  const name = [actor.id, actor.src as string].find((each) => limits.has(each))
+  return name === undefined ? undefined : [name, limits.get(name)!]
+}
+
 /** A child at any depth, whether or not its parent still lists it. */
 export interface Member {
   readonly actor: Child

@@ -111,6 +111,8 @@ export function drawPlan(seed: string) {
     paceMs: pick(draw, [50, 100, 200]),
     forMs,
     faults: faults.sort((a, b) => a.atMs - b.atMs),
+    /** Of the jobs' promises, in each version. */
+    runningMax: [1, 2].map((version) => pick(stream(seed, 'limits', version), [undefined, 4, 10])),
   }
   if (kind === 'overflow') return { ...plan, variablesMax: 300, paceMs: 200 }
   if (kind !== 'split') return plan
@@ -135,6 +137,7 @@ export function drawPlan(seed: string) {
     ...memory,
     nodes: replicas,
     callers: clients,
+    runningMax: [],
     clocks,
     faults: [split, ...kills],
   }

@@ -71,7 +71,12 @@ export interface Job extends Alarm {
   readonly results: number
 }
 
-export function typesOf(version: 1 | 2, outside: Outside, messageAttemptsMax: number) {
+export function typesOf(
+  version: 1 | 2,
+  outside: Outside,
+  messageAttemptsMax: number,
+  runningMax: number | undefined,
+) {
   const versioned = { version, migrate: (former: unknown) => ({ former }) }
   const wrap = <T>(state: T): Wrapped<T> => (version === 1 ? state : { former: state })
   const open = <T>(state: Wrapped<T>): T => {
@@ -218,6 +223,7 @@ export function typesOf(version: 1 | 2, outside: Outside, messageAttemptsMax: nu
   const job = entity({
     label: 'job',
     index: true,
+    invokes: runningMax ? { work: { runningMax } } : {},
     messages: [Start],
     version,
     answer: () => '',

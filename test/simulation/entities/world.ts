@@ -208,7 +208,12 @@ export class World {
       succeeds: (op) => this.#tried.has(op) || !this.#tried.add(op),
       invoked: (op, token) => this.tokens.set(op, (this.tokens.get(op) ?? new Set()).add(token)),
     }
-    const types = typesOf(version, outside, this.plan.messageAttemptsMax)
+    const types = typesOf(
+      version,
+      outside,
+      this.plan.messageAttemptsMax,
+      this.plan.runningMax[version - 1],
+    )
     const caller = running('caller', (cx) => {
       const handles = Object.entries(types).map(([label, type]) => [
         label,
