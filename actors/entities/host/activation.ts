@@ -44,9 +44,6 @@ import { Watchers, type WatchersHome } from './watchers.ts'
 /** Timers further ahead are found again by a sweep. */
 export const HORIZON_MS = 5_000
 const QUEUE_MAX = 10_000
-/** What an activation needs in memory besides its record, and for each invocation. */
-const OWN_BYTES = 2_000
-const RUN_BYTES = 4_000
 
 /** What the host does for its activations. */
 export interface Home extends Opener, WatchersHome {
@@ -269,7 +266,6 @@ export class Activation {
     if (this.#erasure === undefined) {
       if (!instance.isNew(attempt)) return true
       if (this.#isCommitting || this.#change !== undefined) return false
-      instance.hadRemains = false
       this.#erasure = new Erasure(instance, this.#home, (failure) =>
         failure === undefined ? this.#pump() : this.drop(failure),
       )
@@ -415,7 +411,7 @@ export class Activation {
     this.#change = undefined
     this.#isCommitting = true
     change.expected.push({ name: variable, version: this.#version })
-    if (instance.problem !== undefined) this.#needsWrite = false
+    if (instance.problem !== undefined) this.#needsWrite = change.isWrite = false
     change.isWrite ||= this.#needsWrite
     if (instance.problem === undefined)
       writeRecord(instance, variable, change, this.#home.slots.nextPlace)
@@ -486,20 +482,12 @@ export class Activation {
   }
 
   #settle(instance: Instance, change: Change): void {
-    const { record, receipts } = instance
     const { cx, bytes, placement, mailboxes, troubles } = this.#home
-    const items = sum([...record.timers, ...record.deferred], ({ event }) => event.length)
-    const beside = 3 * receipts.pagedBytes + (this.#watchers?.bytes ?? 0)
-    const size =
-      OWN_BYTES +
-      RUN_BYTES * record.running.length +
-      (record.snapshot?.length ?? 0) +
-      items +
-      beside
+    const size = instance.bytes + (this.#watchers?.bytes ?? 0)
     if (size < this.#bytes) mailboxes.get(this.name)?.retrySoon()
     bytes.active += size - this.#bytes
     this.#bytes = size
-    if (record.has_old_answers) this.#home.sawOldAnswers()
+    if (instance.record.has_old_answers) this.#home.sawOldAnswers()
     if (this.#home.owns(this.address))
       return void troubles.note(this.name, troublesOf(instance, this.#deliveries))
     const owner = placement.hostOf(this.address)

@@ -20,6 +20,7 @@ import { decodeData } from '../store/data.ts'
 import { type Fate, isMessage, release, TAKEN } from '../store/letters.ts'
 import { type Deferred, nameOf, type Timer } from '../store/record.ts'
 import { backoffMs } from './attempts.ts'
+import { giveUp } from './fates.ts'
 import type { Instance } from './instance.ts'
 import type { Hold, Mail } from './mailbox.ts'
 
@@ -180,7 +181,7 @@ export class Deliveries {
     const { cx, nowMs } = this.#instance.begin()
     const timer = last ?? { id: `${type} ${cx.newId()}`, set_ms: nowMs, event }
     if (this.#isFinal(failure, (timer.failures ?? 0) + 1))
-      return this.#instance.giveUp(failure.message, change)
+      return giveUp(this.#instance, failure.message, change)
     this.#postpone(timer, failure, change)
     return TAKEN
   }

@@ -6,9 +6,10 @@
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Change } from '../store/change.ts'
 import { givenUpFolder, parseGivenUp } from '../store/given-up.ts'
-import { type Letter, lettersAt } from '../store/letters.ts'
+import { type Letter, lettersAt, release } from '../store/letters.ts'
 import { accessTo, namesIn, type StateAccess } from '../store/listing.ts'
 import { mailboxOf } from '../store/record.ts'
+import { discard } from './fates.ts'
 import type { Instance } from './instance.ts'
 
 const NO_EVENT = new Uint8Array()
@@ -29,6 +30,7 @@ export class Erasure {
    */
   constructor(instance: Instance, { cx, state }: Home, found: (failure?: string) => void) {
     this.#instance = instance
+    instance.hadRemains = false
     cx.job(
       () => lettersOf(instance, accessTo(state, cx)),
       (outcome) => {
@@ -46,7 +48,7 @@ export class Erasure {
   advance(change: Change): boolean {
     const [instance, letters] = [this.#instance, this.#letters!]
     instance.hadRemains ||= letters.length > 0
-    while (letters.length > 0 && change.hasRoom) instance.discard(letters.pop()!, change)
+    while (letters.length > 0 && change.hasRoom) release(letters.pop()!, discard(instance), change)
     return letters.length === 0 && instance.eraseAnswers(change)
   }
 }

@@ -20,13 +20,11 @@ import {
   type Hosted,
   type InvocationEvent,
   LimitError,
-  STATE_BYTES_MAX,
   type Surroundings,
   Turn,
 } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
-import { checksumOf, decodeData, encodeData, UnstorableError } from '../store/data.ts'
-import { type Fate, isReminder, type Letter, missingFrom, release } from '../store/letters.ts'
+import { checksumOf, decodeData, UnstorableError } from '../store/data.ts'
 import { copiesIn } from '../store/old-answers.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from '../store/receipts.ts'
 import {
@@ -35,18 +33,19 @@ import {
   type Key,
   mailName,
   nameOf,
-  plannedOf,
   type Timer,
 } from '../store/record.ts'
 import type { MachineLogic } from '../xstate/machine.ts'
 import type { Tree } from '../xstate/tree.ts'
 import { keepFailing } from './attempts.ts'
+import { releaseMissing } from './fates.ts'
 import { revealsCreation } from './first-turn.ts'
 import type { Invocations } from './invocations.ts'
 import { isRemoval, operate } from './operations.ts'
 
-/** A migration may put a state over its limit by this factor, so that the entity can still shrink. */
-const MIGRATION_SLACK = 1.5
+/** What an entity needs in memory besides its record, and for each invocation. */
+const OWN_BYTES = 2_000
+const RUN_BYTES = 4_000
 
 /** An encoded outcome, or what else became of a request. After `unavailable`, its caller tries again. */
 export type Served = Uint8Array | 'held' | 'deferred' | { readonly unavailable: string }
@@ -66,7 +65,7 @@ export class Instance {
   /** The erasure under way has found answers or mail. */
   hadRemains = false
   #pools: ReadonlyMap<string, string | undefined> | undefined
-  readonly #around: Surroundings
+  readonly around: Surroundings
   readonly #taken: (turn: Turn, change: Change) => void
 
   /** @param taken is called for each turn that has not thrown, and adds its effects to the change */
@@ -78,7 +77,7 @@ export class Instance {
   ) {
     this.address = address
     this.type = around.types.get(address.entity)!
-    this.#around = around
+    this.around = around
     this.#taken = taken
     this.record = record
     this.receipts = new Receipts(address, record, pages, this.type)
@@ -86,7 +85,15 @@ export class Instance {
   }
 
   get nowMs(): number {
-    return this.#around.cx.now()
+    return this.around.cx.now()
+  }
+
+  /** About what it needs in memory. */
+  get bytes(): number {
+    const { snapshot, timers, deferred, running } = this.record
+    const items = sum([...timers, ...deferred], ({ event }) => event.length)
+    const beside = RUN_BYTES * running.length + 3 * this.receipts.pagedBytes
+    return OWN_BYTES + (snapshot?.length ?? 0) + items + beside
   }
 
   markUnreadable(error: unknown): void {
@@ -94,42 +101,10 @@ export class Instance {
     this.problem = failure('ENTITY_UNREADABLE', { ...details, reason: reasonOf(error) })
   }
 
-  /** The migrated state is stored with its first change, so a reverted update finds most entities as they were. */
-  adopt(): void {
-    try {
-      if (this.record.snapshot !== undefined) this.#adopt(this.record.snapshot)
-    } catch (error) {
-      this.markUnreadable(error)
-    }
-  }
-
-  #adopt(stored: Uint8Array): void {
-    const { version, migrate, logic } = this.type
-    const { record } = this
-    if (record.version > version)
-      throw new Error(`it has version ${record.version}, and this node has version ${version}`)
-    const turn = new Turn(this.address, record, this.#around)
-    if (record.version < version && migrate !== undefined) {
-      const migrated = migrate(decodeData(stored, turn.cx), record.version)
-      if (typeof migrated !== 'object' || migrated === null || migrated instanceof Promise)
-        throw new TypeError('migrate must return the new state, and cannot be async')
-      turn.snapshot = encodeData(migrated)
-    }
-    logic.adopt(turn, record.version < version, plannedOf(record))
-    if (bytesOf(turn) > MIGRATION_SLACK * STATE_BYTES_MAX)
-      throw new Error(
-        `its migrated state has ${bytesOf(turn)} bytes, of at most ${STATE_BYTES_MAX}`,
-      )
-    const { snapshot, timers, running } = turn
-    if (record.version < version) delete record.failing
-    this.hasNewRuns = running.some((run) => !record.running.includes(run))
-    Object.assign(record, { version, snapshot, timers, running })
-  }
-
   serve(attempt: Attempt, change: Change): Served {
     const { receipts } = this
     const { message, key, is_repeated } = attempt
-    const nowMs = this.#around.cx.now()
+    const nowMs = this.around.cx.now()
     const known = receipts.find(attempt, nowMs)
     if (known instanceof Uint8Array) return known
     if (this.problem !== undefined && !isRemoval(message)) return refusal(this.problem)
@@ -228,7 +203,7 @@ export class Instance {
   }
 
   begin(): Turn {
-    return new Turn(this.address, this.record, this.#around)
+    return new Turn(this.address, this.record, this.around)
   }
 
   /** Runs a turn that has no caller. Returns why it has failed, if it has. */
@@ -288,7 +263,7 @@ export class Instance {
   }
 
   #reading(record: EntityRecord): Turn {
-    const turn = new Turn(this.address, record, this.#around)
+    const turn = new Turn(this.address, record, this.around)
     turn.isOver = true
     return turn
   }
@@ -323,8 +298,7 @@ export class Instance {
     const isIdle = turn.timers.length + turn.toInvocations.length + turn.mail.length === 0
     const isQuestion =
       isIdle && !(this.type.isPlain && turn.emitted.length > 0) && isSame(initial, turn.snapshot)
-    if (isQuestion && !revealsCreation(turn, message, logic, this.#around))
-      turn.snapshot = undefined
+    if (isQuestion && !revealsCreation(turn, message, logic, this.around)) turn.snapshot = undefined
     return admission
   }
 
@@ -360,7 +334,7 @@ export class Instance {
     if (turn.isRemoved && isChanged) change.allow(EXCESS.removal)
     else if (turn.request === undefined || bytesOf(turn) < bytesOf(record))
       change.allow(EXCESS.background)
-    this.#releaseMissing(turn, change)
+    releaseMissing(this, turn, change)
     if (isChanged && copiesIn(record) > 0) record.has_old_answers = true
     else if (isChanged) delete record.has_old_answers
     if (turn.discarded === 'all') this.#eraseEvents(change)
@@ -380,40 +354,6 @@ export class Instance {
     this.problem = undefined
     this.#taken(turn, change)
     return isWrite || turn.sent.length + turn.toInvocations.length > 0
-  }
-
-  /** Whatever a turn has done, each letter that it leaves out of the record gets a fate. */
-  #releaseMissing(turn: Turn, change: Change): void {
-    const { taken, discarded } = turn
-    for (const event of missingFrom(turn, this.record)) {
-      if (event === taken) continue
-      const letter = { to: this.address, event }
-      if (event === discarded) this.discard(letter, change)
-      else if (isReminder(event)) continue
-      else if (discarded === 'all') this.discard(letter, change)
-      else {
-        const what = turn.isRemoved ? 'was removed' : 'has cancelled the next attempt'
-        release(
-          letter,
-          this.giveUp(`${this.name} ${what} while the message waited`, change),
-          change,
-        )
-      }
-    }
-  }
-
-  /** The fate of a message that will not be tried again. */
-  giveUp(reason: string, change: Change): Fate {
-    const { cx, gaveUp } = this.#around
-    change.isWrite = true
-    change.allow(EXCESS.background)
-    change.effects.push(gaveUp, () => cx.log('warn', `gave up a message: ${reason}`))
-    const [stamp, unique] = [this.nextStamp(), cx.newId().slice(-12)]
-    return { is: 'given up', reason, stamp, unique, isKept: this.type.keepGivenUp }
-  }
-
-  discard(letter: Letter, change: Change): void {
-    release(letter, { is: 'discarded', cause: 'asked', unique: this.#around.cx.newId() }, change)
   }
 
   #eraseEvents(change: Change): void {
@@ -438,7 +378,7 @@ export class Instance {
     const described = failure(code, { entity, turn, reason })
     // The message names the limit, and a stack for each refused request would flood the log.
     const fields = code === 'ENTITY_LIMIT' ? { entity } : { entity, stack: (error as Error)?.stack }
-    this.#around.cx.log('error', described.message, fields)
+    this.around.cx.log('error', described.message, fields)
     return described
   }
 }
