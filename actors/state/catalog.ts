@@ -69,7 +69,8 @@ export class Catalog {
       this.#marks.push([position, this.#takenBytes])
     this.#takenBytes += bytes
     this.next = position + 1
-    if (epoch < this.#epoch) return void this.garbage.note(position, ms)
+    if (epoch < this.#epoch) this.garbage.note(position, ms)
+    if (epoch < this.#epoch) return
     this.#epoch = epoch
     const isBatch = record.type === 'BATCH'
     this.hasBatches ||= isBatch

@@ -201,7 +201,11 @@ function render(summary: Summary, terminal: Terminal): string {
 }
 
 /** The notices that call for an action. */
-const shownNotices: readonly string[] = ['quorum-on-one-host', 'data-replaced']
+const shownNotices: readonly string[] = [
+  'quorum-on-one-host',
+  'data-replaced',
+  'entities-short-of-room',
+]
 
 function adviceOf({ health }: Summary, { color }: Terminal): string {
   return health
