@@ -1,5 +1,6 @@
 /** Services and jobs whose tasks are actor nodes, as the scheduler runs them. */
 import type { WorkVersion } from '../../protocol/work/index.ts'
+import { perl } from '../../src/containers/exec/input.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -152,11 +153,13 @@ test('a version remembers the entities that its nodes report, unless the report 
 
 test('a node that asks learns of the end of its update, and not before', async () => {
   let confirmations = 0
-  for (const name of agents)
-    w.world.ports(name).processes.script(
-      ({ args }) => args.some((arg) => arg.includes('/.updated')),
-      () => ({ runMs: 0, exitCode: Number(++confirmations === 0) }),
-    )
+  for (const { disk, processes } of agents.map((name) => w.world.ports(name))) {
+    await w.world.run(disk.makeDirectory('/usr/bin').then(() => disk.writeFile(perl, Buffer.of())))
+    processes.script(perl, ({ args }) => {
+      if (args.at(-1).includes('/.updated')) confirmations++
+      return { runMs: 0, exitCode: 0 }
+    })
+  }
   const report = async (problems: object) => {
     for (const { disk, processes } of agents.map((name) => w.world.ports(name)))
       for (const { env } of processes.running().map(({ options }) => options)) {

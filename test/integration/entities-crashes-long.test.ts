@@ -101,4 +101,27 @@ test(
   },
 )
 
+test('rm --erase also deletes the given-up messages of an entity', slow, async () => {
+  await entity('ask lot lamp SEND {"cents":5}')
+  await until(async () => (await entity('stuck lot lamp -o name')) !== '', { what: 'the message' })
+  assert.is(await entity('rm lot lamp --erase'), 'erased lot/lamp\n')
+  assert.is(await entity('stuck lot lamp'), 'Nothing is stuck.\n')
+  assert.match(await entity('rm lot lamp --erase', 3), 'does not exist')
+})
+
+test(
+  'a label that no node hosts is a notice, which scripts get only if they ask',
+  slow,
+  async () => {
+    node.child.kill('SIGTERM')
+    await node.ended
+    writeFileSync(module, source.replace("label: 'lot'", "label: 'item'"))
+    await start()
+    await node.says(/no node hosts the type lot, so the timers/)
+    assert.match(await entity('stuck'), /lots +lot +unhosted +\d +no node hosts/)
+    assert.not.match(await entity('stuck -o json'), 'unhosted')
+    assert.is(JSON.parse(await entity('stuck --kind unhosted -o json'))[0].type, 'lot')
+  },
+)
+
 test.run()
