@@ -25,6 +25,8 @@ const simulators: Readonly<Record<string, string>> = {
   'entities:revert': 'entities/simulator.ts',
   'entities:update': 'entities/simulator.ts',
   'entities:split': 'entities/simulator.ts',
+  'entities:money': 'entities/simulator.ts',
+  'entities:overflow': 'entities/simulator.ts',
 }
 
 export const worlds: readonly string[] = Object.keys(simulators)
