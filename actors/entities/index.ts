@@ -83,7 +83,16 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   }
   const { replicas = [], purgeMs = PURGE_MS } = state
   const path = resolve(state.path ?? 'data/state')
-  const args = { types: byLabel, idleMs, activeBytes, reservedMax, purgeMs, replicas, path }
+  const args = {
+    types: byLabel,
+    idleMs,
+    activeBytes,
+    reservedMax,
+    purgeMs,
+    replicas,
+    path,
+    warnings: warningsOf(options),
+  }
   const host = child({
     id: 'entities',
     behaviour: hostBehaviour,
@@ -97,6 +106,17 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
     ...supervisor('entities-supervisor', [replicatedStateWith(state, spare), host]),
     ...ending,
   }
+}
+
+/** Programs pass other options along, so only a near miss gets a warning. These two decide what happens to data. */
+function warningsOf(options: object): string[] {
+  return Object.keys(options).flatMap((name) => {
+    if (/^keep_?given/i.test(name))
+      return `entities() ignores ${name}: give keepGivenUp to entity()`
+    return /^purge/i.test(name) && name !== 'purgeMs'
+      ? `entities() ignores ${name}: write purgeMs`
+      : []
+  })
 }
 
 export interface OpenEntitiesOptions

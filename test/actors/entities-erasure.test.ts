@@ -111,6 +111,18 @@ test('a state that nobody asks after its restart is purged too', async () => {
   await e.w.stop()
 })
 
+test('a mistyped or misplaced option about data gets a warning', async () => {
+  const e = await shop({ purgeMS: DAY, keepGivenUp: true, port: 1 })
+  assert.equal(
+    e.w.troubles('a').map(({ message }) => message),
+    [
+      'entities() ignores purgeMS: write purgeMs',
+      'entities() ignores keepGivenUp: give keepGivenUp to entity()',
+    ],
+  )
+  await e.w.stop()
+})
+
 test('remove keeps the answers to keys, and erase deletes them, but neither lets a key act twice', async () => {
   const e = await shop()
   const signUp = () => e.outcome(e.get('x').create({ email: EMAIL }, { key: 'sign-up' }))

@@ -65,6 +65,8 @@ export interface HostArgs {
   readonly replicas: readonly string[]
   /** The directory of the state. The crash note lies beside it. */
   readonly path: string
+  /** About its options. */
+  readonly warnings: readonly string[]
 }
 
 class EntityHost implements Swept {
@@ -230,6 +232,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     for (const { label, unknownOptions = [] } of args.types.values())
       for (const name of unknownOptions)
         cx.log('warn', `the entity ${label} ignores the unknown option ${name}: check its spelling`)
+    for (const warning of args.warnings) cx.log('warn', warning)
     const dropAll = () => {
       for (const activation of host.activations.values()) activation.abortInvocations()
       host.crashes.close()
