@@ -29,7 +29,7 @@ const STEP_BATCHED = 2_048
 /** Beyond this ratio, requests may write only so many bytes during each step, which moves several times as many. */
 const BEHIND_RATIO = 2.2
 const BEHIND_STEP_BYTES = mebibyte / 2
-/** Obsolete values of an unknown age are purged this long after a start, when an upgrade is probably over. */
+/** Obsolete values of an unknown age are purged at most this long after a start, when an upgrade is probably over. */
 const UNKNOWN_AGE_MS = 600_000
 /** How soon a purge goes on that a reader or a failure has stopped. */
 const PURGE_RETRY_MS = 60_000
@@ -40,7 +40,8 @@ const TIMER_MS_MAX = 20 * 86_400_000
 function purgeDueMs({ catalog, purgeMs, startedMs }: StateActor, nowMs: number): number {
   const sinceMs = catalog.garbage.sinceMs(nowMs)
   if (sinceMs === undefined) return Number.POSITIVE_INFINITY
-  return sinceMs === UNKNOWN_MS ? startedMs + UNKNOWN_AGE_MS : sinceMs + purgeMs / 2
+  if (sinceMs === UNKNOWN_MS) return startedMs + Math.min(UNKNOWN_AGE_MS, purgeMs / 2)
+  return sinceMs + purgeMs / 2
 }
 
 /** For a state that may get no further change. */

@@ -3,8 +3,9 @@ import { resolve } from 'node:path'
 import { assign, createMachine, emit } from 'xstate'
 import { entity, entityRef } from '../../actors/entities/index.ts'
 import { replicatedState } from '../../actors/state/index.ts'
-import { Positions } from '../../protocol/log.ts'
+import { Append, Elect, Positions } from '../../protocol/log.ts'
 import { CommitVariables, SnapshotVariables } from '../../protocol/state.ts'
+import { encodeRecord } from '../../protocol/state-records.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -108,6 +109,23 @@ test('a state that nobody asks after its restart is purged too', async () => {
   await e.w.advance(30 * DAY)
   assert.equal(e.disksWith(EMAIL), [])
   assert.throws(() => replicatedState({ purgeMs: '30d' }), /purgeMs must be a number/)
+  await e.w.stop()
+})
+
+test('the log of a release without times is purged within purgeMs of the upgrade', async () => {
+  const e = await shop({ purgeMs: 20_000 })
+  const writer = pid('state-log-writer', 'a')
+  const { epoch } = await e.w.run(e.askActor(writer, Elect, {}))
+  for (const record of [
+    { type: 'SNAPSHOT', name: 'x', version: '1', value: Buffer.from(EMAIL) },
+    { type: 'EXPUNGE', name: 'x' },
+  ])
+    await e.w.run(e.askActor(writer, Append, { epoch, data: encodeRecord(epoch, record) }))
+  await e.restart()
+  await e.w.advance(5_000)
+  assert.equal(e.disksWith(EMAIL), ['a'])
+  await e.w.advance(15_000)
+  assert.equal(e.disksWith(EMAIL), [])
   await e.w.stop()
 })
 
