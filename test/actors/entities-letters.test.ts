@@ -193,7 +193,8 @@ test('a failing message that an operator discards is counted', async () => {
 
 test('stored entities whose label no node hosts are named once in the log, and by the command', async () => {
   const e = await bank()
-  for (const id of 'ab') await e.create(id)
+  for (const id of 'abc') await e.create(id)
+  await e.outcome(e.get('c').remove())
   await e.restart('a', [accountType({ label: 'account-2' })])
   await e.w.advance(130_000)
   assert.equal([await e.notices(), await e.stuck()], [[['account', 'unhosted', 2]], []])

@@ -4,8 +4,8 @@ import { discardedKey } from '../../../protocol/work/problems.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { reportProblems } from '../../state/index.ts'
 import type { Placement } from '../client/placement.ts'
-import { accessTo, labelsIn, reasonOfUnhosted } from '../store/listing.ts'
-import { addressOf, ENTITY_PREFIX, messageIdOf, sentMsOfMail } from '../store/record.ts'
+import { accessTo, reasonOfUnhosted, unhostedIn } from '../store/listing.ts'
+import { addressOf, messageIdOf, sentMsOfMail } from '../store/record.ts'
 import { type Crashes, reasonOfCrash } from './crashes.ts'
 import type { Mailbox } from './mailbox.ts'
 import type { Overflow } from './overflow.ts'
@@ -110,16 +110,14 @@ export class Troubles {
   /** Looks for stored entities whose label no node hosts, as after a renaming. Their timers do not fire. */
   findUnhosted(): void {
     const { cx, state, types, placement } = this.#host
+    const isHosted = (label: string) => types.has(label) || placement.hostsOf(label).length > 0
     cx.job(
-      () => labelsIn(accessTo(state, cx), ENTITY_PREFIX),
+      () => unhostedIn(accessTo(state, cx), isHosted),
       (outcome) => {
         if (!outcome.ok) return
-        const unhosted = [...outcome.value].filter(
-          ([label]) => !types.has(label) && placement.hostsOf(label).length === 0,
-        )
-        for (const [label, count] of unhosted)
+        for (const [label, count] of outcome.value)
           if (!this.#unhosted.has(label)) cx.log('warn', reasonOfUnhosted(label, count))
-        this.#unhosted = new Set(unhosted.map(([label]) => label))
+        this.#unhosted = new Set(outcome.value.keys())
       },
     )
   }

@@ -35,8 +35,8 @@ import {
   totalsOf,
 } from '../store/given-up.ts'
 import { type Fate, lettersAt, release } from '../store/letters.ts'
-import { labelsIn, namesIn, reasonOfUnhosted } from '../store/listing.ts'
-import { ENTITY_PREFIX, MAIL_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
+import { namesIn, reasonOfUnhosted, unhostedIn } from '../store/listing.ts'
+import { MAIL_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
 
 export function repairsOf(service: ServiceAccess): Repairs {
   // A node that misses this notices the change within a minute.
@@ -122,9 +122,8 @@ async function notices({ state, labels }: ServiceAccess): Promise<TypeNotice[]> 
     const reason = `the state has discarded ${counted(count, 'given-up message')} for lack of room`
     if (cause === 'room') found.push({ type: label, kind: 'discarded', count, reason })
   }
-  for (const [type, count] of await labelsIn(state, ENTITY_PREFIX))
-    if (!labels.includes(type))
-      found.push({ type, kind: 'unhosted', count, reason: reasonOfUnhosted(type, count) })
+  for (const [type, count] of await unhostedIn(state, (label) => labels.includes(label)))
+    found.push({ type, kind: 'unhosted', count, reason: reasonOfUnhosted(type, count) })
   return found
 }
 

@@ -1,10 +1,12 @@
 /** Reads the names in a state, for work in the background and for the operator's command. */
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { ListVariables } from '../../../protocol/state.ts'
+import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
 import { CallError, type Context, type Pid } from '../../../src/runtime/index.ts'
+import { ENTITY_PREFIX, isRemoved } from './record.ts'
 import { stateOptions } from './storage.ts'
 
 const PAGE_LENGTH = 10_000
+const SAMPLE_LENGTH = 1_000
 
 export interface StateAccess {
   ask<M extends Message>(message: M, body: Payload<M>): Promise<Reply<M>>
@@ -51,6 +53,23 @@ export async function labelsIn(state: StateAccess, prefix: string): Promise<Map<
     // The character after the slash. No name is equal to this, since each has a slash after its label.
     after = name.startsWith(folder.prefix) ? `${prefix}${label}0` : name
   }
+}
+
+/** The labels that no node hosts, each with about its number of entities. A removed one keeps its record for a while. */
+export async function unhostedIn(
+  state: StateAccess,
+  isHosted: (label: string) => boolean,
+): Promise<Map<string, number>> {
+  const counts = new Map<string, number>()
+  for (const [label, records] of await labelsIn(state, ENTITY_PREFIX)) {
+    if (isHosted(label)) continue
+    const first = { prefix: `${ENTITY_PREFIX}${label}/`, limit: SAMPLE_LENGTH }
+    const { names } = await state.ask(ListVariables, first)
+    const { variables } = await state.ask(FetchVariables, { names })
+    const count = records - variables.filter(({ value }) => isRemoved(value)).length
+    if (count > 0) counts.set(label, count)
+  }
+  return counts
 }
 
 export function reasonOfUnhosted(label: string, count: number): string {
