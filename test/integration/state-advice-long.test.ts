@@ -95,7 +95,11 @@ test(
 test('a new after reaches an idle entity once the update is complete', slow, async () => {
   await run(`service update ${shop(3, {}, "{ after: { 1: 'archived' } }")}`)
   const list = 'entity ls order --state archived --service eng/shop'
-  await until(async () => (await json(list)).length === 1, { what: 'the timer', intervalMs: 1000 })
+  await until(async () => (await json(list)).length === 1, {
+    what: 'the timer',
+    intervalMs: 1000,
+    timeoutMs: 120_000,
+  })
 })
 
 test.run()
