@@ -12,7 +12,6 @@ import type { Record } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { APPEND_TIMEOUT_MS, append } from './changing.ts'
-import { UNKNOWN_MS } from './garbage.ts'
 import { pageOf, readValues, sizeOf } from './reading.ts'
 import { inTerm, type Named, QUEUE_MAX, type StateActor } from './state.ts'
 
@@ -38,10 +37,9 @@ const TIMER_MS_MAX = 20 * 86_400_000
 
 /** When the log must be purged. Infinite if it holds nothing obsolete. */
 function purgeDueMs({ catalog, purgeMs, startedMs }: StateActor, nowMs: number): number {
-  const sinceMs = catalog.garbage.sinceMs(nowMs)
-  if (sinceMs === undefined) return Number.POSITIVE_INFINITY
-  if (sinceMs === UNKNOWN_MS) return startedMs + Math.min(UNKNOWN_AGE_MS, purgeMs / 2)
-  return sinceMs + purgeMs / 2
+  const dueMs = catalog.garbage.sinceMs(nowMs) + purgeMs / 2
+  if (!catalog.garbage.hasUnknownAge) return dueMs
+  return Math.min(dueMs, startedMs + Math.min(UNKNOWN_AGE_MS, purgeMs / 2))
 }
 
 /** For a state that may get no further change. */

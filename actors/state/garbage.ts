@@ -28,10 +28,15 @@ export class Garbage {
     while (this.#spans[0] !== undefined && this.#spans[0].position < begin) this.#spans.shift()
   }
 
-  /** Undefined if there is none. A writer whose clock was ahead does not put it off. */
-  sinceMs(nowMs: number): number | undefined {
-    const [first] = this.#spans
-    if (first !== undefined) first.sinceMs = Math.min(first.sinceMs, nowMs)
-    return first?.sinceMs
+  get hasUnknownAge(): boolean {
+    return this.#spans[0]?.sinceMs === UNKNOWN_MS
+  }
+
+  /** Of the oldest change with a time. Infinite if there is none. A writer whose clock was ahead does not put it off. */
+  sinceMs(nowMs: number): number {
+    const first = this.#spans.find(({ sinceMs }) => sinceMs !== UNKNOWN_MS)
+    if (first === undefined) return Number.POSITIVE_INFINITY
+    first.sinceMs = Math.min(first.sinceMs, nowMs)
+    return first.sinceMs
   }
 }
