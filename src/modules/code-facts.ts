@@ -25,6 +25,9 @@ export interface CodeFacts {
 }
 
 const FILE_NAME = /^(?:\.?\/)?[\w-][\w./-]{0,100}\.\w{1,8}$/
+const HOLDERS = new Set(
+  'ExportSpecifier ExportDefaultDeclaration Property PropertyDefinition ReturnStatement'.split(' '),
+)
 const READERS = new Set(
   'readFile readFileSync readdir readdirSync createReadStream renderFile static'.split(' '),
 )
@@ -142,8 +145,10 @@ class Walk {
       if (constant?.isLocated) this.#specifiers.add(branch)
       else if (constant !== undefined && creation !== undefined) {
         // One that starts its search elsewhere may find the agent's packages.
-        const timing = this.#startsHere(creation) ? this.#timingOf(branch) : 'optional'
-        this.facts.requires.push({ specifier: constant.text, timing })
+        const startsHere = this.#startsHere(creation)
+        const timing = startsHere ? this.#timingOf(branch) : 'optional'
+        if (!startsHere && constant.text.startsWith('.')) this.facts.computed.add('other')
+        else this.facts.requires.push({ specifier: constant.text, timing })
       }
     }
   }
@@ -166,9 +171,12 @@ class Walk {
   /** Whether other code gets the value, where the walk cannot follow it. */
   #isPassedOn(node: Node): boolean {
     const parent = this.#syntax.parentOf(node)
-    if (parent?.type === 'VariableDeclarator') return this.#isExported(parent)
+    if (parent?.type === 'VariableDeclarator')
+      return parent.id.type !== 'Identifier' || this.#isExported(parent)
+    if (parent?.type === 'AssignmentExpression') return parent.left.type !== 'Identifier'
+    if (parent?.type === 'ArrowFunctionExpression') return parent.body === node
     if (isCall(parent)) return parent.callee !== node
-    return parent?.type === 'ExportSpecifier' || parent?.type === 'ExportDefaultDeclaration'
+    return HOLDERS.has(parent?.type ?? '')
   }
 
   #isExported(declarator: Node): boolean {

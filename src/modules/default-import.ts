@@ -4,6 +4,7 @@
  * written for either rule, so they get a value that serves both. Where no value can, the file's code decides.
  */
 import { fileURLToPath } from 'node:url'
+import type { MemberExpression } from 'acorn'
 import { attempt } from '../base/attempt.ts'
 import { isCommonJs } from './commonjs.ts'
 import { nearestPackage } from './packages.ts'
@@ -14,6 +15,8 @@ const QUERY = '?default-import='
 /** What a file does with a default import. */
 interface Uses {
   readonly specifier: string
+  /** The file has only `name.default` of `import * as name`, which is `exports` unless that cannot work. */
+  isOfNamespace: boolean
   /** Those that it reads by name. */
   readonly members: string[]
   /** Also with `new`, `extends` or `instanceof`. */
@@ -42,7 +45,7 @@ export function importedUrl(
       importer,
       attempt(() => usesIn(new Syntax(code))),
     )
-  const unknown = { specifier, members: [], isCalled: false, isPassedOn: true }
+  const unknown = { ...noUses(specifier), isPassedOn: true }
   const uses = (usesByFile.get(importer) ?? [unknown]).find((each) => each.specifier === specifier)
   if (uses === undefined || !isCommonJs(fileURLToPath(url))) return url
   return `${url}${QUERY}${encodeURIComponent(JSON.stringify(uses))}`
@@ -61,7 +64,7 @@ export function wrapperOf(url: string): string | undefined {
   if (query === undefined) return undefined
   return `import all from ${JSON.stringify(file)}
 export * from ${JSON.stringify(file)}
-const { specifier, members, isCalled, isPassedOn } = ${decodeURIComponent(query)}
+const { specifier, isOfNamespace, members, isCalled, isPassedOn } = ${decodeURIComponent(query)}
 const value = all?.__esModule && 'default' in all ? all.default : all
 const isCarried = (name) => Object.getOwnPropertyDescriptor(Object(value), name)?.get?.name === 'ofExports'
 const isOnlyOfExports = (name) => value !== all && name in all && (!(name in Object(value)) || isCarried(name))
@@ -73,15 +76,21 @@ function carrying(target) {
   }
   return target
 }
-const standIn = () => Object.setPrototypeOf(typeof value === 'function' ? Function.prototype.bind.call(value) : {}, Object(value))
+const standIn = () => Object(value) !== value ? Object(value) : Object.setPrototypeOf(typeof value === 'function' ? Function.prototype.bind.call(value) : {}, Object(value))
 const member = members.find(isOnlyOfExports)
-if (member) process.stderr.write(\`warning: for tsc and on a cluster, the default import of \${specifier} has no member "\${member}". Write "import * as"\\n\`)
+if (member && !isOfNamespace) process.stderr.write(\`warning: for tsc and on a cluster, the default import of \${specifier} has no member "\${member}". Write "import * as"\\n\`)
 const needsValue = isCalled || members.some((name) => name in Object(value) && !(name in Object(all)))
 const canCarry = value !== all && Object.isExtensible(value)
 let meant = all
-if (!member) meant = isPassedOn && canCarry ? carrying(value) : value
+if (isOfNamespace) {
+  if (needsValue && value !== all && typeof all !== 'function') meant = canCarry || member ? carrying(canCarry ? value : standIn()) : value
+} else if (!member) meant = isPassedOn && canCarry ? carrying(value) : value
 else if (needsValue) meant = carrying(canCarry ? value : standIn())
 export { meant as default }`
+}
+
+function noUses(specifier: string): Uses {
+  return { specifier, isOfNamespace: false, members: [], isCalled: false, isPassedOn: false }
 }
 
 function usesIn(syntax: Syntax): Uses[] {
@@ -90,20 +99,41 @@ function usesIn(syntax: Syntax): Uses[] {
     if (statement.type !== 'ImportDeclaration') continue
     const specifier = textOf(statement.source) ?? ''
     for (const { local } of statement.specifiers) {
-      const variable = syntax.variableOf(local)
-      if (variable?.imported !== 'default') continue
-      const none = { specifier, members: [], isCalled: false, isPassedOn: false }
-      const uses = all.get(specifier) ?? none
+      const { imported, reads = [] } = syntax.variableOf(local) ?? {}
+      const isDefault = imported === 'default'
+      const ofNamespace = (imported === '*' ? reads : [])
+        .map((each) => syntax.parentOf(each)!)
+        .filter((each) => memberOf(each) === 'default')
+      if (!isDefault && ofNamespace.length === 0) continue
+      const uses = all.get(specifier) ?? { ...noUses(specifier), isOfNamespace: true }
+      uses.isOfNamespace &&= !isDefault
       all.set(specifier, uses)
-      follow(variable, syntax, uses)
+      follow(isDefault ? reads : ofNamespace, syntax, uses)
     }
   }
   return [...all.values()]
 }
 
+function memberOf(node: Node): string | undefined {
+  return node.type === 'MemberExpression' ? keyOf(node.property, node.computed) : undefined
+}
+
+/** As in `name.default ?? name` and `name.__esModule ? name.default : name`, which are right for both rules. */
+function isInFallback(member: MemberExpression, syntax: Syntax): boolean {
+  const variable = syntax.variableOf(member.object)
+  const parent = [...syntax.ancestorsOf(member)].find(({ type }) => type !== 'ChainExpression')
+  if (variable === undefined || !['default', '__esModule'].includes(memberOf(member) ?? ''))
+    return false
+  if (parent?.type === 'LogicalExpression')
+    return parent.operator !== '&&' && syntax.variableOf(parent.right) === variable
+  if (parent?.type !== 'ConditionalExpression') return false
+  const isTested = ['default', '__esModule'].includes(memberOf(parent.test) ?? '')
+  return isTested && syntax.variableOf(parent.alternate) === variable
+}
+
 /** Follows the value through the variables and the functions of the file. */
-function follow(imported: Variable, syntax: Syntax, uses: Uses): void {
-  const variables = new Set([imported])
+function follow(reads: readonly Node[], syntax: Syntax, uses: Uses): void {
+  const variables = new Set<Variable>()
   const bind = (target: Node | undefined): void => {
     const variable = syntax.variableOf(target)
     if (variable !== undefined) variables.add(variable)
@@ -120,9 +150,9 @@ function follow(imported: Variable, syntax: Syntax, uses: Uses): void {
   const use = (node: Node): void => {
     const parent = syntax.parentOf(node)!
     if (isCalled(node, parent)) uses.isCalled = true
-    else if (parent.type === 'MemberExpression' && parent.object === node)
-      read(keyOf(parent.property, parent.computed))
-    else if (parent.type === 'LogicalExpression' || parent.type === 'ConditionalExpression')
+    else if (parent.type === 'MemberExpression' && parent.object === node) {
+      if (!isInFallback(parent, syntax)) read(memberOf(parent))
+    } else if (parent.type === 'LogicalExpression' || parent.type === 'ConditionalExpression')
       use(parent)
     else if (parent.type === 'VariableDeclarator') bind(parent.id)
     else if (parent.type === 'AssignmentExpression') bind(parent.left)
@@ -132,8 +162,9 @@ function follow(imported: Variable, syntax: Syntax, uses: Uses): void {
       bind(isFunction(callee) ? callee.params[index] : undefined)
     } else uses.isPassedOn = true
   }
+  reads.forEach(use)
   // The set grows meanwhile.
-  for (const { reads } of variables) reads.forEach(use)
+  for (const variable of variables) variable.reads.forEach(use)
 }
 
 function isCalled(node: Node, parent: Node): boolean {

@@ -15,12 +15,18 @@ const values = {
   text: `'ok'`,
 }
 
-/** Each is a file that imports `x`, and must export `ok`. */
+/** Each is a file that imports `x` and `all`, and must print `ok`. */
 const uses: ReadonlyArray<readonly [keyof typeof values, string]> = [
   ...(['function', 'frozen'] as const).flatMap((kind) =>
     [
       'x()',
       'x.own()',
+      `((x as Record<string, any>).default ?? x) === x && x === same && 'ok'`,
+      `(x.__esModule ? x.default : x) === x && x === same && 'ok'`,
+      'all.default()',
+      'all.default.own()',
+      'all.default.default()',
+      'all.default.named',
       'x.default()',
       'x.named',
       `x['default']()`,
@@ -44,6 +50,10 @@ const uses: ReadonlyArray<readonly [keyof typeof values, string]> = [
   ['object', `x.shared === 'of the default' && 'ok'`],
   ['object', '(x as Record<string, any>).named && x.shared'],
   ['text', 'x'],
+  ['text', '(x.default || x) && x'],
+  ['text', 'x.default && x.trim()'],
+  ['text', 'all.default.trim()'],
+  ['object', 'all.default.shared'],
   ['text', '(x as unknown as { default: string }).default'],
 ]
 
@@ -63,6 +73,7 @@ test('each use that is right for one of the two meanings works', {
   }
   for (const [index, [kind, use]] of uses.entries())
     files[`use${index}.ts`] = `import x, { same } from '${kind}'
+      import * as all from '${kind}'
       import { unwrap } from 'DOT/unwrap'
       try { console.log('${index}:', ${use}) } catch (error) { console.log('${index}:', String(error)) }`
   files['main.ts'] = `${uses.map((_, index) => `import 'DOT/use${index}'`).join('\n')}

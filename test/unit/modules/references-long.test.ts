@@ -57,6 +57,9 @@ test('a load that the code may do without, or that cannot be followed, gets a wa
     ],
     [`createRequire('/opt/shop/')('rates')`, /package rates, which main.mjs tries to load/],
     ['createRequire(import.meta.url)(process.argv[2])', /computed name in main.mjs/],
+    ['class Shop { load = createRequire(import.meta.url) }', /computed name in main.mjs/],
+    ['const { resolve } = createRequire(import.meta.url)', /computed name in main.mjs/],
+    [`createRequire(new URL('../a.js', import.meta.url))('DOT/b.json')`, /computed name in main/],
     ['export const load = createRequire(import.meta.url)', /computed name in main.mjs/],
     [`export { vat } from 'shop'`, /package shop may load rates/],
   ] as const) {
