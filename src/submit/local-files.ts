@@ -27,6 +27,7 @@ import type {
 import { substituteAll, type Variables } from '../workloads/substitution.ts'
 import { isBelow, isLocal, mapFiles, normalPath } from '../workloads/task-files.ts'
 import { tomlKey } from '../workloads/toml-text.ts'
+import { attachedData } from './attached-files.ts'
 import { noteModuleFiles, warnOfPrivateFiles } from './module-notes.ts'
 import { type FileToSend, fileToSend, sendFile } from './sending.ts'
 
@@ -49,17 +50,21 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
   const files: Array<readonly [string, FileToSend]> = []
   const problems: string[] = []
   const withModules: Array<{ document: Document; kind: string; name: string; room: Room }> = []
-  const send = (name: string, entries: readonly PackedEntry[], place: string) => {
-    const packed = fileToSend(packEntries(entries), PACKED_NAME, place)
+  const sendPacked = (name: string, data: Uint8Array, place: string) => {
+    const packed = fileToSend(data, PACKED_NAME, place)
     files.push([name, packed])
     return packed.address
   }
+  const send = (name: string, entries: readonly PackedEntry[], place: string) =>
+    sendPacked(name, packEntries(entries), place)
   const documents = mapDocuments(given, (document, kind, name) => {
     const room = { bytes: FILES_BYTES_MAX, count: FILES_COUNT_MAX }
     const sent = mapFiles<Document, TaskDocument>(document, (file, path, task) => {
       const { source, content = '', substitute } = file
       if (source !== undefined && !isLocal(source)) return file
       const place = [kind, name, ...path].map(tomlKey).join('.')
+      const attached = attachedData(source ?? '')
+      if (attached !== undefined) return { ...file, source: sendPacked(name, attached, place) }
       try {
         const walked = source === undefined ? undefined : walk(source, room)
         if (walked !== undefined && document.module !== undefined)

@@ -9,11 +9,13 @@ import { FILE_BYTES_MAX } from '../workloads/limits.ts'
 import { noBreakProblem } from '../workloads/no-break-space.ts'
 import { withSourcesFrom } from '../workloads/sources.ts'
 import { type WorkloadDocuments, work } from '../workloads/spec.ts'
+import { ATTACHED_BYTES_MAX, type Attachments, detach, withAttached } from './attached-files.ts'
 
 export interface OpenedFile {
   /** `-` is standard input. */
   readonly path: string
   readonly file: DocumentFile
+  readonly attachments?: Attachments
 }
 
 /** @throws CommandError USAGE */
@@ -27,8 +29,9 @@ export function openForeignFiles(paths: readonly string[]): OpenedFile[] {
 }
 
 function open(path: string, bytesMax: number, advice?: string): OpenedFile {
-  const file = readFile(basename(path), bytesOf(path, bytesMax))
-  if (file.ok) return { path, file: file.value }
+  const { rest, attachments } = contentsOf(path, bytesMax)
+  const file = readFile(basename(path), rest)
+  if (file.ok) return { path, file: file.value, attachments }
   throw usage(`${nameOf(path)}: ${file.error}`, advice)
 }
 
@@ -54,7 +57,8 @@ export function workIn(opened: readonly OpenedFile[]): WorkloadDocuments {
         if (foreign !== undefined) throw usage(`${name} describes no service and no job`, foreign)
       },
     })
-    return withSourcesFrom(documents, dirname(each.path))
+    const { path, attachments = new Map() } = each
+    return withAttached(withSourcesFrom(documents, dirname(path)), attachments, nameOf(path))
   })
   const all = { service: {}, job: {} } as {
     [K in keyof WorkloadDocuments]: Record<string, WorkloadDocuments[K][string]>
@@ -106,14 +110,16 @@ function documentIn<T>(
 
 const documentsAdvice = 'docs/run/services.md and docs/run/jobs.md describe all fields.'
 
-function bytesOf(path: string, bytesMax: number): Uint8Array {
+/** @param bytesMax without the attachments */
+function contentsOf(path: string, bytesMax: number): ReturnType<typeof detach> {
   let bytes: Uint8Array
   try {
-    bytes = readAtMost(path, bytesMax + 1)
+    bytes = readAtMost(path, bytesMax + ATTACHED_BYTES_MAX + 1)
   } catch (error) {
     throw usage(`could not read the file: ${(error as Error).message}`)
   }
-  if (bytes.length <= bytesMax) return bytes
+  const contents = bytes.length <= bytesMax + ATTACHED_BYTES_MAX ? detach(bytes) : undefined
+  if (contents !== undefined && contents.rest.length <= bytesMax) return contents
   throw usage(
     `${nameOf(path)} is larger than the limit of ${bytesMax / 2 ** 20} MB`,
     'Split it into several files, and use one at a time.',

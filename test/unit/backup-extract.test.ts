@@ -1,20 +1,27 @@
 /** `meseta backup extract`: what comes out of a backup without a cluster. */
 import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { inPieces, Parts } from '../../actors/scheduler/core/store-parts.ts'
 import { pack } from '../../protocol/codec.ts'
 import { Draft } from '../../src/backup/archive.ts'
+import { restoreAs } from '../../src/backup/data/copy-service.ts'
 import { serviceData } from '../../src/backup/data/part.ts'
-import { documentIn, servicesIn } from '../../src/backup/documents.ts'
+import { documentIn, sentFilesIn, servicesIn } from '../../src/backup/documents.ts'
 import { extractToFile, extractToStream, findData } from '../../src/backup/extract.ts'
 import { decodeBackup, encodeBackup } from '../../src/backup/file.ts'
 import { withBackup } from '../../src/backup/index.ts'
 import { decodeState } from '../../src/backup/state-file.ts'
 import { checkArchive } from '../../src/backup/storage/reading.ts'
+import { clientOf } from '../../src/cluster/connection.ts'
 import { nextPiece } from '../../src/containers/volumes/items.ts'
 import { VolumeReader } from '../../src/containers/volumes/reader.ts'
+import { attachmentsText } from '../../src/submit/attached-files.ts'
+import { renderDocuments } from '../../src/submit/exporting.ts'
+import { packFiles, sendFiles } from '../../src/submit/local-files.ts'
+import { readWork } from '../../src/submit/reading.ts'
 import { bytesText } from '../../src/terminal/amounts.ts'
 import { start } from '../support/restore-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -125,6 +132,66 @@ test('a document is the one that the scheduler had in effect', async () => {
   assert.equal([get_service.document.command, get_service.document.count], ['sleep 1000', 2])
   assert.equal(documentIn(backup, 'web'), get_service.document)
   assert.equal([servicesIn(backup), documentIn(backup, 'db')], [['web'], undefined])
+})
+
+async function connect({ world }) {
+  const connection = await world.run(world.broker.transport('admin').connect({ name: 'command' }))
+  return clientOf(connection, 'meseta', 5000, world.ports('admin'))
+}
+
+test('a copy of a removed service gets the files that the scheduler has deleted', async () => {
+  const { w, save } = await start()
+  const [client, directory] = [await connect(w), temporaryDirectory('source')]
+  const db = { command: 'true', count: 0, storage: 10, files: { conf: './work.json' } }
+  fs.writeFileSync(join(directory, 'work.json'), JSON.stringify({ service: { db } }))
+  const sent = await packFiles(readWork([join(directory, 'work.json')]))
+  await w.world.run(sendFiles(client, sent))
+  await w.apply(sent.documents)
+  const backup = { parts: [(await save()).part] }
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'db' } })
+  await w.world.advance(130_000)
+  assert.match(await w.apply(sent.documents).catch(({ message }) => message), 'does not have')
+
+  const parts = [{ name: 'data:db', content: { service: 'db', source: 'storage' } }]
+  // It ends before the data, which needs a real agent.
+  const restore = { client, terminal: { note() {} }, signal: AbortSignal.abort('enough') }
+  assert.is(await w.world.run(restoreAs('copy', backup, parts, restore)).catch(String), 'enough')
+  const { get_service } = await w.call({ type: 'GET_SERVICE', get_service: { name: 'copy' } })
+  assert.equal(get_service.document.files, sent.documents.service.db.files)
+})
+
+test('an extracted document brings its files, also in a role and at their limit', async () => {
+  const { w, save } = await start()
+  const client = await connect(w)
+  const [source, elsewhere] = [temporaryDirectory('source'), temporaryDirectory('elsewhere')]
+  fs.writeFileSync(join(source, 'large'), randomBytes(7 * 2 ** 20))
+  fs.writeFileSync(join(source, 'small'), 'text')
+  const web = { command: 'true', count: 0, files: { large: './large' } }
+  const sidecar = { logs: { command: 'true', files: { small: './small' } } }
+  const work = JSON.stringify({ service: { 'shop/web': { ...web, sidecar } } })
+  fs.writeFileSync(join(source, 'work.json'), work)
+  const sent = await packFiles(readWork([join(source, 'work.json')]))
+  await w.world.run(sendFiles(client, sent))
+  await w.apply(sent.documents)
+  const backup = { parts: [(await save()).part] }
+
+  const document = documentIn(backup, 'shop/web')
+  const text =
+    renderDocuments('service', new Map([['shop/web', document]]), 'table') +
+    attachmentsText(sentFilesIn(backup, 'shop/web', document))
+  const applied = (contents: string) => {
+    fs.writeFileSync(join(elsewhere, 'web.toml'), contents)
+    return packFiles(readWork([join(elsewhere, 'web.toml')]))
+  }
+  const addressesOf = ({ files }) => files.map(([name, { address }]) => `${name} ${address}`)
+  for (const contents of [text, text.replaceAll('\n', '\r\n')]) {
+    const again = await applied(contents)
+    assert.equal([again.documents, addressesOf(again)], [sent.documents, addressesOf(sent)])
+  }
+  assert.throws(
+    () => applied(text.slice(0, -9)),
+    /web.toml: the line with the contents .* is damaged/,
+  )
 })
 
 test('of a record in pieces, only the confirmed ones count', () => {

@@ -5,13 +5,14 @@ import { CommandError, usage } from '../../base/command-error.ts'
 import { mapValues } from '../../base/map-values.ts'
 import { localAuthor } from '../../submit/applying.ts'
 import { callScheduler, describeService, inAllRoles, unlessMissing } from '../../submit/client.ts'
+import { sendFile } from '../../submit/sending.ts'
 import { homesOf, listNamedStorage } from '../../submit/storage.ts'
 import { tasksOf } from '../../workloads/parts.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { type Storage, usesStorage } from '../../workloads/storage.ts'
 import { COMPOSE_PROJECT_LABEL } from '../../workloads/task-spec.ts'
 import { writtenPaths } from '../../workloads/written-paths.ts'
-import { documentIn } from '../documents.ts'
+import { documentIn, sentFilesIn } from '../documents.ts'
 import type { Contents, Part } from '../file.ts'
 import { namedStorageOf } from './coverage.ts'
 import type { SavedData } from './part.ts'
@@ -72,7 +73,10 @@ export async function restoreAs(
       `Choose another name, or delete that data: meseta service wipe ${service} --yes`,
     )
   const count = Math.max(original.state_replicas ?? 1, ...saved.map(({ index = 0 }) => index + 1))
-  // Files must be there before its first start.
+  // The scheduler deletes the module and the files of a removed service.
+  for (const file of live === undefined ? sentFilesIn(backup, source, original) : [])
+    await sendFile(client, service, file)
+  // Its storage must be filled before its first start.
   const work = { service: { [service]: { ...copy, count: kind === 'storage' ? 0 : count } } }
   await callScheduler(client, ApplyWork, { apply_work: { work, author: localAuthor() } })
   restore.terminal.note(`created the service ${service}, without routes`)

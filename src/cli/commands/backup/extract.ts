@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { withArchive } from '../../../backup/archive.ts'
 import type { SavedData } from '../../../backup/data/part.ts'
-import { documentIn, servicesIn } from '../../../backup/documents.ts'
+import { documentIn, sentFilesIn, servicesIn } from '../../../backup/documents.ts'
 import {
   extractToFile,
   extractToStream,
@@ -18,6 +18,7 @@ import { withBackup } from '../../../backup/index.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { untilStopped } from '../../../base/signals.ts'
 import * as option from '../../../settings/option.ts'
+import { attachmentsText } from '../../../submit/attached-files.ts'
 import { type Document, renderDocuments } from '../../../submit/exporting.ts'
 import { bytesText } from '../../../terminal/amounts.ts'
 import { command } from '../../options/command.ts'
@@ -49,7 +50,9 @@ export const extract = command({
     file: option.text('the file to write or replace; "-" is standard output', 'FILE', {
       default: '-',
     }),
-    document: option.flag('write the document of the service instead of its data'),
+    document: option.flag(
+      'write the document of the service, with its module and files, instead of its data',
+    ),
   },
   async run({ options, operands: [source = '', given = '', indexText], terminal }) {
     const { service, index } = subjectOf(given, indexText)
@@ -104,5 +107,7 @@ async function targetOf(file: string): Promise<string> {
 function documentText(backup: Backup, service: string): string {
   const document = documentIn(backup, service)
   if (document === undefined) throw unknownService(service, servicesIn(backup))
-  return renderDocuments('service', new Map([[service, document as unknown as Document]]), 'table')
+  const documents = new Map([[service, document as unknown as Document]])
+  const files = sentFilesIn(backup, service, document)
+  return renderDocuments('service', documents, 'table') + attachmentsText(files)
 }
