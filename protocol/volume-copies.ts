@@ -70,6 +70,8 @@ export const SwitchVolumes = member(
 )
 
 const snapshot = Type.String({ pattern: '^[\\w-]{1,100}$' })
+/** Ends the name of a snapshot that only holds room on the disk, for the revert of a restore. */
+export const reserveSuffix = '-reserve'
 const busy = Type.Optional(Type.Boolean())
 
 export const MakeSnapshots = member(
@@ -98,6 +100,8 @@ export const SwapSnapshots = member(
     keep: snapshot,
     /** Leaves alone the volumes that lack `take`. */
     if_exists: Type.Optional(Type.Boolean()),
+    /** The name of a reserve to make. Every swap removes the earlier ones of its volumes. */
+    reserve: Type.Optional(snapshot),
   },
   Type.Object({ busy }),
 )
@@ -107,6 +111,14 @@ export const RemoveSnapshots = member(
   'Deletes a snapshot of each volume.',
   { id, volumes, name: snapshot },
   Type.Object({ busy }),
+)
+
+export const CheckRoom = member(
+  'CHECK_ROOM',
+  'Asks whether the disk is full, or has been so full that the agent needed a reserve.',
+  { reserve: snapshot },
+  /** `full`: the work directory, if so. */
+  Type.Object({ full: Type.Optional(Type.String()) }),
 )
 
 export const CloseVolumes = member(
@@ -124,6 +136,7 @@ export const volumeCopyCalls = [
   MakeSnapshots,
   SwapSnapshots,
   RemoveSnapshots,
+  CheckRoom,
   CloseVolumes,
 ] as const
 export type VolumeCopyCall = AnyOf<typeof volumeCopyCalls>

@@ -13,6 +13,16 @@ export const restoreLeaseMs = 20_000
 /** How many earlier restores of a service can be undone. */
 export const replacedDataMax = 3
 
+/** By a directory of the host's agent. */
+const fullDisk = Type.Object({ hostname: Type.String(), path: Type.String() })
+export type FullDisk = Static<typeof fullDisk>
+
+export function fullDisksText(disks: readonly FullDisk[]): string {
+  return disks
+    .map(({ hostname, path }) => `the disk with ${path} on ${hostname} ran full`)
+    .join(', and ')
+}
+
 const restore = Type.Object({
   id: Type.String(),
   /** The instances are stopped in `switching` and in `reverting`. */
@@ -30,6 +40,8 @@ const restore = Type.Object({
   in_place: Type.Optional(Type.Boolean()),
   /** Why it is reverted. */
   failure: Type.Optional(Type.String()),
+  /** Those that were full while the service had the new data. */
+  full_disks: Type.Optional(Type.Array(fullDisk)),
   notes: Type.Array(Type.String()),
 })
 export interface WorkRestore extends Static<typeof restore> {}
@@ -74,6 +86,8 @@ export const ContinueRestore = answered(
       step: Type.Optional(Type.Enum(['switch', 'load', 'commit', 'revert'])),
       /** For `commit`: the replaced data has no value. */
       discard: Type.Optional(Type.Boolean()),
+      /** For `commit`: reverts instead if a disk is full. Repeat the call until the phase changes. */
+      check_room: Type.Optional(Type.Boolean()),
     }),
   },
   { continue_restore: Type.Object({ restore: WorkRestore }) },

@@ -258,10 +258,8 @@ test('storage that another service writes to is neither emptied nor taken back',
   const instances = await cluster.w.instances('web')
   const { notes } = await cluster.step(await cluster.switchTo('dump'))
   assert.match(notes[0], 'the storage media is not set aside, because web writes to it too')
-  assert.equal(
-    [await cluster.w.instances('web'), (await cluster.snapshots()).length],
-    [instances, 1],
-  )
+  const kinds = (await cluster.snapshots()).map((name) => name.split('-').at(-1))
+  assert.equal([await cluster.w.instances('web'), kinds], [instances, ['replaced', 'reserve']])
   await cluster.w.stop()
 })
 

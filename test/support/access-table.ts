@@ -185,6 +185,7 @@ export const volumeCopyCallRows: Calls = {
   ],
   SWAP_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, take: 'a', keep: 'b' })],
   REMOVE_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, name: 'a' })],
+  CHECK_ROOM: ['changes', 'admin', () => ({ reserve: 'a' })],
   CLOSE_VOLUMES: ['changes', 'admin', ofCopy()],
   INSPECT_IMAGE: [
     'changes',

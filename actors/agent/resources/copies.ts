@@ -29,6 +29,7 @@ import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { heldBy } from '../usage/held.ts'
 import { whenWritten } from './operations.ts'
+import { hasFilledUp, makeReserves, removeReserves } from './reserves.ts'
 import { makeSnapshots, removeSnapshots, rename, swapSnapshots } from './snapshots.ts'
 import { changeVolumes, requireVolumes, volumeLocation } from './volumes.ts'
 
@@ -38,6 +39,8 @@ const COPIES_MAX = 8
 const ANSWER_MS = 2000
 const ROOM_BYTES = 2 ** 20
 
+/** The calls that belong to a copy. */
+type CopyCall = Exclude<VolumeCopyCall, { type: 'CHECK_ROOM' }>
 type Outcome = Result<object, Failure>
 type Respond = (outcome: Outcome) => void
 
@@ -58,6 +61,10 @@ export function callCopy(
   cx: Context,
   respond: Respond,
 ): void {
+  if (call.type === 'CHECK_ROOM') {
+    checkRoom(state, call.reserve, cx, respond)
+    return
+  }
   // New volumes have their directories then, and destroyed ones cannot return.
   whenWritten(state, () => {
     const copy = copies.get(call.id) ?? { volumes: [] }
@@ -100,12 +107,23 @@ export function callCopy(
   })
 }
 
-function isAboutSnapshots({ type }: VolumeCopyCall): boolean {
+/** It waits for no write, because a full disk holds those up. */
+function checkRoom({ options }: AgentState, reserve: string, cx: Context, respond: Respond): void {
+  cx.job(
+    () => hasFilledUp(options.work_dir, reserve, cx.ports.disk),
+    (outcome) => {
+      if (outcome.ok) respond(ok(outcome.value ? { full: options.work_dir } : {}))
+      else respond(fail('INTERNAL', { reason: outcome.error.message }))
+    },
+  )
+}
+
+function isAboutSnapshots({ type }: CopyCall): boolean {
   return type.endsWith('_SNAPSHOTS')
 }
 
 /** Calls with the same key are repetitions. */
-function keyOf(call: VolumeCopyCall): string {
+function keyOf(call: CopyCall): string {
   if (call.type === 'COPY_VOLUMES') return String(call.piece)
   return isAboutSnapshots(call) ? JSON.stringify(call) : call.type
 }
@@ -115,7 +133,7 @@ function earlyOutcome(
   state: AgentState,
   copies: Copies,
   copy: Copy,
-  call: VolumeCopyCall,
+  call: CopyCall,
 ): Outcome | undefined {
   const refused = (problem: string) => fail('CONFLICT', { problem })
   if (call.type === 'CLOSE_VOLUMES') return undefined
@@ -163,8 +181,8 @@ async function carryOut(
   state: AgentState,
   copy: Copy,
   resources: readonly Resource[],
-  call: VolumeCopyCall,
-  { ports: { disk, host, startHelper } }: Context,
+  call: CopyCall,
+  { ports: { disk, host, random, startHelper } }: Context,
 ): Promise<object> {
   const { work_dir } = state.options
   const staging = `${work_dir}/volumes/transfers/${call.id}`
@@ -224,7 +242,9 @@ async function carryOut(
       return {}
     }
     case 'SWAP_SNAPSHOTS':
+      await removeReserves(onDisk)
       await swapSnapshots(onDisk, call)
+      if (call.reserve !== undefined) await makeReserves(onDisk, call.reserve, random)
       return {}
     case 'REMOVE_SNAPSHOTS':
       await removeSnapshots(onDisk, call.name)

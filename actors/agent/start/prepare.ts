@@ -40,6 +40,7 @@ import { readCheckpoints } from '../disk/checkpoints.ts'
 import { metaPath } from '../disk/paths.ts'
 import type { AgentOptions } from '../options.ts'
 import { readCheckpointed } from '../resources/ledger-store.ts'
+import { spendReserves } from '../resources/reserves.ts'
 import { loadEstimator } from '../usage/estimators.ts'
 import { loadController } from '../usage/qos.ts'
 import { addressesOf } from './addresses.ts'
@@ -216,6 +217,8 @@ async function openStore(workDir: string, ports: Ports): Promise<RetryingStore> 
   const opener = {
     open: async () => openChecksummed(await ports.storage.open(path), path),
     reclaimDisk: () => reclaimDisk(workDir, ports),
+    // It fails if a reserve is being removed, and the next attempt comes soon.
+    spendReserves: () => spendReserves(workDir, ports).catch(() => false),
   }
   try {
     return await openWithRetry(opener, ports)

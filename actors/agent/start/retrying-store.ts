@@ -124,6 +124,8 @@ export class RetryingStore implements Store {
 export interface StoreOpener {
   /** Frees space on a full disk. Returns whether there is enough room afterwards. */
   readonly reclaimDisk: () => Promise<boolean>
+  /** The last resort, which ends tasks. Returns whether it has freed any space. */
+  readonly spendReserves: () => Promise<boolean>
   readonly open: () => Promise<Store>
 }
 
@@ -146,13 +148,14 @@ export async function openWithRetry(opener: StoreOpener, ports: Ports): Promise<
       } catch (error) {
         if (!isFull(error)) throw error
       }
+      shouldTry = true
+      if (await opener.spendReserves()) continue
       ports.log.write(
         'warn',
         'the disk is full: the agent is waiting for free space; its tasks keep running',
       )
       await pause(clock, closed)
       await opener.reclaimDisk()
-      shouldTry = true
     }
   }
   return new RetryingStore(await open(), open)

@@ -24,6 +24,7 @@ import { executorPath, idsOf, latestPath, runPaths } from '../disk/paths.ts'
 import type { AgentHandlers } from '../machine.ts'
 import { isLive } from '../phases.ts'
 import { whenWritten } from '../resources/operations.ts'
+import { noteWriter } from '../resources/reserves.ts'
 import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes.ts'
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { deliver, hasWork, reportExited, startExecutor } from './executors.ts'
@@ -151,6 +152,7 @@ function checkpoint(
     const isGuarded = info.type === 'DEFAULT' && teams?.isInTeam === true
     if (isFirst && owner !== undefined && !isGuarded) await disk.giveTo(sandbox, owner)
     await requireVolumes(disk, work_dir, used)
+    await noteWriter(work_dir, sandbox, used, cx.ports)
     const isOfTeam = user.ok && user.value.isOfTeam === true
     await linkVolumes(disk, { workDir: work_dir, sandbox, owner, isOfTeam }, used)
     await guardVolumes(state, executor, container, owner, used, disk)

@@ -3,7 +3,7 @@
  * data that earlier ones have replaced. transfers/restore.ts has its state machine.
  */
 import type { Payload } from '../../../protocol/message.ts'
-import type { StartRestore, WorkRestore } from '../../../protocol/work/index.ts'
+import type { FullDisk, StartRestore, WorkRestore } from '../../../protocol/work/index.ts'
 import type { Data } from './subjects.ts'
 
 export const restorePrefix = 'data-restore/'
@@ -36,6 +36,7 @@ export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' |
   readonly is_replicated: boolean
   phase: Exclude<WorkRestore['phase'], 'committed' | 'reverting' | 'reverted'>
   in_place?: boolean
+  full_disks?: FullDisk[]
   /** Each is written before its agent hears of it. */
   swaps: Swap[]
   readonly notes: string[]
@@ -77,4 +78,7 @@ export interface Restore {
   isActive: boolean
   /** What is left to revert waits for an agent that is away. */
   isWaiting: boolean
+  /** The caller of the restore `id` waits for a commit, once the agents have confirmed their room. */
+  wantsCommit?: { readonly id: string; readonly discard: boolean; readonly sinceMs: number }
+  roomCheckedMs?: number
 }

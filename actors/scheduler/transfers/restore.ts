@@ -4,10 +4,11 @@
  * whenever the caller, a scheduler or an agent dies.
  *
  *   preparing ─ switch → checking → switching → switched ─ load → loading ─ commit → committed
- *       └──────── any failure, or a silent caller ────────→ reverting → reverted
+ *       └─── any failure, a full disk, or a silent caller ───→ reverting → reverted
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { reserveSuffix } from '../../../protocol/volume-copies.ts'
 import { replacedDataMax, type WorkRestore } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { conflict, notFound } from '../core/reasons.ts'
@@ -123,6 +124,11 @@ export function swapOf({ id }: Pick<OpenRestore, 'id'>, data: Data): Swap {
   return { holder: plain, binding, take: `${id}-new`, keep: `${id}-replaced` }
 }
 
+/** The snapshot that holds room for a revert. An undo writes nothing, so it needs none. */
+export function reserveOf({ id, source }: OpenRestore): string | undefined {
+  return source === 'replaced' ? undefined : id + reserveSuffix
+}
+
 export function transfersOf({ transfers }: DataState, id: string | undefined): Transfer[] {
   return [...transfers.values()].filter(
     ({ record }) => id !== undefined && record.restore === id && record.phase !== 'ended',
@@ -194,6 +200,9 @@ function snapshotOf({ holder, binding }: Data, name: string): Snapshot {
 function end(state: DataState, restore: Restore, failure: string | undefined): void {
   const { record } = restore
   const open = record.open as OpenRestore
+  const reserve = reserveOf(open)
+  if (reserve !== undefined && hasSwitched(open))
+    record.garbage.push(...open.swaps.map((swap) => snapshotOf(swap, reserve)))
   record.last = { ...open, swaps: [], failure, ended_ms: state.cx.now() }
   record.open = undefined
   const fields = { service: record.name, by: open.by, problem: failure }
@@ -237,5 +246,6 @@ export function restoreState({ record }: Restore, id: string): WorkRestore | und
   const reverted = reverts.length > 0 ? 'reverting' : 'reverted'
   const phase: WorkRestore['phase'] =
     found === open ? open.phase : failure === undefined ? 'committed' : reverted
-  return defined({ id, phase, failure, in_place: found.in_place, notes: [...found.notes] })
+  const { in_place, full_disks } = found
+  return defined({ id, phase, failure, in_place, full_disks, notes: [...found.notes] })
 }

@@ -8,6 +8,7 @@ import {
 } from '../../../protocol/volume-copies.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
@@ -28,12 +29,14 @@ import {
   admitClients,
   commit,
   discardUseless,
+  reserveOf,
   revert,
   saveRestore,
   swapOf,
   transfersOf,
 } from './restore.ts'
 import { CannotKeep, dataToKeep, requireUndisturbed } from './restore-scope.ts'
+import { noteFullDisks, SILENCE_MS, watchRoom } from './room.ts'
 import {
   listAgents,
   pause,
@@ -45,8 +48,6 @@ import {
 } from './steps.ts'
 import { PAUSE_MS } from './switch.ts'
 
-/** An agent that is silent for this long ends the restore. */
-const SILENCE_MS = 15_000
 /** Between attempts to reach an agent that is away. */
 const REVERT_AGAIN_MS = 2000
 const COLLECT_AGAIN_MS = 60_000
@@ -90,6 +91,8 @@ function* run(state: DataState, restore: Restore): Steps {
     expire(state, restore)
     const { open } = record
     if (open?.phase === 'checking') yield* switchOrRevert(state, restore, open)
+    if (open?.phase === 'switched' || open?.phase === 'loading')
+      yield* watchRoom(state, restore, open)
     if (left() !== known) sinceMs = cx.monotonic()
     else if (cx.monotonic() < dueMs) continue
     yield* revertSwaps(state, restore)
@@ -155,7 +158,7 @@ class Switch {
     for (const { take, keep, ...data } of open.swaps) {
       // A leader that has lost its place must not undo its successor's revert.
       yield* save(state, restore)
-      yield* this.#call(data, SwapSnapshots, { take, keep })
+      yield* this.#call(data, SwapSnapshots, defined({ take, keep, reserve: reserveOf(open) }))
       yield* forgetFailures(state, data)
     }
     this.#check()
@@ -251,7 +254,7 @@ function holdersOf({ swaps }: OpenRestore): Holder[] {
 
 /** An agent takes the calls with one id in turn. The names of snapshots begin with their restore's id. */
 function copyIdOf(name: string): string {
-  return name.replace(/-(?:new|replaced)$/, '')
+  return name.replace(/-(?:new|replaced|reserve)$/, '')
 }
 
 /** Its earlier failures were on other data, so they must not delay its start. */
@@ -279,6 +282,9 @@ function* revertSwaps(state: DataState, restore: Restore): Steps {
       // This ends a copy that may still run, and waits for a swap in the other direction.
       const id = copyIdOf(take)
       if (!(yield* succeeds(state, agent, CloseVolumes, { id }))) return false
+      // The load may have failed before anybody saw why.
+      const { last } = record
+      if (last?.id === id && reserveOf(last)) yield* noteFullDisks(state, last, [swap])
       return yield* succeeds(state, agent, SwapSnapshots, {
         id,
         volumes,

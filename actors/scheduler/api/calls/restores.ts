@@ -71,14 +71,16 @@ function advance(
   state: DataState,
   restore: Restore,
   open: OpenRestore,
-  { step, discard = false }: Payload<typeof ContinueRestore>['continue_restore'],
+  { step, discard = false, check_room }: Payload<typeof ContinueRestore>['continue_restore'],
 ): void {
   restore.heardMs = state.cx.monotonic()
   const { phase } = open
   if (step === 'revert') revert(state, restore, 'it was cancelled')
-  else if (step === 'commit' && (phase === 'switched' || phase === 'loading'))
-    commit(state, restore, discard)
-  else if (
+  else if (step === 'commit' && (phase === 'switched' || phase === 'loading')) {
+    if (!check_room) commit(state, restore, discard)
+    else if (restore.wantsCommit?.id !== open.id)
+      restore.wantsCommit = { id: open.id, discard, sinceMs: restore.heardMs }
+  } else if (
     (step === 'switch' && phase === 'preparing') ||
     (step === 'load' && phase === 'switched')
   ) {
