@@ -1,8 +1,8 @@
 /** What `backup restore-data` decides without a cluster. */
 import type { Status } from '../../protocol/log.ts'
 import { copyOf } from '../../src/backup/data/copy-service.ts'
-import { survey } from '../../src/backup/data/losses.ts'
-import { isQuorumLost } from '../../src/backup/data/quorum.ts'
+import { survey } from '../../src/backup/data/restore/losses.ts'
+import { isQuorumLost } from '../../src/backup/data/restore/quorum.ts'
 import { matchVolumes } from '../../src/backup/data/storage.ts'
 import { service } from '../../src/workloads/service-spec.ts'
 import { assert, suite } from '../support/suite.ts'

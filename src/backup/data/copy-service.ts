@@ -16,7 +16,7 @@ import { documentIn, sentFilesIn } from '../documents.ts'
 import type { Contents, Part } from '../file.ts'
 import { namedStorageOf } from './coverage.ts'
 import type { SavedData } from './part.ts'
-import { type DataRestore, restoreData } from './restore.ts'
+import { type DataRestore, restoreData } from './restore/index.ts'
 
 /** For named storage whose size no document gives, and which no longer exists. MB. */
 const defaultSize = 1024

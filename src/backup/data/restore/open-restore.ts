@@ -1,12 +1,12 @@
 /** The caller's side of a restore that can fail without harm (protocol/work/restores.ts). */
 
-import type { Payload } from '../../../protocol/message.ts'
-import { ContinueRestore, StartRestore, type WorkRestore } from '../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
-import { CommandError, codeOf } from '../../base/command-error.ts'
-import { poll, realTime, retry } from '../../base/time.ts'
-import { callScheduler } from '../../submit/client.ts'
-import type { Subject } from './part.ts'
+import type { Payload } from '../../../../protocol/message.ts'
+import { ContinueRestore, StartRestore, type WorkRestore } from '../../../../protocol/work/index.ts'
+import { isUnknownCall } from '../../../../protocol/work/older-wording.ts'
+import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { poll, realTime, retry } from '../../../base/time.ts'
+import { callScheduler } from '../../../submit/client.ts'
+import type { Subject } from '../part.ts'
 
 const heartbeatMs = 1000
 const lookMs = 200

@@ -5,22 +5,22 @@
  * exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
  */
 
-import { CommandError, codeOf } from '../../base/command-error.ts'
-import { groupBy } from '../../base/group-by.ts'
-import { realTime, retry } from '../../base/time.ts'
-import { describeService, listInstances, unlessMissing } from '../../submit/client.ts'
-import type { ServiceDocument } from '../../workloads/spec.ts'
-import { ownStorage } from '../../workloads/storage.ts'
-import type { Part } from '../file.ts'
-import type { Cluster } from '../parts.ts'
-import { checkSection, readSection } from '../sections.ts'
+import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import { realTime, retry } from '../../../base/time.ts'
+import { describeService, listInstances, unlessMissing } from '../../../submit/client.ts'
+import type { ServiceDocument } from '../../../workloads/spec.ts'
+import { ownStorage } from '../../../workloads/storage.ts'
+import type { Part } from '../../file.ts'
+import type { Cluster } from '../../parts.ts'
+import { checkSection, readSection } from '../../sections.ts'
+import { type SavedData, type Subject, serviceData } from '../part.ts'
+import type { Rename } from '../storage.ts'
+import { markRestore, unfinishedRestore } from '../unrestored.ts'
 import { startMs } from './instances.ts'
 import { type Survey, survey } from './losses.ts'
-import { type SavedData, type Subject, serviceData } from './part.ts'
 import { hasLostQuorum, hasQuorum } from './quorum.ts'
 import { type Loss, replaceData, type Step } from './replace.ts'
-import type { Rename } from './storage.ts'
-import { markRestore, unfinishedRestore } from './unrestored.ts'
 
 const lookMs = 1000
 /** A day later, a service may have new data of value, which only --force replaces. */

@@ -1,13 +1,13 @@
 /** Finds out whether the replicated state of a service can answer. */
-import { Positions } from '../../../protocol/log.ts'
-import type { Reply } from '../../../protocol/message.ts'
-import { nodeNameOf } from '../../../protocol/work/names.ts'
-import { poll, realTime } from '../../base/time.ts'
-import { agentsOf, idOf } from '../../cluster/agents.ts'
-import { withActors } from '../../cluster/service-actors.ts'
-import { pid } from '../../runtime/index.ts'
-import { listInstances } from '../../submit/client.ts'
-import type { Subject } from './part.ts'
+import { Positions } from '../../../../protocol/log.ts'
+import type { Reply } from '../../../../protocol/message.ts'
+import { nodeNameOf } from '../../../../protocol/work/names.ts'
+import { poll, realTime } from '../../../base/time.ts'
+import { agentsOf, idOf } from '../../../cluster/agents.ts'
+import { withActors } from '../../../cluster/service-actors.ts'
+import { pid } from '../../../runtime/index.ts'
+import { listInstances } from '../../../submit/client.ts'
+import type { Subject } from '../part.ts'
 
 const lookMs = 500
 /** A node that has just started opens its replica within this time. */

@@ -4,10 +4,10 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import type { WorkTask } from '../../../protocol/work/index.ts'
-import { CommandError } from '../../base/command-error.ts'
-import { poll, realTime } from '../../base/time.ts'
-import { describeService, listInstances } from '../../submit/client.ts'
+import type { WorkTask } from '../../../../protocol/work/index.ts'
+import { CommandError } from '../../../base/command-error.ts'
+import { poll, realTime } from '../../../base/time.ts'
+import { describeService, listInstances } from '../../../submit/client.ts'
 import type { Restorer } from './open-restore.ts'
 
 /** An instance may have to pull its image first. */

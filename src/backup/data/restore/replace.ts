@@ -1,16 +1,16 @@
 /** Replaces the data of one service by parts of a backup: all of them, or none. */
-import { CommandError, codeOf } from '../../base/command-error.ts'
-import { defined } from '../../base/defined.ts'
-import { describeService, listInstances } from '../../submit/client.ts'
-import type { ServiceDocument } from '../../workloads/spec.ts'
-import { findCommand, restoreDump } from './dump.ts'
+import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { defined } from '../../../base/defined.ts'
+import { describeService, listInstances } from '../../../submit/client.ts'
+import type { ServiceDocument } from '../../../workloads/spec.ts'
+import { findCommand, restoreDump } from '../dump.ts'
+import type { Frames, SavedData, Subject } from '../part.ts'
+import { restoreServiceState } from '../state.ts'
+import { type Rename, restoreStorage } from '../storage.ts'
+import { markRestore, unfinishedRestore } from '../unrestored.ts'
 import { areAvailable, awaitInstances, startMs, warnIfUnhealthy, watchTrial } from './instances.ts'
 import { OpenRestore, type Restorer } from './open-restore.ts'
-import type { Frames, SavedData, Subject } from './part.ts'
 import { hasLostQuorum } from './quorum.ts'
-import { restoreServiceState } from './state.ts'
-import { type Rename, restoreStorage } from './storage.ts'
-import { markRestore, unfinishedRestore } from './unrestored.ts'
 
 /** An instance whose health check may need the data gets this long to pass it anyway. */
 const patienceMs = 15_000
