@@ -18,7 +18,7 @@ import { type ContainerId, idProblem } from '../../../protocol/v1/ids.ts'
 import { Slots } from '../../../src/base/fair.ts'
 import { backoff } from '../../../src/base/time.ts'
 import { windowOf } from '../../../src/containers/exec/input.ts'
-import type { Context, ProcessSignal } from '../../../src/runtime/index.ts'
+import { type Context, DiskError, type ProcessSignal } from '../../../src/runtime/index.ts'
 import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'
 import {
   exitCodeOf,
@@ -298,7 +298,13 @@ function write(
   cx.job(
     () => writeSession(stdin, chunk, number, cx.ports, request.piece),
     (outcome) => {
-      if (!outcome.ok) return respond(fail('INTERNAL', { reason: outcome.error.message }))
+      if (!outcome.ok) {
+        const { error } = outcome
+        const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
+        if (isFull)
+          return respond(fail('SESSION_FAILED', { reason: 'the disk of its host is full' }))
+        return respond(fail('INTERNAL', { reason: error.message }))
+      }
       respond(writeResponse(outcome.value))
       wake()
     },
