@@ -9481,6 +9481,8 @@ components:
                   - "revert"
               discard:
                 type: "boolean"
+              check_room:
+                type: "boolean"
     workCall.CONTINUE_RESTORE.reply:
       name: "CONTINUE_RESTORE reply"
       summary: "Answers CONTINUE_RESTORE."
@@ -15088,6 +15090,18 @@ components:
           type: "boolean"
         failure:
           type: "string"
+        full_disks:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "hostname"
+              - "path"
+            properties:
+              hostname:
+                type: "string"
+              path:
+                type: "string"
         notes:
           type: "array"
           items:

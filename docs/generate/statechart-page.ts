@@ -12,6 +12,7 @@ import { lifecycle as replica } from '../../actors/log/replica/machine.ts'
 import { lifecycle as master } from '../../actors/master/machine.ts'
 import { lifecycle as registrar } from '../../actors/registrar/machine.ts'
 import { lifecycle as updates } from '../../actors/updates/machine.ts'
+import { restoreMachine } from '../../src/backup/data/restore/machine.ts'
 import { lifecycle as framework } from '../../src/framework/scheduler.ts'
 
 /** These machines are drawn and never started. */
@@ -30,6 +31,7 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
   ['Daemon of a host', 'actors/daemon/host/machine.ts', hostMachine],
   ['Server', 'actors/daemon/server/machine.ts', serverMachine],
   ['Regular backups', 'actors/daemon/server/backups/machine.ts', backupsMachine],
+  ['Restore of data', 'src/backup/data/restore/machine.ts', restoreMachine],
   ['Scheduler of the SDK', 'src/framework/scheduler.ts', framework],
 ]
 

@@ -17,7 +17,7 @@ import { systemClock } from '../adapters/system/system-clock.ts'
 import { systemRandom } from '../adapters/system/system-random.ts'
 import { CommandError, codeOf, commandError, usage } from '../base/command-error.ts'
 import { askList, askOnce, type Carrier } from '../framework/operator-calls.ts'
-import { type Connection, type Transport, TransportError } from '../runtime/ports.ts'
+import { type Connection, type Ports, type Transport, TransportError } from '../runtime/ports.ts'
 import { denied } from '../runtime/remote/refusals.ts'
 import { Requests } from '../runtime/remote/requests.ts'
 import { SchedulerCalls } from './scheduler-calls.ts'
@@ -184,7 +184,7 @@ export async function connectCluster(
   checkCluster(options.cluster)
   const connection = await connect(transport, options.nats_credentials !== '')
   const { cluster, request_timeout_ms, role = '' } = options
-  return { ...client(connection, cluster, request_timeout_ms), role }
+  return { ...clientOf(connection, cluster, request_timeout_ms), role }
 }
 
 async function connect(transport: Transport, hasLogin: boolean): Promise<Connection> {
@@ -203,10 +203,18 @@ async function connect(transport: Transport, hasLogin: boolean): Promise<Connect
 /** How long to wait while no scheduler leads: one may be starting or taking over. */
 const schedulerTimeoutMs = 6000
 
-function client(connection: Connection, cluster: string, defaultTimeoutMs: number): ClusterClient {
+/** A simulation gives it other ports. */
+export function clientOf(
+  connection: Connection,
+  cluster: string,
+  defaultTimeoutMs: number,
+  { clock, random }: Pick<Ports, 'clock' | 'random'> = {
+    clock: systemClock,
+    random: systemRandom(),
+  },
+): ClusterClient {
   const names = subjects(cluster)
-  const random = systemRandom()
-  const requests = new Requests(connection, systemClock, random.uuid())
+  const requests = new Requests(connection, clock, random.uuid())
 
   const carrier = (timeoutMs: number, call: unknown): Carrier => ({
     request: (subject, data) =>
@@ -234,7 +242,7 @@ function client(connection: Connection, cluster: string, defaultTimeoutMs: numbe
   return {
     connection,
     subjects: names,
-    scheduler: new SchedulerCalls(systemClock, random, schedulerTimeoutMs),
+    scheduler: new SchedulerCalls(clock, random, schedulerTimeoutMs),
     request: (subject, document, timeoutMs = defaultTimeoutMs) =>
       askOnce(carrier(timeoutMs, document), subject, withUnixUser(document, unixUser)),
     master: (call, fields) =>

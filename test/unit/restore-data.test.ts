@@ -1,7 +1,6 @@
 /** What `backup restore-data` decides without a cluster. */
 import type { Status } from '../../protocol/log.ts'
 import { copyOf } from '../../src/backup/data/copy-service.ts'
-import { survey } from '../../src/backup/data/restore/losses.ts'
 import { isQuorumLost } from '../../src/backup/data/restore/quorum.ts'
 import { matchVolumes } from '../../src/backup/data/storage.ts'
 import { service } from '../../src/workloads/service-spec.ts'
@@ -58,22 +57,6 @@ test('only a dump into storage can ask for that storage to be empty', () => {
   assert.throws(() => documentOf({ backup: dump }), /has no storage/)
   const files = { data: 'storage', empty: true }
   assert.throws(() => documentOf({ storage: 10, backup: files }), /only for a dump/)
-})
-
-test('volumes that an agent is creating for a task are not lost', async () => {
-  const home = (index: number, agent_id: string, used: boolean) => ({
-    ...{ index, agent_id, used, hostname: agent_id },
-    volumes: { [`db-${index}-data`]: 10 },
-  })
-  const answers = {
-    get_service: { document: documentOf({ storage: 10 }) },
-    get_storage: { homes: [home(0, 'here', true), home(1, 'here', false), home(2, 'gone', true)] },
-    get_agents: { agents: [{ agent_info: { id: { value: 'here' }, hostname: 'here' } }] },
-    get_agent_health: { agents: [] },
-  }
-  const client = { master: async () => answers, scheduler: { send: async () => answers } }
-  const { present, lost } = await survey({ client, service: 'db' } as never, true)
-  assert.equal([present.map(({ index }) => index), lost.map(({ index }) => index)], [[0], [1, 2]])
 })
 
 test('a state has lost its quorum only if most members answer without their data', () => {

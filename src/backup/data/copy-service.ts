@@ -16,7 +16,7 @@ import { documentIn, sentFilesIn } from '../documents.ts'
 import type { Contents, Part } from '../file.ts'
 import { namedStorageOf } from './coverage.ts'
 import type { SavedData } from './part.ts'
-import { type DataRestore, restoreData } from './restore/index.ts'
+import { type FileRestore, restoreParts } from './restore/from-file.ts'
 
 /** For named storage whose size no document gives, and which no longer exists. MB. */
 const defaultSize = 1024
@@ -29,7 +29,7 @@ export async function restoreAs(
   given: string,
   backup: Contents,
   parts: readonly Part[],
-  restore: DataRestore,
+  restore: FileRestore,
 ): Promise<{ readonly service: string; readonly failed: Part[] }> {
   const client = inAllRoles(restore.client)
   const saved = parts.map(({ content }) => content as SavedData)
@@ -49,7 +49,7 @@ export async function restoreAs(
     if (shared !== undefined)
       throw new CommandError('CONFLICT', `${service} shares the storage ${shared} with ${source}`)
     const into = { service, rename, isNew: false }
-    const failed = await restoreData(parts, { ...restore, client, into })
+    const failed = await restoreParts(parts, { ...restore, client, into })
     return { service, failed }
   }
   if (original === undefined)
@@ -81,7 +81,7 @@ export async function restoreAs(
   await callScheduler(client, ApplyWork, { apply_work: { work, author: localAuthor() } })
   restore.terminal.note(`created the service ${service}, without routes`)
   const into = { service, rename, isNew: true }
-  const failed = await restoreData(parts, { ...restore, client, into })
+  const failed = await restoreParts(parts, { ...restore, client, into })
   if (failed.length === 0 && kind === 'storage')
     await callScheduler(client, ScaleService, { scale_service: { name: service, count } })
   return { service, failed }

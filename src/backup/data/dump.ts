@@ -29,7 +29,7 @@ exec /bin/sh -e -c "$1"`
 
 type Verb = 'dump' | 'restore'
 
-export async function saveDump(subject: Subject, sink: Sink): Promise<void> {
+export async function saveDump(subject: Subject, sink: Pick<Sink, 'write'>): Promise<void> {
   let bytes = 0
   await run(subject, 'dump', [], (data) => {
     bytes += data.length
@@ -88,11 +88,11 @@ async function run(
 }
 
 export async function findCommand(
-  { client, service, index }: Pick<Subject, 'client' | 'service' | 'index'>,
+  { client, service, index, taskId }: Pick<Subject, 'client' | 'service' | 'index' | 'taskId'>,
   verb: Verb,
 ): Promise<{ readonly taskId: string; readonly argv: string[] }> {
   const all = (await listInstances(client, service)).filter(
-    (each) => each.index === (index ?? each.index),
+    (each) => each.index === (index ?? each.index) && each.task_id === (taskId ?? each.task_id),
   )
   const instance =
     all.find(({ state }) => state === 'available') ?? all.find(({ state }) => state === 'running')

@@ -36,6 +36,8 @@ export interface Subject {
   readonly client: ClusterClient
   readonly service: string
   readonly index: number | undefined
+  /** The task in which a command runs. Default: any of that instance. */
+  readonly taskId?: string
   readonly signal: AbortSignal
 }
 

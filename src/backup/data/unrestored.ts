@@ -19,6 +19,13 @@ export async function unfinishedRestore({
   service,
   index,
 }: Data): Promise<Unrestored | undefined> {
-  const { unrestored = [] } = (await describeService(client, service)).service
+  return markOf((await describeService(client, service)).service, index)
+}
+
+/** @param index undefined: of any instance */
+export function markOf(
+  { unrestored = [] }: { readonly unrestored?: readonly Unrestored[] },
+  index: number | undefined,
+): Unrestored | undefined {
   return unrestored.find((each) => index === undefined || index === (each.index ?? index))
 }

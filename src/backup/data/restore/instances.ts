@@ -1,94 +1,145 @@
-/**
- * Waits for the instances of a service during a restore. A health check may need the very data that is
- * missing, or data that the backup lacks, so no restore depends on one.
- */
-
-import { setTimeout as pause } from 'node:timers/promises'
+/** Watches the instances of a service during a restore. */
 import type { WorkTask } from '../../../../protocol/work/index.ts'
 import { CommandError } from '../../../base/command-error.ts'
-import { poll, realTime } from '../../../base/time.ts'
+import { poll, sleepUnless } from '../../../base/time.ts'
 import { describeService, listInstances } from '../../../submit/client.ts'
-import type { Restorer } from './open-restore.ts'
+import type { Restorer } from './ports.ts'
+import { BRIEF_MS, START_MS, TRIAL_MS } from './readiness.ts'
 
-/** An instance may have to pull its image first. */
-export const startMs = 600_000
-/** How long restored files get to show that their service cannot start on them. */
-const trialMs = 30_000
-const lookMs = 250
+const LOOK_MS = 250
+/** A restart takes a moment, and is not worth a word. */
+const QUIET_MS = 3000
 
 /** Undefined stands for any instance. */
 type Indexes = ReadonlyArray<number | undefined>
 
-function allAre(instances: readonly WorkTask[], indexes: Indexes, states: readonly string[]) {
-  return indexes.every((index) =>
-    instances.some((each) => each.index === (index ?? each.index) && states.includes(each.state)),
-  )
+/** A task that has been waited for. */
+export interface Server {
+  readonly taskId: string
+  /** It is available, or passes its health check. Otherwise it has run for long enough without that. */
+  readonly isReady: boolean
 }
 
-export async function areAvailable({ client, service }: Restorer, indexes: Indexes) {
-  return allAre(await listInstances(client, service), indexes, ['available'])
+export interface Wait {
+  /** @param wasEnded a health check has ended one of the tasks that this watch has seen */
+  patienceMs(wasEnded: boolean): number
+  /** They have just got other data, so failures are about that. */
+  readonly isOnTrial: boolean
+  /** For a user who wonders about a long wait. */
+  hint?(patienceMs: number): string
 }
 
-/**
- * Resolves with whether they are available. Otherwise they have run for `patienceMs` without that.
- * @param isOnTrial they have just got other data, so failures are about that
- */
-export async function awaitInstances(
-  restorer: Restorer,
-  indexes: Indexes,
-  { patienceMs, isOnTrial = false }: { readonly patienceMs: number; readonly isOnTrial?: boolean },
-): Promise<boolean> {
-  const { client, service, signal, note } = restorer
-  const beginMs = performance.now()
-  let [runningMs, noted] = [beginMs, '']
-  for (; ; await pause(lookMs, undefined, { signal })) {
-    const instances = await listInstances(client, service)
-    if (allAre(instances, indexes, ['available'])) return true
-    const nowMs = performance.now()
-    const areRunning = allAre(instances, indexes, ['available', 'running'])
-    if (areRunning && nowMs - runningMs >= patienceMs) return false
-    if (!areRunning) runningMs = nowMs
-    const { reason, isFailing } = await explain(restorer, indexes)
-    if (isFailing && isOnTrial)
-      throw new CommandError('NOT_RUNNING', `it does not start: ${reason}`)
-    if (!areRunning && nowMs - beginMs > startMs)
-      throw new CommandError('NOT_RUNNING', `it is not running: ${reason}`)
-    // A restart takes a moment, and is not worth a word.
-    if (nowMs - beginMs < 3000 || reason === noted) continue
-    noted = reason
-    note(`waiting for ${service}: ${reason}`)
+/** It remembers since when each task has run, from one wait to the next. */
+export class InstanceWatch {
+  readonly #restorer: Restorer
+  /** Monotonic, by task id. */
+  readonly #runningSinceMs = new Map<string, number>()
+
+  constructor(restorer: Restorer) {
+    this.#restorer = restorer
+  }
+
+  ranMs(taskId: string): number {
+    const nowMs = this.#restorer.clock.monotonic()
+    return nowMs - (this.#runningSinceMs.get(taskId) ?? nowMs)
+  }
+
+  /** Resolves with the first one when each is ready, or has run for its patience. */
+  async awaitServers(indexes: Indexes, wait: Wait): Promise<Server> {
+    const { clock, service, signal, note } = this.#restorer
+    const beginMs = clock.monotonic()
+    let [noted, hinted, wasEnded] = ['', '', false]
+    const first = await poll(clock, { everyMs: LOOK_MS, signal }, async () => {
+      const servers = await this.#look(indexes)
+      const patienceMs = wait.patienceMs(wasEnded)
+      const isDue = (server?: Server) =>
+        server !== undefined && (server.isReady || this.ranMs(server.taskId) >= patienceMs)
+      if (servers.every(isDue)) return servers[0]
+      const { reason, isFailing, unhealthy } = await explain(this.#restorer, indexes)
+      wasEnded ||= unhealthy.some((taskId) => this.#runningSinceMs.has(taskId))
+      if (isFailing && wait.isOnTrial)
+        throw new CommandError('NOT_RUNNING', `it does not start: ${reason}`)
+      const [nowMs, areRunning] = [clock.monotonic(), !servers.includes(undefined)]
+      if (!areRunning && nowMs - beginMs > START_MS)
+        throw new CommandError('NOT_RUNNING', `it is not running: ${reason}`)
+      if (nowMs - beginMs < QUIET_MS) return undefined
+      if (reason !== noted) note(`waiting for ${service}: ${reason}`)
+      noted = reason
+      const isLong = areRunning && nowMs - beginMs > BRIEF_MS && patienceMs > BRIEF_MS
+      const hint = (isLong && wait.hint?.(patienceMs)) || hinted
+      if (hint !== hinted) note(hint)
+      hinted = hint
+      return undefined
+    })
+    return first as Server
+  }
+
+  /** Resolves with whether this task gets ready before it has run for `untilMs`. */
+  async becomesReady(taskId: string, untilMs: number): Promise<boolean> {
+    const { client, clock, service, signal } = this.#restorer
+    const schedule = { everyMs: LOOK_MS, forMs: untilMs - this.ranMs(taskId), signal }
+    const isSettled = (task?: WorkTask) => task === undefined || this.#isReady(task)
+    const task = await poll(clock, { ...schedule, until: isSettled }, async () =>
+      (await listInstances(client, service)).find(({ task_id }) => task_id === taskId),
+    )
+    return task !== undefined && this.#isReady(task)
+  }
+
+  /** Undefined for an index without a running task. */
+  async #look(indexes: Indexes): Promise<Array<Server | undefined>> {
+    const { client, clock, service } = this.#restorer
+    const running = (await listInstances(client, service)).filter(
+      ({ state }) => state === 'running' || state === 'available',
+    )
+    for (const { task_id } of running)
+      if (!this.#runningSinceMs.has(task_id)) this.#runningSinceMs.set(task_id, clock.monotonic())
+    return indexes.map((index) => {
+      const own = running.filter((each) => each.index === (index ?? each.index))
+      const task =
+        own.find(({ state }) => state === 'available') ??
+        own.find((each) => this.#isReady(each)) ??
+        own[0]
+      return task && { taskId: task.task_id, isReady: this.#isReady(task) }
+    })
+  }
+
+  /** `healthy_after` may be long, and is about updates. */
+  #isReady({ task_id, state, healthy }: WorkTask): boolean {
+    const isHealthy = state === 'running' && healthy === true
+    return state === 'available' || (isHealthy && this.ranMs(task_id) >= BRIEF_MS)
   }
 }
 
 /** @throws CommandError if instances that have worked before keep failing on their new files */
-export async function watchTrial(restorer: Restorer, indexes: Indexes): Promise<void> {
-  const { client, service, signal, note } = restorer
-  const schedule = {
-    everyMs: lookMs,
-    forMs: trialMs,
-    signal,
-    until: (why?: string) => why === undefined,
-  }
-  const obstacle = await poll(realTime, schedule, async () => {
-    if (allAre(await listInstances(client, service), indexes, ['available'])) return undefined
-    const { reason, isFailing } = await explain(restorer, indexes)
-    if (isFailing)
-      throw new CommandError('NOT_RUNNING', `it does not start on the restored files: ${reason}`)
-    return reason
-  })
+export async function watchTrial(restorer: Restorer, indexes: readonly number[]): Promise<void> {
+  const { client, clock, service, signal, note } = restorer
+  const until = (obstacle?: string) => obstacle === undefined
+  const obstacle = await poll(
+    clock,
+    { everyMs: LOOK_MS, forMs: TRIAL_MS, signal, until },
+    async () => {
+      const available = (await listInstances(client, service)).filter(
+        ({ state }) => state === 'available',
+      )
+      if (indexes.every((index) => available.some((each) => each.index === index))) return undefined
+      const { reason, isFailing } = await explain(restorer, indexes)
+      if (isFailing)
+        throw new CommandError('NOT_RUNNING', `it does not start on the restored files: ${reason}`)
+      return reason
+    },
+  )
   if (obstacle !== undefined) note(`warning: ${service} is not available yet: ${obstacle}`)
 }
 
 /** The new data stays, because a health check may ask for something that the backup lacks. */
 export async function warnIfUnhealthy(
-  restorer: Restorer,
+  { client, clock, service, signal, note }: Restorer,
   indexes: Indexes,
   intervalMs: number,
 ): Promise<void> {
-  const { client, service, signal, note } = restorer
   // Until the next check, its result is about the former data.
-  await pause(Math.min(intervalMs + 1000, trialMs), undefined, { signal }).catch(() => {})
-  const isSettled = await poll(realTime, { everyMs: lookMs, forMs: trialMs }, async () => {
+  await sleepUnless(signal, clock, Math.min(intervalMs + 1000, TRIAL_MS))
+  const isSettled = await poll(clock, { everyMs: LOOK_MS, forMs: TRIAL_MS }, async () => {
     if (signal.aborted) return true
     const ours = (await listInstances(client, service)).filter((each) =>
       indexes.some((index) => each.index === (index ?? each.index)),
@@ -102,13 +153,18 @@ export async function warnIfUnhealthy(
 }
 
 async function explain({ client, service }: Restorer, indexes: Indexes) {
-  const { reasons = [], keeps_failing, count } = (await describeService(client, service)).service
+  const { service: state, failures = [] } = await describeService(client, service)
+  const { reasons = [], keeps_failing, count } = state
   if (count === 0) throw new CommandError('CONFLICT', 'its count is 0', 'Scale it up first.')
+  const isOurs = (index?: number) => indexes.some((each) => (each ?? index) === index)
   const causes = reasons.filter(({ code }) => code !== 'DATA_UNRESTORED')
-  const isOurs = causes.some(
-    ({ code, index }) =>
-      code === 'INSTANCE_FAILED' && indexes.some((each) => (each ?? index) === index),
-  )
-  const reason = causes.map(({ message }) => message).join('; ') || 'it is starting'
-  return { reason, isFailing: keeps_failing === true && isOurs }
+  const hasFailed = causes.some(({ code, index }) => code === 'INSTANCE_FAILED' && isOurs(index))
+  return {
+    reason: causes.map(({ message }) => message).join('; ') || 'it is starting',
+    isFailing: keeps_failing === true && hasFailed,
+    /** The ids of the tasks that their health checks have ended. */
+    unhealthy: failures.flatMap((each) =>
+      each.unhealthy && isOurs(each.index) ? each.task_id : [],
+    ),
+  }
 }

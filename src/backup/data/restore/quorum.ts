@@ -16,7 +16,7 @@ const openMs = 60_000
 type Report = Pick<Reply<typeof Positions>, 'status' | 'ensemble'>
 
 /** Whether most of its `count` replicas are available. */
-export async function hasQuorum({ client, service }: Subject, count: number): Promise<boolean> {
+async function hasQuorum({ client, service }: Subject, count: number): Promise<boolean> {
   if (count === 0) return false
   // The scheduler may not have heard yet that an agent is lost.
   const active = (await agentsOf(client)).filter((agent) => agent.active).map(idOf)

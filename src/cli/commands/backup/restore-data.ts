@@ -1,10 +1,11 @@
 /** `meseta backup restore-data`, and the commands that settle what it leaves. */
 import Type from 'typebox'
 import { DiscardReplacedData } from '../../../../protocol/work/index.ts'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { restoreAs } from '../../../backup/data/copy-service.ts'
 import { partName, type SavedData, standsFor } from '../../../backup/data/part.ts'
-import { restoreData } from '../../../backup/data/restore/index.ts'
-import { OpenRestore } from '../../../backup/data/restore/open-restore.ts'
+import { restoreParts } from '../../../backup/data/restore/from-file.ts'
+import { undoRestore } from '../../../backup/data/restore/index.ts'
 import { markRestore, unfinishedRestore } from '../../../backup/data/unrestored.ts'
 import { isData, selector, withBackup } from '../../../backup/index.ts'
 import { gapsOf } from '../../../backup/report.ts'
@@ -38,6 +39,11 @@ const restoreDataCommand = command({
     ...passphraseSetting,
     force: Type.Boolean({ description: 'replace the data of the named services', default: false }),
     as: option.text('restore one service under this name, and leave the live one alone', 'NAME'),
+    load_after_ms: option.integer(
+      'how long a server that fails its health check runs before it gets a dump; 0: as long as its check allows',
+      0,
+      { flag: 'load-after' },
+    ),
   },
   run({ options, operands: [file = '', ...services], terminal }) {
     const { force, passphrase_file, as } = options
@@ -59,8 +65,9 @@ const restoreDataCommand = command({
       const failed = await withCluster(options, (client) =>
         untilStopped(async (signal) => {
           const areNamed = only.length > 0
-          const restore = { client, terminal, options, signal, descriptor, force, areNamed }
-          if (as === '') return restoreData(parts, restore)
+          const flags = { force, areNamed, loadAfterMs: options.load_after_ms || undefined }
+          const restore = { client, terminal, options, signal, descriptor, ...flags }
+          if (as === '') return restoreParts(parts, restore)
           const { service, failed } = await restoreAs(as, backup, parts, restore)
           terminal.note(
             `When you no longer need ${service}: meseta service rm ${service} && meseta service wipe ${service} --yes`,
@@ -101,20 +108,9 @@ const undo = command({
           `${service} has no replaced data ${text ?? ''}`.trim(),
           replaced.length > 0 ? `It has ${replaced.map((each) => each.number).join(', ')}.` : '',
         )
-      await untilStopped(async (signal) => {
-        const restorer = { client, service, signal, note: terminal.note }
-        const restore = await OpenRestore.start(restorer, {
-          source: 'replaced',
-          partial: options.force,
-          ...number,
-        })
-        if (restore === undefined)
-          throw new CommandError(
-            'UNSUPPORTED_CALL',
-            'the scheduler runs an older release',
-            'Upgrade it.',
-          )
-        await restore.run(async () => void (await restore.switch()))
+      await untilStopped((signal) => {
+        const restorer = { client, clock: systemClock, service, signal, note: terminal.note }
+        return undoRestore(restorer, { partial: options.force, ...number })
       })
       terminal.out(`${service} has its replaced data again\n`)
       terminal.note(

@@ -1,0 +1,139 @@
+/**
+ * Decides whether a part is restored. Pure. Data that still exists is newer, and stays unless it is forced.
+ *
+ * A service that has lost its state or its database starts on empty volumes. Those look like data that
+ * exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
+ */
+import { CommandError } from '../../../base/command-error.ts'
+import { usesStorage } from '../../../workloads/storage.ts'
+import { type Facts, type Place, replicasOf } from './facts.ts'
+import type { Step } from './ports.ts'
+
+/** A day later, a service may have new data of value, which only --force replaces. */
+const RESUME_MS = 24 * 3_600_000
+
+export interface Flags {
+  readonly force: boolean
+  /** The user has named the services, so it is an error if one does not exist. */
+  readonly areNamed: boolean
+  /** The command has just created the service. */
+  readonly isNew: boolean
+}
+
+/** How much of its data the service has lost. After `all`, it has nothing that is worth keeping. */
+export type Loss = 'none' | 'some' | 'all'
+
+export type Decision =
+  | { readonly to: 'leave out'; readonly reason: string }
+  | { readonly to: 'refuse'; readonly error: CommandError }
+  | { readonly to: 'restore'; readonly loss: Loss }
+
+type Part = Pick<Step, 'service' | 'saved'>
+
+/** @param facts undefined if there is no such service */
+export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: number): Decision {
+  const { service, saved } = part
+  const { force, isNew } = flags
+  if (facts === undefined) return withoutService(service, flags)
+  const { places, quorum, unfinished } = facts
+  const toReplace = `To replace it, add: ${saved.service} --force`
+  // Then a replica that is away or lost does not call for a restore of the state.
+  if (!force && !isNew && unfinished === undefined && quorum === 'held')
+    return leaveOut(`most replicas of its state run. ${toReplace}`)
+  const error = mayReturn(service, places, force)
+  if (error !== undefined) return { to: 'refuse', error }
+  if (!hasInstance(part, facts))
+    return leaveOut(`it has no instance ${facts.index} now. Scale it up to restore that part`)
+  const kept = isNew ? undefined : dataToKeep(facts)
+  if (kept === undefined) return { to: 'restore', loss: 'all' }
+  const resumes = nowMs - (unfinished?.lost ?? Number.NEGATIVE_INFINITY) * 1000 < RESUME_MS
+  if (force || resumes) return { to: 'restore', loss: places.some(isLost) ? 'some' : 'none' }
+
+  const silent = places.find(({ state }) => state === 'silent')
+  if (silent !== undefined) return { to: 'refuse', error: silenceOf(silent) }
+  const reason = `${kept}. ${toReplace}`
+  if (hasLostQuorum(part, facts))
+    return refuse(`its state has lost most of its replicas, and cannot answer, but ${reason}`)
+  if (unfinished !== undefined) return refuse(`an earlier restore has not finished, but ${reason}`)
+  return leaveOut(reason)
+}
+
+/** Once `mayReturn` has found nothing, these are given up. */
+export function isLost({ state }: Place): boolean {
+  return state === 'lost' || state === 'left' || state === 'maintenance'
+}
+
+/**
+ * The refusal for data on a host that may return.
+ * @param force data on a host that has left the cluster counts as lost
+ */
+export function mayReturn(
+  service: string,
+  places: readonly Place[],
+  force: boolean,
+): CommandError | undefined {
+  const refusal = ({ hostname }: Place, what: string, advice: string) =>
+    new CommandError('CONFLICT', `its data is on ${hostname}, which ${what} and may return`, advice)
+  const away = places.find(({ state }) =>
+    ['disconnected', 'awaited', 'unreachable'].includes(state),
+  )
+  if (away !== undefined)
+    return refusal(away, `is ${away.state}`, `If that host is lost: ${toGiveUp(away)}`)
+  const left = places.find(({ state }) => state === 'left' || state === 'maintenance')
+  if (left === undefined || force) return undefined
+  const [what, back] =
+    left.state === 'left'
+      ? ['has left the cluster', 'Start its agent again.']
+      : ['is in maintenance', `"meseta maintenance stop ${left.hostname}" brings it back.`]
+  return refusal(left, what, `${back} If that host is lost, add: ${service} --force`)
+}
+
+/** The master refuses to give up a host that it takes for connected. */
+function silenceOf({ hostname }: Place): CommandError {
+  return new CommandError(
+    'CONFLICT',
+    `its data is on ${hostname}, which does not answer and may return`,
+    'If that host is lost, the master notices it within two minutes. This command then says how to give it up.',
+  )
+}
+
+function toGiveUp({ hostname, agent_id }: Place): string {
+  return `meseta host lost ${hostname} --yes. In a cluster that was started by hand: meseta agent gone ${agent_id} --yes`
+}
+
+function withoutService(service: string, { areNamed }: Flags): Decision {
+  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document" first.`
+  if (!areNamed) return leaveOut(`the service was removed. ${advice}`)
+  const error = new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
+  return { to: 'refuse', error }
+}
+
+/** The volumes of an instance that was scaled away can get files, but nothing can load a dump there. */
+function hasInstance({ saved }: Part, { index, count, document, places, running }: Facts): boolean {
+  if (index === undefined || count === 0 || index < count || document.mode === 'global') return true
+  const hasVolumes = places.some((each) => each.index === index)
+  return (saved.source === 'storage' && hasVolumes) || running.includes(index)
+}
+
+/** Says where the service has data. Undefined if all of it is lost. */
+function dataToKeep({ document, places }: Facts): string | undefined {
+  if (!usesStorage(document)) return "it keeps its data outside the cluster's storage"
+  const hosts = new Set(places.filter((each) => !isLost(each)).map(({ hostname }) => hostname))
+  if (hosts.size === 0) return undefined
+  return `it has ${places.some(isLost) ? 'a part of its data' : 'data'} on ${[...hosts].join(', ')}`
+}
+
+/** Replicas that were wiped have volumes again, so only they can tell. */
+function hasLostQuorum(part: Part, { document, places, quorum }: Facts): boolean {
+  const replicas = replicasOf(part, document)
+  const lost = places.filter(isLost).filter(({ index = replicas }) => index < replicas)
+  return lost.length > replicas / 2 || quorum === 'lost'
+}
+
+function leaveOut(reason: string): Decision {
+  return { to: 'leave out', reason }
+}
+
+function refuse(problem: string): Decision {
+  return { to: 'refuse', error: new CommandError('CONFLICT', problem) }
+}
