@@ -1,6 +1,7 @@
 /** Each rule of the scheduler's simulation is shown a bad history. */
 import { assert, suite } from '../../support/suite.ts'
 import { checkAlone, checkCurrent } from './data-rules.ts'
+import { checkLeftOut, checkNamesDisk, checkRestored, checkReverted } from './restore-rules.ts'
 import { checkBudget, checkRevertTarget, checkSpread, checkStart } from './rules.ts'
 
 const test = suite('rules for the scheduler')
@@ -88,6 +89,23 @@ test('D2: a task finds all files, or those of the copy that an operator has aske
   assert.equal([check(['1', '2']), check(['1'], ['1'])], [false, true])
   assert.throws(() => check(['1']), /an older copy of v, without 2/)
   assert.throws(() => check([], ['1']), /an empty copy/)
+})
+
+test('D3: restored data has each row once, beside the files that stay', () => {
+  const check = (...files: string[]) => checkRestored(files, ['a', 'b'], ['today'])
+  check('a.2', 'b.2', 'today')
+  assert.throws(() => check('a.1', 'today'), /says "restored"/)
+  assert.throws(() => check('a.1', 'b.1', 'a.2', 'b.2', 'today'), /says "restored"/)
+})
+
+test('D4, D5, D6: a failure leaves the former data, and the command tells the truth', () => {
+  checkReverted(['today'], ['today'])
+  assert.throws(() => checkReverted(['a.1', 'today'], ['today']), /has failed/)
+  const leftOut = ['left out data:db:0: it has data on a1. To replace it']
+  checkLeftOut(leftOut, 'a2')
+  assert.throws(() => checkLeftOut(leftOut, 'a1'), /a1 is dead/)
+  checkNamesDisk(['could not restore data:db:0: the disk with /a on a1 ran full'], 'a1')
+  assert.throws(() => checkNamesDisk(['could not restore data:db:0: cut off'], 'a1'), /is full/)
 })
 
 test.run()

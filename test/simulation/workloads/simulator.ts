@@ -3,10 +3,13 @@ import { serve } from '../runner.ts'
 import { drawDataPlan } from './data-plan.ts'
 import { runData } from './data-run.ts'
 import { drawWorkPlan } from './plan.ts'
+import { drawRestorePlan, isRestoreSeed } from './restore-plan.ts'
+import { runRestore } from './restore-run.ts'
 import { runWork } from './run.ts'
 
-serve(({ seed }, options) =>
-  seed.startsWith('data:')
-    ? runData(drawDataPlan(seed.slice('data:'.length)), options)
-    : runWork(drawWorkPlan(seed.slice('work:'.length)), options),
-)
+serve(({ seed: whole }, options) => {
+  const seed = whole.slice(whole.indexOf(':') + 1)
+  if (whole.startsWith('work:')) return runWork(drawWorkPlan(seed), options)
+  if (isRestoreSeed(seed)) return runRestore(drawRestorePlan(seed), options)
+  return runData(drawDataPlan(seed), options)
+})
