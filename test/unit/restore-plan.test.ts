@@ -166,22 +166,18 @@ test('after a load without effect, a check that ends no server gets ten minutes'
   assert.is(lastChanceMs({ ...check, failures: 0 }, 150_000), 600_000)
 })
 
-test('a dump shows a load if it has changed, equals the backup, or is too long to compare', () => {
-  const [none, saved, other] = ['', 'saved', 'other'].map((digest) => ({ digest, isWhole: true }))
-  const long = { digest: 'head', isWhole: false }
-  for (const [before, after] of [
-    [none, other],
-    [undefined, other],
-    [saved, saved],
-    [long, long],
-  ])
-    assert.ok(showsLoad(before, after, saved))
-  for (const [before, after] of [
-    [none, none],
-    [other, undefined],
-    [undefined, undefined],
-  ])
-    assert.not.ok(showsLoad(before, after, saved))
+test('a dump shows a load if it changes its size, equals the backup, or is too long to compare', () => {
+  const sampleOf = (text?: string) =>
+    text && { digest: text, bytes: text.length, isWhole: text !== 'long' }
+  const shows = (before?: string, after?: string, mayBeSlow = true) =>
+    showsLoad(
+      { before: sampleOf(before), after: sampleOf(after), saved: sampleOf('saved') },
+      mayBeSlow,
+    )
+  assert.ok(shows('none', 'some rows') && shows(undefined, 'saved') && shows('long', 'long'))
+  assert.not.ok(shows('none', 'none') || shows('some rows', undefined) || shows())
+  assert.not.ok(shows('at 10:00', 'at 10:01'))
+  assert.equal([shows(undefined, 'none'), shows(undefined, 'none', false)], [false, true])
 })
 
 test.run()

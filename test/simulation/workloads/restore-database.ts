@@ -179,5 +179,5 @@ export class Database {
 const chunk = new Uint8Array(2 ** 16)
 
 function sampleOf(rows: readonly string[]): Sample {
-  return { digest: rows.toSorted().join(), isWhole: true }
+  return { digest: rows.toSorted().join(), bytes: rows.length, isWhole: true }
 }

@@ -31,6 +31,11 @@ const cases: ReadonlyArray<readonly [string, Partial<RestorePlan>, RegExp]> = [
     { startMs: 100_000, failures: 0 },
     /beginning again.*restored data:db:0/s,
   ],
+  [
+    'so does one whose check needs the data, as soon as its dump works',
+    { startMs: 100_000, failures: 0, check: 'data', isSilent: false },
+    /beginning again.*restored data:db:0/s,
+  ],
   ['a server that never answers is not restored', { hangs: true }, /its server was not ready/],
   ['a load that fills the disk and exits with 0 is reverted', { fault: 'full disk' }, namesDisk],
   [

@@ -12,6 +12,8 @@ import { OpenRestore } from './open-restore.ts'
 import type { Restorer, Sample, Step } from './ports.ts'
 import { type Check, lastChanceMs, patienceMs, showsLoad } from './readiness.ts'
 
+const SAMPLE_EVERY_MS = 5000
+
 /** A load whose command has ended. */
 export interface Load {
   readonly step: Step
@@ -128,7 +130,7 @@ export class Attempt {
     const { name, index, contents } = step
     const { signal, note } = this.#restorer
     const isInDoubt = this.#check !== undefined && !server.isReady
-    const before = isInDoubt ? await contents.sample({ index, signal }, server.taskId) : undefined
+    const before = isInDoubt ? await this.#sample({ step, server }) : undefined
     await this.#restore?.load()
     note(`restoring ${name}`)
     const data = { ...this.#restorer, index }
@@ -145,31 +147,43 @@ export class Attempt {
     )
   }
 
-  /** Resolves with whether the server has taken the load. Rejects if it works, and has refused it. */
-  async judge({ step: { index, contents }, server, before, failure }: Load): Promise<boolean> {
-    const after = await contents.sample({ index, signal: this.#restorer.signal }, server.taskId)
-    const isWorking = showsLoad(before, after, contents.savedSample())
+  /**
+   * Resolves with whether the server has taken the load. Rejects if it works, and has refused it.
+   * @param mayBeginAgain a doubt costs only time
+   */
+  async judge(load: Load, mayBeginAgain: boolean): Promise<boolean> {
+    const { step, before, failure } = load
+    const samples = { before, after: await this.#sample(load), saved: step.contents.savedSample() }
+    const isWorking = showsLoad(samples, mayBeginAgain)
     if (isWorking && failure !== undefined) throw failure
     return isWorking
   }
 
-  /** Resolves with the time that the server has needed to get ready. Rejects if it never does. */
-  async awaitSlowServer({ step, server: { taskId }, failure }: Load): Promise<number> {
+  /**
+   * Resolves with the time that the server has needed to pass its check. Rejects if it never does.
+   * @param mayBeginAgain a dump that has changed will do too, because the check may need the data
+   */
+  async awaitSlowServer(load: Load, mayBeginAgain: boolean): Promise<number> {
+    const { step, server, before, failure } = load
     const { service, note } = this.#restorer
-    const untilMs = lastChanceMs(this.#check as Check, this.#watch.ranMs(taskId))
-    const seconds = Math.ceil((untilMs - this.#watch.ranMs(taskId)) / 1000)
+    const ranMs = () => this.#watch.ranMs(server.taskId)
+    const untilMs = lastChanceMs(this.#check as Check, ranMs())
     const what = failure?.message ?? 'the dump command shows no effect of the load'
-    note(
-      `${step.name}: ${what}. Waiting up to ${seconds} s more for the health check of ${service}`,
-    )
-    if (await this.#watch.becomesReady(taskId, untilMs)) return this.#watch.ranMs(taskId)
-    throw (
-      failure ??
-      new CommandError(
-        'NOT_RUNNING',
-        `its server was not ready: its health check fails, and ${what}`,
-      )
-    )
+    const seconds = Math.ceil((untilMs - ranMs()) / 1000)
+    note(`${step.name}: ${what}. Waiting up to ${seconds} s more for ${service}, which may be slow`)
+    while (ranMs() < untilMs) {
+      const state = await this.#watch.awaitReady(server.taskId, SAMPLE_EVERY_MS)
+      if (state === 'ended') break
+      if (state === 'ready') return ranMs()
+      const now = mayBeginAgain ? await this.#sample(load) : undefined
+      if (now !== undefined && now.bytes !== before?.bytes) return ranMs()
+    }
+    const problem = `its server was not ready: its health check fails, and ${what}`
+    throw failure ?? new CommandError('NOT_RUNNING', problem)
+  }
+
+  #sample({ step: { index, contents }, server }: Pick<Load, 'step' | 'server'>) {
+    return contents.sample({ index, signal: this.#restorer.signal }, server.taskId)
   }
 
   async commit(): Promise<void> {

@@ -64,6 +64,7 @@ class Sampler {
   }
 
   finish(): Sample {
-    return { digest: this.#hash.digest('hex'), isWhole: this.#bytes <= SAMPLE_BYTES }
+    const bytes = this.#bytes
+    return { digest: this.#hash.digest('hex'), bytes, isWhole: bytes <= SAMPLE_BYTES }
   }
 }

@@ -13,6 +13,8 @@ const QUIET_MS = 3000
 /** Undefined stands for any instance. */
 type Indexes = ReadonlyArray<number | undefined>
 
+type Progress = 'running' | 'ready' | 'ended'
+
 /** A task that has been waited for. */
 export interface Server {
   readonly taskId: string
@@ -74,15 +76,15 @@ export class InstanceWatch {
     return first as Server
   }
 
-  /** Resolves with whether this task gets ready before it has run for `untilMs`. */
-  async becomesReady(taskId: string, untilMs: number): Promise<boolean> {
+  /** Resolves as soon as this task is ready or has ended, or after `forMs`. */
+  awaitReady(taskId: string, forMs: number): Promise<Progress> {
     const { client, clock, service, signal } = this.#restorer
-    const schedule = { everyMs: LOOK_MS, forMs: untilMs - this.ranMs(taskId), signal }
-    const isSettled = (task?: WorkTask) => task === undefined || this.#isReady(task)
-    const task = await poll(clock, { ...schedule, until: isSettled }, async () =>
-      (await listInstances(client, service)).find(({ task_id }) => task_id === taskId),
-    )
-    return task !== undefined && this.#isReady(task)
+    const until = (state: Progress) => state !== 'running'
+    return poll(clock, { everyMs: LOOK_MS, forMs, signal, until }, async (): Promise<Progress> => {
+      const task = (await listInstances(client, service)).find(({ task_id }) => task_id === taskId)
+      if (task === undefined) return 'ended'
+      return this.#isReady(task) ? 'ready' : 'running'
+    })
   }
 
   /** Undefined for an index without a running task. */
@@ -148,7 +150,7 @@ export async function warnIfUnhealthy(
   })
   if (!isSettled)
     note(
-      `warning: ${service} has the restored data, but does not pass its health check, so it gets no traffic. "meseta service info ${service}" says why`,
+      `warning: ${service} has the restored data, but does not pass its health check, so it gets no traffic. "meseta service info ${service}" says why. Check its data before you discard any`,
     )
 }
 

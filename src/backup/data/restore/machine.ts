@@ -31,6 +31,10 @@ function work<Output>(act: (context: Context) => Promise<Output>) {
   return fromPromise<Output, Context>(({ input }) => act(input))
 }
 
+function mayBeginAgain({ isSecond, attempt, job }: Context): boolean {
+  return !isSecond && !attempt.isInPlace && !job.restorer.signal.aborted
+}
+
 const input = ({ context }: { context: Context }) => context
 const onError = { target: '#restore.reverting', actions: 'keepError' } as const
 
@@ -51,8 +55,10 @@ export const restoreMachine = setup({
       attempt.awaitServer(remaining, 2 * slowMs),
     ),
     load: work(({ attempt, remaining, server }) => attempt.load(remaining[0] as Step, server)),
-    judge: work(({ attempt, load }) => attempt.judge(load)),
-    awaitSlowServer: work(({ attempt, load }) => attempt.awaitSlowServer(load)),
+    judge: work((context) => context.attempt.judge(context.load, mayBeginAgain(context))),
+    awaitSlowServer: work((context) =>
+      context.attempt.awaitSlowServer(context.load, mayBeginAgain(context)),
+    ),
     commit: work(({ attempt }) => attempt.commit()),
     revert: work(({ attempt, error }) => attempt.revert(error)),
   },
@@ -66,8 +72,7 @@ export const restoreMachine = setup({
     checkNeededData: ({ context }) => context.isSecond && context.load.failure === undefined,
     hasFailedInPlace: ({ context }) =>
       context.attempt.isInPlace && context.load.failure !== undefined,
-    mayBeginAgain: ({ context: { slowMs, isSecond, attempt, job } }) =>
-      slowMs !== undefined && !isSecond && !attempt.isInPlace && !job.restorer.signal.aborted,
+    beginsAgain: ({ context }) => context.slowMs !== undefined && mayBeginAgain(context),
   },
   actions: {
     keepError: assign({ error: ({ event }) => (event as { error?: unknown }).error }),
@@ -196,7 +201,7 @@ export const restoreMachine = setup({
     reverted: {
       always: [
         {
-          guard: 'mayBeginAgain',
+          guard: 'beginsAgain',
           target: 'opening',
           actions: ['noteSecond', assign({ isSecond: true })],
         },
@@ -218,6 +223,6 @@ function tooEarly({ job }: Context): CommandError {
   const { service } = job.restorer
   return new CommandError(
     'NOT_RUNNING',
-    `${service} passed its health check only after the load, whose effect its dump command did not show`,
+    `${service} got ready only after the load, whose effect its dump command did not show`,
   )
 }

@@ -102,7 +102,7 @@ function toGiveUp({ hostname, agent_id }: Place): string {
 }
 
 function withoutService(service: string, { areNamed }: Flags): Decision {
-  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document" first.`
+  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document" first. Then add: ${service} --force`
   if (!areNamed) return leaveOut(`the service was removed. ${advice}`)
   const error = new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
   return { to: 'refuse', error }

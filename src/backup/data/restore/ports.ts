@@ -29,6 +29,7 @@ export interface Step {
 /** The beginning of the output of a dump command. */
 export interface Sample {
   readonly digest: string
+  readonly bytes: number
   /** Nothing more followed. */
   readonly isWhole: boolean
 }

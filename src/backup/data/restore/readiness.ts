@@ -58,13 +58,18 @@ function startAllowedMs({ grace, interval, failures }: Check): number {
 
 /**
  * Whether a server has taken a load, by its dumps before and after it. A dump that is too long to
- * compare shows that the server works.
+ * compare shows that the server works. Any other must change its size, because it may have the time.
+ * @param mayBeSlow a dump that works only afterwards may then be of a server that has just come up
  */
 export function showsLoad(
-  before: Sample | undefined,
-  after: Sample | undefined,
-  saved: Sample,
+  {
+    before,
+    after,
+    saved,
+  }: Readonly<Record<'before' | 'after', Sample | undefined> & { saved: Sample }>,
+  mayBeSlow: boolean,
 ): boolean {
   if (after === undefined) return false
-  return !after.isWhole || after.digest === saved.digest || after.digest !== before?.digest
+  if (!after.isWhole || after.digest === saved.digest) return true
+  return before === undefined ? !mayBeSlow : after.bytes !== before.bytes
 }
