@@ -13,7 +13,7 @@ import { removeProtected } from './lending/account.ts'
 import { setLent } from './lending/lent.ts'
 import { planMaintenance } from './maintenance.ts'
 import { type Agent, NEVER } from './model.ts'
-import { forgetOffers } from './preemption/demand.ts'
+import { forgetOffers } from './preemption/offers.ts'
 import { countTotal, setInService } from './quota-accounts.ts'
 import { clearOffered } from './requests.ts'
 

@@ -8,6 +8,7 @@ import type { Random } from '../../src/runtime/ports.ts'
 import type { Bundle, ResourceNames } from './bundle.ts'
 import { Candidates } from './candidates.ts'
 import { type Lending, newLending } from './lending/state.ts'
+import type { Demand } from './model.ts'
 import { type Agent, type Client, type Framework, NEVER, type Settings } from './model.ts'
 import { newPreemption, type Preemption } from './preemption/state.ts'
 import { Quotas } from './quota.ts'
@@ -34,6 +35,8 @@ export interface Cluster {
   whitelist: ReadonlySet<string> | undefined
   /** Agents with planned maintenance. */
   readonly inMaintenance: Set<Agent>
+  /** The waiting tasks: by client, then by the kind of the need. */
+  readonly demands: Map<Client, Map<string, Demand>>
   /** Undefined: it is off. */
   readonly preemption: Preemption | undefined
   /** Number of events that made a client eligible for more resources. */
@@ -80,6 +83,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     clients: [],
     whitelist: undefined,
     inMaintenance: new Set(),
+    demands: new Map(),
     preemption: settings.preemption && newPreemption(settings.preemption),
     openings: 0,
     openedToAll: 0,

@@ -120,8 +120,8 @@ function verdictWithPreemption(
     if (obstacle !== undefined) return explainWithheld(preemption, agent)
   }
   const isOffered = verdict.reason === 'OFFERABLE' || verdict.reason === 'REFUSED'
-  const isShort = SHORTAGES.has(verdict.reason) && (!isOffered || preemption.demands.has(client))
-  const why = isShort ? explainWaiting(preemption, client) : undefined
+  const isShort = SHORTAGES.has(verdict.reason) && (!isOffered || cluster.demands.has(client))
+  const why = isShort ? explainWaiting(cluster, preemption, client) : undefined
   return why === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${why}` }
 }
 

@@ -1,8 +1,9 @@
 /** The metrics of allocation, under Mesos' names. */
+
 import type { Metric } from '../../protocol/v1/index.ts'
 import type { Durations } from '../../src/base/metrics/percentiles.ts'
 import type { Cluster } from './cluster.ts'
-import { waitingTasks } from './preemption/demand.ts'
+import { waitingTasks } from './demands.ts'
 import { Standing } from './preemption/standing.ts'
 import type { Quota } from './quota.ts'
 import { ROOT } from './share-tree.ts'
@@ -60,12 +61,12 @@ function roleGauges({ roles, tree, frameworks }: Cluster): Record<string, number
 function waitingGauges(cluster: Cluster): Record<string, number> {
   const { preemption } = cluster
   const gauges: Record<string, number> = {}
-  if (preemption === undefined || preemption.demands.size === 0) return gauges
+  if (preemption === undefined || cluster.demands.size === 0) return gauges
   const standing = new Standing(cluster, preemption, [])
   const add = (name: string, tasks: number) => {
     gauges[name] = (gauges[name] ?? 0) + tasks
   }
-  for (const [{ role }, demands] of preemption.demands) {
+  for (const [{ role }, demands] of cluster.demands) {
     for (const demand of demands.values()) {
       const tasks = waitingTasks(demand)
       const allowed = demand.isUnsatisfiable ? 0 : Math.min(tasks, standing.withinLimit(demand))

@@ -304,6 +304,26 @@ interface Offered {
   readonly tasks: readonly number[]
 }
 
+/** Waiting tasks of one kind. */
+export interface Demand {
+  readonly client: Client
+  readonly need: Need
+  /** 0 once the framework has withdrawn them. */
+  count: number
+  /** They are of use only all at once. */
+  readonly together: boolean
+  /** When they were requested, not even an idle cluster could have run them. */
+  isUnsatisfiable: boolean
+  /** No review has looked for victims for them yet. */
+  isNew: boolean
+  /** How often in a row the framework did not use room that was made for them. */
+  refusals: number
+  /** Monotonic ms until which no room is made for them. */
+  pausedUntilMs: number
+  /** Why the last review preempted nothing for them. */
+  obstacle: string | undefined
+}
+
 /** Tasks of one kind that a framework wants to launch. */
 export interface Need {
   /** The request without its count. Needs of the same kind want the same tasks. */

@@ -22,7 +22,7 @@ import {
   noteTaskEnd,
   noteUnused,
 } from './precedence.ts'
-import { noteReturn, noteUse } from './preemption/demand.ts'
+import { noteReturn, noteUse } from './preemption/offers.ts'
 import { removeOffered } from './requests.ts'
 
 /**

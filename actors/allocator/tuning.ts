@@ -72,6 +72,16 @@ export const PAUSE_MS_MIN = 4
 /** The longest pause after a run or a portion. One framework can cause a backlog by flooding the master. */
 export const PAUSE_MS_MAX = 250
 
+// Room for waiting tasks: see preemption/ and nominations/.
+
+/** How long the offer of such room is exclusive, and safe from other claims. */
+export const GRANT_MS = 30_000
+/** How long declined room is offered again. Frameworks may wait a little for a better offer. */
+export const KEEP_MS = 12_000
+/** The pause after a framework did not use its room. It doubles with each repetition. */
+export const UNUSED_PAUSE_MS = 60_000
+export const UNUSED_PAUSE_MS_MAX = 3_600_000
+
 invariant(EXCLUSIVE_MS + CHECK_MS < ACQUIRE_MS, 'an ACCEPT outwaits a borrower that never answers')
 invariant(EXCLUSIVE_MS < WORKING_MS, 'a launch earns time')
 invariant(

@@ -3,22 +3,23 @@
  * again as if it were new, so that nothing is killed for a reason that no longer holds. Then it
  * plans claims for the tasks that still wait.
  */
+
 import type { ListedOccupant, Preempt } from '../../../protocol/allocator-preemption.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent } from '../model.ts'
+import { isEligible, waitingTasks } from '../demands.ts'
+import type { Agent, Demand } from '../model.ts'
 import { tasksIn } from '../need.ts'
-import { offeredPlaces, waitingTasks } from './demand.ts'
 import type { Occupants } from './occupants.ts'
+import { offeredPlaces } from './offers.ts'
 import { dropRoom, enterRoom, Planner } from './planning.ts'
-import { hasVictims, isEligible, tasksOf } from './rooms.ts'
+import { hasVictims, tasksOf } from './rooms.ts'
 import { entitlementOf, type Search } from './search.ts'
 import { Site } from './site.ts'
 import { type Basis, Standing } from './standing.ts'
 import {
   addClaim,
   type Claim,
-  type Demand,
   executorKey,
   type Grant,
   type Preemption,

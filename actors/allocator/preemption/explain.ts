@@ -1,7 +1,9 @@
 /** What preemption adds to the explanations of offers. */
+
 import type { Explanation } from '../../../protocol/offer-reasons.ts'
+import type { Cluster } from '../cluster.ts'
+import { waitingTasks } from '../demands.ts'
 import type { Agent, Client } from '../model.ts'
-import { waitingTasks } from './demand.ts'
 import type { Preemption, Room } from './state.ts'
 
 /** The reason for one agent and role. */
@@ -49,7 +51,8 @@ export function explainWithheld({ rooms }: Preemption, agent: Agent): Verdict {
 
 /** Why no room is made for the client here; undefined if that is not known yet. */
 export function explainWaiting(
-  { demands, claims }: Preemption,
+  { demands }: Cluster,
+  { claims }: Preemption,
   client: Client,
 ): string | undefined {
   for (const { demand } of claims)

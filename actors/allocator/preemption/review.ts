@@ -3,19 +3,21 @@
  * for the tasks on the promising ones, decides, and tells the master whom to warn and whom to kill.
  * So the allocator stores no tasks, and a review costs nothing if nobody waits.
  */
+
 import { ListOccupants, Preempt } from '../../../protocol/allocator-preemption.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
+import { forgetWithdrawn, waitingDemands } from '../demands.ts'
 import { shuffle } from '../draw.ts'
-import type { Agent, Client } from '../model.ts'
+import type { Agent, Client, Demand } from '../model.ts'
 import type { PreemptionCost } from '../policies.ts'
 import type { AllocatorState } from '../state.ts'
 import { Decision } from './decision.ts'
-import { currentDemands, setGrants } from './demand.ts'
 import { Occupants } from './occupants.ts'
+import { setGrants } from './offers.ts'
 import { donorsOf, type Search, search } from './search.ts'
 import { Standing } from './standing.ts'
-import { type Demand, executorKey, type Preemption, removeClaim } from './state.ts'
+import { executorKey, type Preemption, removeClaim } from './state.ts'
 
 /**
  * The pause after a review, as a multiple of its duration, so that a large cluster with a role that
@@ -30,7 +32,8 @@ const SEARCHES_MAX = 16
 export function startReview({ cluster, master }: AllocatorState, cx: Context): void {
   const { preemption } = cluster
   if (preemption === undefined || cx.monotonic() < preemption.nextReviewMs) return
-  const waiting = currentDemands(preemption, cx.monotonic())
+  forgetWithdrawn(cluster, cx.monotonic())
+  const waiting = waitingDemands(cluster)
   for (const [agent, grants] of preemption.grants) {
     const lasting = grants.filter(({ untilMs }) => cx.monotonic() < untilMs)
     setGrants(preemption, agent, lasting)

@@ -2,37 +2,23 @@
  * Rooms. While a claim lasts, runs offer nobody the free resources that its rooms need. Once they
  * are all free, they go straight to the waiting client.
  */
+
 import { merge, subtract } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY, type ResourceNames } from '../bundle.ts'
 import { firstPorts } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
-import { missingCapability, usableBy } from '../eligibility.ts'
+import { isEligible, waitingTasks } from '../demands.ts'
+import { usableBy } from '../eligibility.ts'
 import { availableOf } from '../ledger.ts'
 import type { Agent, Client, Need } from '../model.ts'
-import { admits, type Stock, stockOf, tasksIn } from '../need.ts'
+import { type Stock, stockOf, tasksIn } from '../need.ts'
 import { partFor } from '../requests.ts'
-import { setGrants, waitingTasks } from './demand.ts'
-import { type Claim, type Demand, type Preemption, type Room, removeClaim } from './state.ts'
-
-/** How long the offer of a room is safe from other claims. */
-const GRANT_MS = 30_000
-/** How long declined room is offered again. Frameworks may wait a little for a better offer. */
-const KEEP_MS = 12_000
+import { GRANT_MS, KEEP_MS } from '../tuning.ts'
+import { setGrants } from './offers.ts'
+import { type Claim, type Preemption, type Room, removeClaim } from './state.ts'
 
 /** Waiting tasks that have a place on an agent. */
 export type Placed = Pick<Room, 'demand' | 'tasks'>
-
-/** Whether the waiting tasks could be launched on the agent, if it had room. */
-export function isEligible({ client, need }: Demand, agent: Agent): boolean {
-  return (
-    agent.active &&
-    agent.listed &&
-    !agent.gone &&
-    admits(need, agent) &&
-    client.admits?.(agent) !== false &&
-    missingCapability(agent, client) === undefined
-  )
-}
 
 /** The stock that remains when these tasks have taken theirs. Amounts may be negative. */
 export function stockAfter(stock: Stock, placed: readonly Placed[]): Stock {

@@ -4,15 +4,15 @@
  */
 
 import type { Cluster } from '../cluster.ts'
+import { isEligible, waitingTasks } from '../demands.ts'
 import { usableBy } from '../eligibility.ts'
 import { refusedUntil } from '../filters.ts'
-import type { Agent, Client } from '../model.ts'
+import type { Agent, Client, Demand } from '../model.ts'
 import { stockOf, tasksIn } from '../need.ts'
 import { partFor } from '../requests.ts'
-import { waitingTasks } from './demand.ts'
-import { isEligible, unclaimed } from './rooms.ts'
+import { unclaimed } from './rooms.ts'
 import type { Basis, Standing } from './standing.ts'
-import type { Demand, Preemption } from './state.ts'
+import type { Preemption } from './state.ts'
 
 /** Agents on which victims are looked for. A large cluster has more than it is worth comparing. */
 const CANDIDATES_MAX = 200

@@ -5,12 +5,13 @@
  * A waiting role is judged with the room that it is about to get, a victim without. So no role
  * falls below its guarantee or share if a framework does not use its room.
  */
+
 import { EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Client, Need } from '../model.ts'
+import type { Client, Demand, Need } from '../model.ts'
 import type { Quota } from '../quota.ts'
 import { NOWHERE, ROOT } from '../share-tree.ts'
-import type { Amounts, Demand, Occupant, Preemption } from './state.ts'
+import type { Amounts, Occupant, Preemption } from './state.ts'
 
 /** What entitles waiting tasks to the resources of others. */
 export type Basis = 'guarantee' | 'share'

@@ -1,10 +1,9 @@
 /** What the allocator keeps for preemption. It exists only if preemption is on. */
+
 import type { Bundle } from '../bundle.ts'
-import type { Agent, Client, Need, PreemptionSettings } from '../model.ts'
+import type { Agent, Client, Demand, PreemptionSettings } from '../model.ts'
 
 export interface Preemption extends PreemptionSettings {
-  /** By client, then by the kind of the need. */
-  readonly demands: Map<Client, Map<string, Demand>>
   /** Oldest first. */
   readonly claims: Set<Claim>
   /** The rooms of all claims, oldest first. */
@@ -20,26 +19,6 @@ export interface Preemption extends PreemptionSettings {
   hasAnnounced: boolean
   /** The deadlines of the executors among these victims. */
   deadlines: ReadonlyMap<string, number>
-}
-
-/** Waiting tasks of one kind. */
-export interface Demand {
-  readonly client: Client
-  readonly need: Need
-  /** 0 once the framework has withdrawn them. */
-  count: number
-  /** They are of use only all at once. */
-  readonly together: boolean
-  /** When they were requested, not even an idle cluster could have run them. */
-  isUnsatisfiable: boolean
-  /** No review has looked for victims for them yet. */
-  isNew: boolean
-  /** How often in a row the framework did not use room that was made for them. */
-  refusals: number
-  /** Monotonic ms until which nothing is preempted for them. */
-  pausedUntilMs: number
-  /** Why the last review preempted nothing for them. */
-  obstacle: string | undefined
 }
 
 /** Room that is being made for waiting tasks. It is offered as a whole. */
@@ -111,7 +90,6 @@ export interface PendingOffers {
 export function newPreemption(settings: PreemptionSettings): Preemption {
   return {
     ...settings,
-    demands: new Map(),
     claims: new Set(),
     rooms: new Map(),
     grants: new Map(),

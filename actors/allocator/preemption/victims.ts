@@ -2,12 +2,13 @@
  * Chooses victims on one agent: the cheapest set that makes room, and of equal ones the youngest.
  * The exact answer is a knapsack problem, so it takes the better of two greedy ones.
  */
+
 import { EMPTY } from '../bundle.ts'
-import type { Need } from '../model.ts'
+import type { Demand, Need } from '../model.ts'
 import { provides, type Stock, tasksIn } from '../need.ts'
 import type { Site } from './site.ts'
 import type { Basis, Standing } from './standing.ts'
-import type { Demand, Occupant } from './state.ts'
+import type { Occupant } from './state.ts'
 
 /** Room for a number of waiting tasks on one agent. They must have been promised in the standing. */
 export class Gap {

@@ -1,66 +1,13 @@
-/** Which tasks wait, and how far pending offers already serve them. */
-import type { Request } from '../../../protocol/v1/framework.ts'
+/** How far pending offers already serve the waiting tasks. */
+
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { backoff } from '../../../src/base/time.ts'
 import { merge } from '../../../src/resources/index.ts'
 import { bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
-import { type Agent, type Client, type Need, takesOffers } from '../model.ts'
-import { admits, needOf } from '../need.ts'
-import { type Amounts, addClaim, type Demand, type Grant, type Preemption } from './state.ts'
-
-/** The pause after a framework did not use its room. It doubles with each repetition. */
-const PAUSE_MS = 60_000
-const PAUSE_MS_MAX = 3_600_000
-
-/** Replaces the waiting tasks of a client. A request without a count stands for one task. */
-export function setDemands(
-  { preemption, names }: Cluster,
-  client: Client,
-  requests: readonly Request[],
-  unsatisfiable: ReadonlySet<Request>,
-): void {
-  if (preemption === undefined) return
-  const demands = preemption.demands.get(client) ?? new Map<string, Demand>()
-  for (const demand of demands.values()) demand.count = 0
-  for (const request of requests) {
-    const need = needOf(request, names)
-    // Tasks on revocable resources take what is left over.
-    if (need.amounts.length === 0 || need.amounts.some(({ revocable }) => revocable)) continue
-    const { count = 1, together = false } = request
-    const demand = demands.get(need.kind) ?? newDemand(client, need, together)
-    // Of several equal gangs, the first one waits.
-    if (!together || demand.count === 0) demand.count += count
-    demand.isUnsatisfiable = unsatisfiable.has(request)
-    demands.set(need.kind, demand)
-  }
-  if (demands.size > 0) preemption.demands.set(client, demands)
-}
-
-function newDemand(client: Client, need: Need, together: boolean): Demand {
-  const history = { isNew: true, refusals: 0, pausedUntilMs: 0, obstacle: undefined }
-  return { client, need, together, count: 0, isUnsatisfiable: false, ...history }
-}
-
-/** Number of tasks that wait. None do while the client takes no offers. */
-export function waitingTasks({ client, count }: Demand): number {
-  return takesOffers(client) ? count : 0
-}
-
-/** The demands with waiting tasks. Forgets withdrawn ones that nothing depends on. */
-export function currentDemands({ demands, claims }: Preemption, nowMs: number): Demand[] {
-  const claimed = new Set([...claims].map(({ demand }) => demand))
-  const current: Demand[] = []
-  for (const [client, kinds] of demands) {
-    for (const [kind, demand] of kinds) {
-      if (waitingTasks(demand) > 0) current.push(demand)
-      const isOver = !client.subscribed || (demand.count === 0 && nowMs >= demand.pausedUntilMs)
-      if (isOver && !claimed.has(demand)) kinds.delete(kind)
-    }
-    if (kinds.size === 0) demands.delete(client)
-  }
-  return current
-}
+import { pauseDemand, resumeDemand, waitingTasks } from '../demands.ts'
+import type { Agent, Client, Demand } from '../model.ts'
+import { admits } from '../need.ts'
+import { type Amounts, addClaim, type Grant, type Preemption } from './state.ts'
 
 /** By agent: how many of the waiting tasks the client's pending offers have room for. */
 export function offeredPlaces({ offers }: Preemption, demand: Demand): Map<Agent, number> {
@@ -116,10 +63,7 @@ export function noteUse(
 ): void {
   if (preemption === undefined) return
   changeOffers(preemption, client, agent, bundleOf(merge(resources), names), -1)
-  for (const { demand } of endGrants(preemption, client, agent)) {
-    demand.refusals = 0
-    demand.pausedUntilMs = 0
-  }
+  for (const { demand } of endGrants(preemption, client, agent)) resumeDemand(demand)
 }
 
 /** Offered resources have come back unused. */
@@ -139,7 +83,7 @@ export function noteReturn(
       const rooms = [{ demand, agent, tasks, victims: [] }]
       const claim = { demand, rooms, deadlineMs: nowMs, isInDoubt: false, hadVictims, keptUntilMs }
       addClaim(preemption, claim)
-    } else demand.pausedUntilMs = nowMs + backoff(PAUSE_MS, PAUSE_MS_MAX, demand.refusals++)
+    } else pauseDemand(demand, nowMs)
   }
 }
 
