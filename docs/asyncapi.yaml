@@ -5055,6 +5055,8 @@ components:
                 $ref: "#/components/schemas/FrameworkInfo"
               agent_id:
                 $ref: "#/components/schemas/AgentID"
+              nominated:
+                type: "boolean"
           page_size:
             type: "integer"
             minimum: 1
@@ -13236,6 +13238,23 @@ components:
         - "IPv4"
         - "IPv6"
       default: "IPv4"
+    NominatedRoom:
+      type: "object"
+      required:
+        - "tasks"
+        - "resources"
+        - "missing"
+      properties:
+        tasks:
+          type: "integer"
+        resources:
+          type: "object"
+          additionalProperties:
+            type: "number"
+        missing:
+          type: "object"
+          additionalProperties:
+            type: "number"
     Offer:
       type: "object"
       required:
@@ -13439,6 +13458,8 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/OfferID"
+        nomination:
+          $ref: "#/components/schemas/NominatedRoom"
     OfferFilters:
       type: "object"
       properties:
@@ -13666,6 +13687,12 @@ components:
             $ref: "#/components/schemas/AttributeConstraint"
         together:
           type: "boolean"
+        max_per_agent:
+          type: "integer"
+          minimum: 1
+        priority:
+          type: "integer"
+          minimum: 0
     RequestReply:
       type: "object"
       properties:

@@ -4,7 +4,9 @@
  * documents without `allocation_info`, because the `role` of an entry says to whom they are
  * allocated.
  */
+
 import Type, { type Static } from 'typebox'
+import { ListHolders, RescindEarlier } from './allocator-nominations.ts'
 import { ListOccupants, Preempt } from './allocator-preemption.ts'
 import { message } from './message.ts'
 import { Explanation } from './offer-reasons.ts'
@@ -380,6 +382,8 @@ export const Explain = message(
     framework: Type.Optional(FrameworkOptions),
     /** Only this agent. */
     agent_id: Type.Optional(Type.String()),
+    /** Only the agents on which room is kept for the framework. */
+    nominated: Type.Optional(Type.Boolean()),
     /** Number of agents to skip. */
     offset: Type.Integer({ minimum: 0 }),
   }),
@@ -487,4 +491,6 @@ export const allocatorToMaster = [
   Preempt,
   EndProtection,
   RescindLent,
+  ListHolders,
+  RescindEarlier,
 ] as const

@@ -1,6 +1,6 @@
 /** How an allocator explains its offers to operators and frameworks. */
 import Type, { type Static } from 'typebox'
-import { named } from './schema.ts'
+import { mapOf, named } from './schema.ts'
 
 /** Why an agent is or is not offered to a framework in one of its roles. */
 export const OfferReason = Type.Enum([
@@ -39,10 +39,22 @@ export const OfferReason = Type.Enum([
   'PREEMPTING',
   /** The framework is asked to give resources back, or its tasks are killed. */
   'PREEMPTED',
-  /** The free resources are kept for the tasks that a preemption makes room for. */
+  /** The free resources are kept for waiting tasks: by a preemption, or because smaller tasks overtake them. */
   'CLAIMED',
 ])
 export type OfferReason = Static<typeof OfferReason>
+
+const nomination = Type.Object({
+  /** Number of the framework's tasks that the room is for. */
+  tasks: Type.Integer(),
+  /** The scalars of one of them, by name. */
+  resources: mapOf(Type.Number()),
+  /** What the room still lacks, by name. Ports and volumes are counted. */
+  missing: mapOf(Type.Number()),
+})
+/** Room on one agent that is being kept for requested tasks, because smaller ones overtake them. */
+export interface NominatedRoom extends Static<typeof nomination> {}
+export const NominatedRoom = named<NominatedRoom>('NominatedRoom', nomination)
 
 const explanation = Type.Object({
   agent_id: Type.String(),
@@ -52,6 +64,8 @@ const explanation = Type.Object({
   message: Type.String(),
   /** REFUSED: the time left of the filter. RECOVERING: the maximum time left. PREEMPTING, PREEMPTED: the rest of the grace period. */
   seconds: Type.Optional(Type.Number()),
+  /** CLAIMED: the room is for this framework. */
+  nomination: Type.Optional(NominatedRoom),
 })
 /** Why one agent is or is not currently offered to a framework in one role. */
 export interface Explanation extends Static<typeof explanation> {}

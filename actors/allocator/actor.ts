@@ -3,6 +3,7 @@
  * decides which changes require an allocation run. It is supervised beside its master and holds
  * soft state only: after a restart the master must send everything again.
  */
+
 import { failure } from '../../protocol/errors.ts'
 import { type Handlers, statechart } from '../../src/runtime/index.ts'
 import { addAgent, removeAgent, setAgentActive, setWhitelist, updateAgent } from './agents.ts'
@@ -13,12 +14,21 @@ import { acquire, retryAcquisitions } from './lending/acquisitions.ts'
 import { lifecycle, messages } from './machine.ts'
 import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
+import { reviewNominations } from './nominations/review.ts'
+import { endNomination, endNominationsOn } from './nominations/rooms.ts'
 import { setQuotas } from './quota-accounts.ts'
 import { countAgents, expectAgents, recover } from './recovery.ts'
 import { shortageOf } from './reservations.ts'
 import { lendShare, recoverShares, useShare } from './shares.ts'
 import type { AllocatorArgs, AllocatorState } from './state.ts'
-import { beginRun, offerFreed, serveWaiting, trigger } from './triggers.ts'
+import {
+  beginRun,
+  offerFreed,
+  offerNominated,
+  reviewerOf,
+  serveWaiting,
+  trigger,
+} from './triggers.ts'
 import { unsatisfiable } from './unsatisfiable.ts'
 
 const handlers: Handlers<AllocatorState, typeof messages> = {
@@ -78,6 +88,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     const wanted = recoverShares(state.cluster, recovery, cx.monotonic())
     retryAcquisitions(state.cluster)
     if (wanted.length > 0) offerFreed(state, wanted, cx)
+    offerNominated(state, cx)
   },
   // Shares include offered resources as well as resources in use.
   USE_RESOURCES(state, { shares, answer_ms }, cx) {
@@ -102,6 +113,8 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
       const problem = 'Quotas cannot be checked until the agents have returned to the new master.'
       return cx.refuse(failure('CONFLICT', { problem }))
     }
+    // An operator's reservation comes before waiting tasks.
+    endNominationsOn(state.cluster, agent_id, cx.monotonic())
     const shortage = within_quota ? shortageOf(state.cluster, conversions) : undefined
     if (shortage !== undefined) {
       const problem = `Quotas leave too little ${shortage.name} while it is offered.`
@@ -130,13 +143,18 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
     )
       serveWaiting(state, cx)
     cx.reply({ unsatisfiable: hopeless })
+    if (state.awaited === undefined && waits.some(({ priority }) => priority))
+      reviewNominations(reviewerOf(state, cx), cx)
   },
   UPDATE_WEIGHTS(state, { weights }) {
     for (const [role, weight] of Object.entries(weights)) {
       state.cluster.roles.setWeight(role, weight)
     }
   },
-  UPDATE_QUOTA(state, { quota_configs }) {
+  UPDATE_QUOTA(state, { quota_configs }, cx) {
+    // What they have kept may exceed the new quotas.
+    for (const each of state.cluster.nominations.all)
+      endNomination(state.cluster, each, cx.monotonic())
     setQuotas(state.cluster, quota_configs)
   },
   RECOVER: recover,

@@ -10,6 +10,7 @@ import { Candidates } from './candidates.ts'
 import { type Lending, newLending } from './lending/state.ts'
 import type { Demand } from './model.ts'
 import { type Agent, type Client, type Framework, NEVER, type Settings } from './model.ts'
+import { type Nominations, newNominations } from './nominations/state.ts'
 import { newPreemption, type Preemption } from './preemption/state.ts'
 import { Quotas } from './quota.ts'
 import { Roles } from './roles.ts'
@@ -60,6 +61,7 @@ export interface Cluster {
   /** Idle clients that walks skip until their rest ends, in the order of those times: see skips.ts. */
   readonly resting: Array<{ readonly client: Client; readonly untilMs: number }>
   readonly lending: Lending
+  readonly nominations: Nominations
 }
 
 /** `names` must be the object with which the minimums of the settings were created. */
@@ -96,6 +98,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     waiting: new Set(),
     resting: [],
     lending: newLending(),
+    nominations: newNominations(),
   }
 }
 

@@ -3,7 +3,7 @@ import type { Request } from '../../protocol/v1/framework.ts'
 import { backoff } from '../../src/base/time.ts'
 import type { Cluster } from './cluster.ts'
 import { missingCapability } from './eligibility.ts'
-import { type Agent, type Client, type Demand, type Need, takesOffers } from './model.ts'
+import { type Agent, type Client, type Demand, NEVER, type Need, takesOffers } from './model.ts'
 import { admits, needOf } from './need.ts'
 import { UNUSED_PAUSE_MS, UNUSED_PAUSE_MS_MAX } from './tuning.ts'
 
@@ -13,6 +13,7 @@ export function setDemands(
   client: Client,
   requests: readonly Request[],
   unsatisfiable: ReadonlySet<Request>,
+  nowMs: number,
 ): void {
   const demands = cluster.demands.get(client) ?? new Map<string, Demand>()
   for (const demand of demands.values()) demand.count = 0
@@ -20,19 +21,52 @@ export function setDemands(
     const need = needOf(request, cluster.names)
     // Tasks on revocable resources take what is left over.
     if (need.amounts.length === 0 || need.amounts.some(({ revocable }) => revocable)) continue
-    const { count = 1, together = false } = request
-    const demand = demands.get(need.kind) ?? newDemand(client, need, together)
-    // Of several equal gangs, the first one waits.
-    if (!together || demand.count === 0) demand.count += count
+    const demand = demands.get(need.kind) ?? newDemand(cluster, client, need, request, nowMs)
+    addTasks(demand, request)
     demand.isUnsatisfiable = unsatisfiable.has(request)
     demands.set(need.kind, demand)
   }
   if (demands.size > 0) cluster.demands.set(client, demands)
 }
 
-function newDemand(client: Client, need: Need, together: boolean): Demand {
-  const history = { isNew: true, refusals: 0, pausedUntilMs: 0, obstacle: undefined }
-  return { client, need, together, count: 0, isUnsatisfiable: false, ...history }
+function newDemand(
+  { launches }: Cluster,
+  client: Client,
+  need: Need,
+  { together = false }: Request,
+  nowMs: number,
+): Demand {
+  return {
+    client,
+    need,
+    together,
+    count: 0,
+    priority: 0,
+    countAtPriority: 0,
+    maxPerAgent: Number.POSITIVE_INFINITY,
+    sinceMs: nowMs,
+    servedMs: nowMs,
+    reviewedLaunches: launches,
+    isUnsatisfiable: false,
+    isNew: true,
+    refusals: 0,
+    pausedUntilMs: 0,
+    obstacle: undefined,
+  }
+}
+
+function addTasks(demand: Demand, { count = 1, priority = 0, max_per_agent }: Request): void {
+  const isFirst = demand.count === 0
+  // Of several equal gangs, the first one waits.
+  if (demand.together && !isFirst) return
+  if (isFirst || priority > demand.priority) {
+    if (priority > demand.priority) demand.reviewedLaunches = NEVER
+    demand.priority = priority
+    demand.countAtPriority = 0
+    demand.maxPerAgent = max_per_agent ?? Number.POSITIVE_INFINITY
+  }
+  if (priority === demand.priority) demand.countAtPriority += count
+  demand.count += count
 }
 
 /** Number of tasks that wait. None do while the client takes no offers. */
@@ -49,16 +83,23 @@ export function waitingDemands({ demands }: Cluster): Demand[] {
   return waiting
 }
 
-/** Forgets withdrawn demands that no pause and no claim depends on. */
+/** Forgets withdrawn demands. Of those that a pause or a claim depends on, it forgets only the wait. */
 export function forgetWithdrawn({ demands, preemption }: Cluster, nowMs: number): void {
   const claimed = new Set([...(preemption?.claims ?? [])].map(({ demand }) => demand))
   for (const [client, kinds] of demands) {
     for (const [kind, demand] of kinds) {
+      if (waitingTasks(demand) === 0) restartWait(demand, nowMs)
       const isOver = !client.subscribed || (demand.count === 0 && nowMs >= demand.pausedUntilMs)
       if (isOver && !claimed.has(demand)) kinds.delete(kind)
     }
     if (kinds.size === 0) demands.delete(client)
   }
+}
+
+/** No task that runs now has overtaken it. */
+export function restartWait(demand: Demand, nowMs: number): void {
+  demand.sinceMs = nowMs
+  demand.servedMs = nowMs
 }
 
 /** The framework has not used the room that was made for it. It gets no more for a while. */

@@ -3,6 +3,7 @@
  * order as a run does. The only thing that runs record for this is who received which resources
  * last.
  */
+
 import type { Explain } from '../../protocol/allocator.ts'
 import { type Failure, fail } from '../../protocol/errors.ts'
 import type { Payload, Reply } from '../../protocol/message.ts'
@@ -34,6 +35,7 @@ import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
 import { type Agent, type Client, type Holding, isSlow, type Requests } from './model.ts'
 import { formatNeed } from './need.ts'
+import { explainKept, explainOwnRoom } from './nominations/explain.ts'
 import {
   explainClaims,
   explainWaiting,
@@ -66,7 +68,7 @@ export function explain(
 /** As many agents as fit into one answer, at least one. */
 function explainKnown(
   state: Subject,
-  { framework_id, agent_id, offset }: Payload<typeof Explain>,
+  { framework_id, agent_id, nominated, offset }: Payload<typeof Explain>,
   nowMs: number,
 ): Result<Reply<typeof Explain>, Failure> {
   const { frameworks, agents } = state.cluster
@@ -79,13 +81,16 @@ function explainKnown(
   const clients = [...framework.clients.values()].filter(({ subscribed }) => subscribed)
   const explanations: Explanation[] = []
   let at = 0
-  for (const agent of only === undefined ? agents.values() : [only]) {
+  const all = nominated ? state.cluster.nominations.rooms.keys() : agents.values()
+  for (const agent of only === undefined ? all : [only]) {
     if (at++ < offset) continue
     if (explanations.length > 0 && explanations.length + clients.length > EXPLANATIONS_MAX) {
       return ok({ explanations, next: at - 1 })
     }
     for (const client of clients) {
-      const verdict = verdictWithPreemption(state, client, agent, nowMs)
+      const own = explainOwnRoom(state.cluster, client, agent)
+      if (nominated && own === undefined) continue
+      const verdict = own ?? verdictWithPreemption(state, client, agent, nowMs)
       explanations.push({ agent_id: agent.id, role: client.role, ...verdict })
     }
   }
@@ -112,7 +117,7 @@ function verdictWithPreemption(
   const { preemption } = cluster
   const plain = withSlowHolder(verdictOn(state, client, agent, nowMs), client, agent)
   const verdict = withLimit(withHeadroom(plain, cluster, client, agent), cluster, client)
-  if (preemption === undefined) return verdict
+  if (preemption === undefined) return withKept(verdict, cluster, agent)
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
   if (verdict.reason === 'OFFERABLE' && preemption.rooms.has(agent)) {
@@ -122,7 +127,16 @@ function verdictWithPreemption(
   const isOffered = verdict.reason === 'OFFERABLE' || verdict.reason === 'REFUSED'
   const isShort = SHORTAGES.has(verdict.reason) && (!isOffered || cluster.demands.has(client))
   const why = isShort ? explainWaiting(cluster, preemption, client) : undefined
-  return why === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${why}` }
+  const shown = withKept(verdict, cluster, agent)
+  return why === undefined ? shown : { ...shown, message: `${shown.message}; ${why}` }
+}
+
+/** What is kept looks used in the ledger, but the agent shows it as free. */
+function withKept(verdict: Verdict, cluster: Cluster, agent: Agent): Verdict {
+  const kept = SHORTAGES.has(verdict.reason) ? explainKept(cluster, agent) : undefined
+  if (kept === undefined) return verdict
+  const hasOffers = ['HELD', 'OFFERABLE', 'REFUSED'].includes(verdict.reason)
+  return hasOffers ? { ...verdict, message: `${verdict.message}; ${kept.message}` } : kept
 }
 
 function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): Verdict {

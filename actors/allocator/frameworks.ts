@@ -149,7 +149,7 @@ export function requestResources(
   return isMore
 }
 
-/** Replaces the waiting tasks of all roles, for which others may be preempted and offers protected. */
+/** Replaces the waiting tasks of all roles, for which room may be made and offers protected. */
 export function setWaiting(
   cluster: Cluster,
   id: string,
@@ -160,7 +160,7 @@ export function setWaiting(
   const hopeless = new Set(unsatisfiable.flatMap(({ index }) => requests[index] ?? []))
   for (const client of clientsOf(cluster, id, [])) {
     const own = requestsOf(client, requests)
-    setDemands(cluster, client, own, hopeless)
+    setDemands(cluster, client, own, hopeless, nowMs)
     setGang(
       cluster,
       client,

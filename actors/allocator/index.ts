@@ -11,6 +11,7 @@ export {
   BACKLOG_MS_MAX,
   CHECK_MS,
   EXCLUSIVE_MS,
+  NOMINATION_TIMEOUT_MS,
   PATIENCE_FACTOR,
   PATIENCE_MS_MAX,
 } from './tuning.ts'

@@ -29,6 +29,8 @@ export interface Settings {
   readonly region: string | undefined
   /** As in Mesos: no precedence, and what is freed or declined waits for the next run. */
   readonly exclusiveOffers: boolean
+  /** The longest life of a nomination, ms. 0: there are none. */
+  readonly nominationTimeoutMs: number
   /** Absent: it is off. */
   readonly preemption?: PreemptionSettings
 }
@@ -312,6 +314,16 @@ export interface Demand {
   count: number
   /** They are of use only all at once. */
   readonly together: boolean
+  /** The highest priority among its requests, and the number of tasks that have it. */
+  priority: number
+  countAtPriority: number
+  maxPerAgent: number
+  /** Monotonic ms after which a task must have started to overtake them. */
+  sinceMs: number
+  /** Monotonic ms at which they began to wait, or one of them last started. */
+  servedMs: number
+  /** The value of `Cluster.launches` when a review of nominations last looked at them. */
+  reviewedLaunches: number
   /** When they were requested, not even an idle cluster could have run them. */
   isUnsatisfiable: boolean
   /** No review has looked for victims for them yet. */

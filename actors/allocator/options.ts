@@ -1,4 +1,5 @@
 /** The operator's options for allocation, with Mesos' defaults. */
+
 import { MesetaError } from '../../protocol/errors.ts'
 import { parseQuantities } from '../../src/resources/index.ts'
 import type { Minimum, ResourceNames } from './bundle.ts'
@@ -6,6 +7,7 @@ import { minimumOf } from './eligibility.ts'
 import type { Settings } from './model.ts'
 import { drf, type Policy } from './policies.ts'
 import type { RecoveryOptions } from './state.ts'
+import { NOMINATION_TIMEOUT_MS } from './tuning.ts'
 
 export interface AllocationOptions {
   /** The order in which clients are served; see `loadPolicy`. Default: weighted dominant resource fairness. */
@@ -38,6 +40,8 @@ export interface AllocationOptions {
   readonly region?: string
   /** Allocates as Mesos does, for a master that lends no offers. Default false. */
   readonly exclusiveOffers?: boolean
+  /** The longest time for which room is kept for a task that smaller ones overtake. 0: none is. Default 1 day. */
+  readonly nominationTimeoutMs?: number
   /** For which waiting roles tasks of others are killed. Default `off`. */
   readonly preemption?: 'off' | 'guarantees' | 'shares'
   /** Time that frameworks have to give resources back. Default 30 s. */
@@ -54,6 +58,9 @@ export function settingsOf(options: AllocationOptions): (names: ResourceNames) =
   const minimums = parseMinimums(options.minAllocatableResources ?? 'cpus:0.01|mem:32')
   const { policy = drf, preemption: mode = 'off', preemptionGraceMs: graceMs = 30_000 } = options
   if (!(graceMs >= 0)) throw new Error(`preemptionGraceMs must not be below 0, as ${graceMs} is`)
+  const { nominationTimeoutMs = NOMINATION_TIMEOUT_MS } = options
+  if (!(nominationTimeoutMs >= 0))
+    throw new Error(`nominationTimeoutMs must not be below 0, as ${nominationTimeoutMs} is`)
   return (names) => ({
     policy,
     allocationIntervalMs: intervalMs,
@@ -62,6 +69,7 @@ export function settingsOf(options: AllocationOptions): (names: ResourceNames) =
     fairSharingExcluded: options.fairSharingExcludedResourceNames ?? [],
     region: options.region,
     exclusiveOffers: options.exclusiveOffers ?? false,
+    nominationTimeoutMs,
     ...(mode !== 'off' && { preemption: { mode, graceMs, cost: policy.preemptionCost } }),
   })
 }

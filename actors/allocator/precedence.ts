@@ -120,6 +120,21 @@ export function noteDecline(cluster: Cluster, client: Client, agent: Agent, nowM
   agent.declinedBy.set(client, cluster.runs)
 }
 
+/** A requested part of the agent has come back unused. Clients without requests have seen only the rest. */
+export function notePartBack(agent: Agent): void {
+  for (const client of agent.declinedBy?.keys() ?? [])
+    if (client.requests === undefined) agent.declinedBy?.delete(client)
+  agent.hasUnoffered ||= awaitsAnswer(agent)
+}
+
+/**
+ * Whether a prompt client has the rest of the agent on offer. Freed resources then wait for its
+ * answer, because a large task would fit into neither of two offers.
+ */
+export function awaitsAnswer({ holdings }: Agent): boolean {
+  return holdings.some(({ run, client }) => run > 0 && !isSlow(client) && !client.requests)
+}
+
 /** The agent has resources that nobody has declined yet. */
 export function noteFreed(agent: Agent, nowMs: number): void {
   agent.freshUntilMs = Math.ceil(nowMs) + FRESH_MS

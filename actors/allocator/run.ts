@@ -103,7 +103,7 @@ export class Run implements Occasion {
     return stages
   }
 
-  /** Before all stages: gives a client the room that a preemption has made for it. */
+  /** Before all stages: gives a client the room that a preemption or a nomination has made for it. */
   grant(agent: Agent, client: Client, bundle: Bundle, exclusiveMs?: number): void {
     agent.run = this.number
     charge(this.#cluster, agent, client, bundle, 1)

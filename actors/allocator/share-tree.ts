@@ -170,6 +170,27 @@ export class ShareTree {
     return this.#node(node).dominantShare(this.#totals)
   }
 
+  /**
+   * Whether the policy ranks the first leaf before the second where their paths part.
+   * @param gain is added to the share of the second
+   */
+  isAhead(leaf: number, other: number, gain = 0): boolean {
+    const pathOf = (node: ShareNode | undefined): ShareNode[] =>
+      node === undefined ? [] : [...pathOf(node.parent), node]
+    const [own, theirs] = [pathOf(this.#nodes[leaf]), pathOf(this.#nodes[other])]
+    const depth = own.findIndex((node, at) => node !== theirs[at])
+    const [first, second] = [own[depth], theirs[depth]]
+    if (first === undefined || second === undefined) return false
+    const policy = this.#policy
+    const keysOf = (node: ShareNode, more: number): [rank: number, tie: number] => {
+      const share = node.rankedShare(this.#totals) + more
+      if (policy.order === 'drawn') return [share / node.weight, 0]
+      return [policy.rank(share, node.weight), policy.tie?.(share, node.weight) ?? 0]
+    }
+    const [[rank, tie], [otherRank, otherTie]] = [keysOf(first, 0), keysOf(second, gain)]
+    return (rank - otherRank || tie - otherTie) < 0
+  }
+
   /** The dominant share by which the node is ordered. */
   rankedShare(node: number): number {
     return this.#node(node).rankedShare(this.#totals)

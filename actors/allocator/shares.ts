@@ -1,4 +1,5 @@
 /** What becomes of allocated shares: tasks use them, they are lent, or they are free again. */
+
 import { agentOfShare, type RecoverResources, type Share } from '../../protocol/allocator.ts'
 import type { Payload } from '../../protocol/message.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
@@ -12,13 +13,17 @@ import { removeProtected } from './lending/account.ts'
 import { addLent, removeLent } from './lending/lent.ts'
 import { hasNewOffer, noteProtectedDecline } from './lending/protected-offers.ts'
 import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
-import { type Agent, type Client, isSlow } from './model.ts'
+import type { Agent, Client } from './model.ts'
+import { noteRoomAnswer, noteRoomUse } from './nominations/offers.ts'
+import { keepFreed } from './nominations/rooms.ts'
 import {
+  awaitsAnswer,
   isFresh,
   isWanted,
   noteDecline,
   noteFreed,
   noteLaunch,
+  notePartBack,
   noteTaskEnd,
   noteUnused,
 } from './precedence.ts'
@@ -41,6 +46,7 @@ export function useShare(
   use(agent, client)
   removeOffered(cluster, client, agent, share.resources)
   noteUse(cluster, client, agent, share.resources)
+  noteRoomUse(cluster, client, agent, share.resources, nowMs)
   noteLaunch(cluster, client, agent, nowMs)
   noteAccept(cluster, client, agent, share.resources, answerMs, nowMs)
   settleProtected(cluster, client, agent, share.resources)
@@ -62,6 +68,9 @@ export function lendShare(cluster: Cluster, share: Share, nowMs: number): void {
   noteLent(cluster, client, nowMs)
   addLent(cluster, client, agent, partOf(cluster, held, resources))
   noteFreed(agent, nowMs)
+  if (cluster.nominations.all.size === 0) return
+  noteRoomAnswer(cluster, client, agent, resources)
+  keepFreed(cluster, agent, nowMs)
 }
 
 /**
@@ -99,11 +108,15 @@ export function recoverShares(
       if (isPartial) agent.hasUnoffered = true
       if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched && !isPartial) noteDecline(cluster, client, agent, nowMs)
+      if (isAnswer && !launched && !share.lent && client.requests) notePartBack(agent)
       // Rescinded offers wait for the next run, because the master usually has a use for them.
       const isDue = used ? !awaitsAnswer(agent) : isAnswer && !isPartial
       if (isDue && isWanted(cluster, agent, nowMs)) wanted.push(agent)
       const refused = isRefusing ? partOf(cluster, held, share.resources) : EMPTY
       if (refused !== EMPTY) refuse(client.filters, agent, { refused, untilMs })
+      if (cluster.nominations.all.size === 0 || share.lent) continue
+      if (!used) noteRoomAnswer(cluster, client, agent, share.resources)
+      keepFreed(cluster, agent, nowMs)
     }
     if (isAnswer) noteAnswer(cluster, client, answer_ms, nowMs)
     if (client.agents.size === 0) refresh(cluster, client)
@@ -136,14 +149,6 @@ function settleProtected(
 ): void {
   if (client.account?.offers.has(agent))
     removeProtected(cluster, client, agent, bundleOf(merge(resources), cluster.names).millis)
-}
-
-/**
- * Whether a prompt client has the rest of the agent on offer. Freed resources then wait for its
- * answer, because a large task would fit into neither of two offers.
- */
-function awaitsAnswer({ holdings }: Agent): boolean {
-  return holdings.some(({ run, client }) => run > 0 && !isSlow(client) && !client.requests)
 }
 
 /** Whether a decline says nothing about the agent as a whole, because another answer is about to free more. */

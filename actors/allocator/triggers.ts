@@ -8,10 +8,13 @@ import Type from 'typebox'
 import { Allocation, InverseAllocation } from '../../protocol/allocator.ts'
 import { message } from '../../protocol/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import type { Bundle } from './bundle.ts'
 import { LOOK_MS, SHARES_PER_EVENT } from './gathering.ts'
 import { rescindReplaced, reviewGrants, reviewLending } from './lending/review.ts'
 import { requestInverseOffers } from './maintenance.ts'
-import type { Agent } from './model.ts'
+import type { Agent, Client } from './model.ts'
+import { checkNominations, endClaimed, offerRooms } from './nominations/offers.ts'
+import { planNominationReview, type Reviewer } from './nominations/review.ts'
 import { pauseAfterRun } from './pacing.ts'
 import { offersMax, pauseAfterPortion } from './portions.ts'
 import { advanceRound } from './precedence.ts'
@@ -68,6 +71,15 @@ export function offerFreed(state: AllocatorState, agents: Agent[] | 'all', cx: C
   })
 }
 
+/** Requests a run for the nominations that are complete, if there are any. */
+export function offerNominated(state: AllocatorState, cx: Context): void {
+  if (state.cluster.nominations.ready.size > 0) requestRun(state, [], cx)
+}
+
+export function reviewerOf(state: AllocatorState, cx: Context): Reviewer {
+  return { cluster: state.cluster, master: state.master, changed: () => offerNominated(state, cx) }
+}
+
 /** Ignored during the pause after a failover. */
 function requestRun(state: AllocatorState, agents: Iterable<Agent> | 'all', cx: Context): void {
   if (state.awaited !== undefined) return
@@ -113,14 +125,19 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   const { isGeneral, intervalDue: ofInterval } = state
   if (ofInterval) {
     advanceRound(cluster)
+    checkNominations(cluster, beganMs)
     reviewLending(cluster, state.master, cx)
   } else reviewGrants(cluster, beganMs)
   const run = new Run(cluster, queuedMs, isGeneral)
-  if (cluster.preemption !== undefined)
-    grantRooms(cluster, cluster.preemption, beganMs, (agent, client, room, exclusiveMs) => {
-      rescindReplaced(agent, client, state.master, cx)
-      run.grant(agent, client, room, exclusiveMs)
-    })
+  const give = (agent: Agent, client: Client, room: Bundle, exclusiveMs?: number) => {
+    rescindReplaced(agent, client, state.master, cx)
+    run.grant(agent, client, room, exclusiveMs)
+  }
+  if (cluster.preemption !== undefined) {
+    endClaimed(cluster, beganMs)
+    grantRooms(cluster, cluster.preemption, beganMs, give)
+  }
+  if (cluster.nominations.ready.size > 0) offerRooms(cluster, beganMs, give)
   state.current = {
     run,
     coverage,
@@ -207,6 +224,7 @@ function endRun(state: AllocatorState, current: RunUnderWay, cx: Context): void 
   if (ofInterval) {
     awaitInterval(state, cx)
     startReview(state, cx)
+    planNominationReview(reviewerOf(state, cx), cx)
   }
   if (current.isPartial) {
     cx.after('next portion', pauseAfterPortion(state.cluster), () => {

@@ -82,6 +82,18 @@ export const KEEP_MS = 12_000
 export const UNUSED_PAUSE_MS = 60_000
 export const UNUSED_PAUSE_MS_MAX = 3_600_000
 
+/** How long a request without a priority waits before room is kept for it. */
+export const NOMINATE_AFTER_MS = 2000
+/** A nomination for which nothing comes free lasts at least this long. */
+export const LAPSE_MS = 30_000
+/** The default for the longest life of a nomination. */
+export const NOMINATION_TIMEOUT_MS = 24 * 3_600_000
+/** A role gets further nominations while all together want at most this part of the cluster. */
+export const NOMINATED_PART = 0.1
+/** An exclusive offer of this age is not about to come back, so it counts like a task. */
+export const ANSWER_MS = EXCLUSIVE_MS + CHECK_MS
+
+invariant(KEEP_MS < GRANT_MS, 'an unanswered room lasts longer than a declined one')
 invariant(EXCLUSIVE_MS + CHECK_MS < ACQUIRE_MS, 'an ACCEPT outwaits a borrower that never answers')
 invariant(EXCLUSIVE_MS < WORKING_MS, 'a launch earns time')
 invariant(

@@ -17,21 +17,26 @@ export function unsatisfiable(
     const need = needOf(request, cluster.names)
     const reasons = clients
       .filter(({ role, subscribed }) => subscribed && (request.role ?? role) === role)
-      .map((client) => obstacleTo(cluster, client, need))
+      .map((client) => obstacleTo(cluster, client, need, request.agent_id?.value))
     const [reason] = reasons
     return reason === undefined || reasons.includes(undefined) ? [] : [{ index, reason }]
   })
 }
 
-function obstacleTo(cluster: Cluster, client: Client, need: Need): string | undefined {
-  const { names } = cluster
+function obstacleTo(
+  cluster: Cluster,
+  client: Client,
+  need: Need,
+  agentId: string | undefined,
+): string | undefined {
+  const { names, agents } = cluster
   const enough = need.atOnce
   const largest = new Float64Array(names.size)
   let places = 0
   let admitted = 0
   let suited = 0
-  for (const agent of cluster.agents.values()) {
-    if (!admits(need, agent) || client.admits?.(agent) === false) continue
+  for (const agent of agentId === undefined ? agents.values() : [agents.get(agentId)]) {
+    if (agent === undefined || !admits(need, agent) || client.admits?.(agent) === false) continue
     admitted++
     if (!suits(agent, client)) continue
     suited++

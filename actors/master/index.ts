@@ -50,6 +50,7 @@ import { lifecycle, whileLeading } from './machine.ts'
 import { makeInverseOffers } from './offers/inverse-offers.ts'
 import { endProtection, noteBacklog, rescindLent } from './offers/lending.ts'
 import { makeOffers } from './offers/making.ts'
+import { listHolders, rescindEarlier } from './offers/nominations.ts'
 import { listOccupants, preempt } from './offers/preemption.ts'
 import { settleDrains } from './operator/drain.ts'
 import { configuredWeights } from './operator/weights.ts'
@@ -118,6 +119,8 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
     PREEMPT: preempt,
     END_PROTECTION: endProtection,
     RESCIND_LENT: rescindLent,
+    LIST_HOLDERS: listHolders,
+    RESCIND_EARLIER: rescindEarlier,
     CALLS(state, { calls, waited_ms = 0 }, cx) {
       noteBacklog(state, waited_ms, cx)
       for (const call of calls) serveCall(state, call, cx)
@@ -174,7 +177,10 @@ export default nodeModule({
       exclusiveOffers: options.exclusive_offers ?? false,
       preemption: options.preemption ?? 'off',
       preemptionGraceMs: options.preemption_grace_ms ?? defaultGraceMs,
-      ...defined({ region: domainOf(options)?.fault_domain?.region.name }),
+      ...defined({
+        nominationTimeoutMs: options.nomination_timeout_ms,
+        region: domainOf(options)?.fault_domain?.region.name,
+      }),
     })
     const args = {
       options,

@@ -1,9 +1,11 @@
 /** Options of a master. The defaults match Mesos, except that offers are lent. */
+
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
 import { preemptionSettings } from '../../protocol/preemption.ts'
 import type { DomainInfo } from '../../protocol/v1/agent.ts'
 import { formatFault, parseFaultDomain } from '../../src/resources/index.ts'
+import { NOMINATION_TIMEOUT_MS } from '../allocator/index.ts'
 import { logSettings } from '../log/index.ts'
 
 const milliseconds = (description: string, value: number) =>
@@ -77,6 +79,14 @@ export const MasterOptions = Type.Object({
   }),
   allocator_recovery_timeout_ms: milliseconds('maximum time to wait for these agents', 600_000),
   weights: Type.Array(Type.String(), { description: 'ROLE=WEIGHT, ...', default: [] }),
+  nomination_timeout_ms: Type.Optional(
+    Type.Number({
+      description:
+        'longest time for which room is kept for a task that smaller ones overtake, in milliseconds; 0: keep no room',
+      default: NOMINATION_TIMEOUT_MS,
+      minimum: 0,
+    }),
+  ),
   ...preemptionSettings,
   agent_ping_timeout_ms: milliseconds('time an agent has to answer a ping', 15_000),
   max_agent_ping_timeouts: count('unanswered pings before an agent is marked unreachable', 5),

@@ -2,11 +2,12 @@
  * Operator calls about offers. They are Meseta's own, and part of the master's family in
  * operator.ts.
  */
+
 import Type, { type Static } from 'typebox'
 import { accepted, answered } from '../calls.ts'
 import { member } from '../family.ts'
 import { offerGrantFields, offerGrantKey } from '../offer-grants.ts'
-import { OfferReason } from '../offer-reasons.ts'
+import { NominatedRoom, OfferReason } from '../offer-reasons.ts'
 import { list } from '../paging.ts'
 import { named } from '../schema.ts'
 import { FrameworkInfo } from '../v1/framework.ts'
@@ -73,6 +74,8 @@ const offerExplanation = Type.Object({
   until: Type.Optional(TimeInfo),
   /** The framework's offers of this agent in this role. */
   offer_ids: Type.Optional(Type.Array(OfferId)),
+  /** CLAIMED: the room is for this framework. */
+  nomination: Type.Optional(NominatedRoom),
 })
 /** Why one agent is or is not currently offered to a framework in one of its roles. */
 export interface OfferExplanation extends Static<typeof offerExplanation> {}
@@ -90,6 +93,8 @@ export const ExplainOffers = list(
       framework_info: Type.Optional(FrameworkInfo),
       /** Only this agent. */
       agent_id: Type.Optional(AgentId),
+      /** Only the agents on which room is kept for the framework. */
+      nominated: Type.Optional(Type.Boolean()),
     }),
   },
 )

@@ -119,6 +119,13 @@ const request = Type.Object({
    * chooses.
    */
   together: Type.Optional(Type.Boolean()),
+  /** Room for a gang is kept for at most this many of its tasks on one agent. */
+  max_per_agent: Type.Optional(Type.Integer({ minimum: 1 })),
+  /**
+   * The tasks may take room that is kept for the framework's requests with a lower priority. Above 0,
+   * room is kept for them without the usual delay. Default 0.
+   */
+  priority: Type.Optional(Type.Integer({ minimum: 0 })),
 })
 export interface Request extends Static<typeof request> {}
 export const Request = named<Request>('Request', request)

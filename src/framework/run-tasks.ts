@@ -88,7 +88,7 @@ export interface RunTasksOptions {
   readonly onPreemptionEnded?: (id: string) => void
   /** Selects usable offers. Default: all. */
   readonly accepts?: (offer: Offer) => boolean
-  /** The agents that `accepts` selects, as in a need. A master that preempts makes room only there. */
+  /** The agents that `accepts` selects, as in a need. The master makes room only there. */
   readonly on?: Need['on']
 }
 
@@ -126,7 +126,6 @@ export class TaskRun {
   #left: number
   #suppressed = false
   #stopping = false
-  #isMasterPreempting = false
 
   constructor(options: RunTasksOptions) {
     this.#options = options
@@ -144,9 +143,7 @@ export class TaskRun {
     for (const entry of this.#all) this.#await(entry)
     this.#left = this.#all.length
     this.callbacks = {
-      subscribed: ({ preempts = false }, driver) => {
-        if (preempts !== this.#isMasterPreempting) this.#requested = 0
-        this.#isMasterPreempting = preempts
+      subscribed: (_info, driver) => {
         this.#suppressed = false
         this.#restOrWork(driver)
       },
@@ -340,7 +337,7 @@ export class TaskRun {
     const rest = this.#waiting.size === 0
     if (!rest && this.#waiting.size !== this.#requested) {
       this.#requested = this.#waiting.size
-      const on = this.#isMasterPreempting ? this.#options.on : undefined
+      const { on } = this.#options
       if (on === undefined) driver.request(this.needs)
       else {
         const needs = this.#needs(true).map((need) => ({ ...need, on }))

@@ -79,9 +79,12 @@ function nextStanding(cluster: Cluster, client: Client, nowMs: number): Standing
   return debtMs === 0 && isContended(cluster, client) ? 'protected' : 'unprotected'
 }
 
-/** Without launches of others, lent offers last, and the client needs no protection. */
+/** Lent offers last, and the client needs no protection, unless others launch or gather a gang. */
 export function isContended(cluster: Cluster, client: Client): boolean {
-  return rivalLaunches(cluster, client) > accountOf(client).rivalLaunches
+  if (rivalLaunches(cluster, client) > accountOf(client).rivalLaunches) return true
+  for (const other of cluster.lending.slow)
+    if (other !== client && other.standing === 'gang' && accountOf(other).cpus > 0) return true
+  return false
 }
 
 function rivalLaunches({ launches }: Cluster, { framework }: Client): number {

@@ -97,6 +97,7 @@ export function newState(
     healthReports: new LRUCache({ max: HEALTH_REPORTS_MAX }),
     kills: new WeakMap(),
     victims: new WeakMap(),
+    executorsSeenMs: new WeakMap(),
     agentsWithVictims: new WeakSet(),
     drainStarts: new WeakMap(),
     accepted: new LRUCache({ maxSize: ACCEPTED_OFFERS_MAX, sizeCalculation: () => 1 }),

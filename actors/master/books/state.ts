@@ -334,6 +334,8 @@ export interface MasterState {
   readonly kills: WeakMap<Task, { kill_policy?: KillPolicy; preempted_for?: string }>
   /** tasks/kill.ts: for which role each is killed, and when its time is up on the monotonic clock. */
   readonly victims: WeakMap<Task | ExecutorInfo, { role: string; dueMs: number }>
+  /** offers/nominations.ts: since when each executor is known to run. It may outlive its tasks. */
+  readonly executorsSeenMs: WeakMap<ExecutorInfo, number>
   /** tasks/kill.ts: the agents that may have victims. */
   readonly agentsWithVictims: WeakSet<Agent>
   /** operator/drain.ts: when agents were last told to drain, in ms since the Unix epoch. */

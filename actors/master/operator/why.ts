@@ -20,7 +20,7 @@ type Question = Body<'EXPLAIN_OFFERS'>
 
 export function explainOffers(
   state: MasterState,
-  { framework_id, framework_info, agent_id }: Question,
+  { framework_id, framework_info, agent_id, nominated }: Question,
   answer: Answer,
   cx: Context,
 ): undefined {
@@ -40,7 +40,13 @@ export function explainOffers(
   const told: Explanation[] = []
   // The allocator answers in parts, so that other requests do not wait long.
   const ask = (offset: number) => {
-    const question = defined({ framework_id: id, offset, framework, agent_id: agent_id?.value })
+    const question = defined({
+      framework_id: id,
+      offset,
+      framework,
+      agent_id: agent_id?.value,
+      nominated,
+    })
     cx.ask(state.allocator, Explain, question, {}, (outcome) => {
       if (!outcome.ok) return answer(fail('INTERNAL', { reason: outcome.error.message }))
       const { explanations, next } = outcome.value
@@ -69,7 +75,7 @@ function optionsOf(framework_id: string, info: FrameworkInfo): FrameworkOptions 
 function document(
   state: MasterState,
   frameworkId: string,
-  { agent_id, role, reason, message, seconds }: Explanation,
+  { agent_id, role, reason, message, seconds, nomination }: Explanation,
   nowMs: number,
 ): OfferExplanation {
   const agent = state.agents.get(agent_id)
@@ -84,6 +90,7 @@ function document(
     message: reason === 'AGENT_INACTIVE' ? inactivity(state, agent_id) : message,
     ...(seconds !== undefined && { until: { nanoseconds: (nowMs + seconds * 1000) * 1e6 } }),
     ...(offers.length > 0 && { offer_ids: offers.map(({ id }) => ({ value: id })) }),
+    ...(nomination !== undefined && { nomination }),
   }
 }
 

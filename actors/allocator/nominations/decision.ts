@@ -1,0 +1,156 @@
+/** Decides which waiting tasks get a nomination, within the bound on what may stay idle. */
+import type { Cluster } from '../cluster.ts'
+import { waitingTasks } from '../demands.ts'
+import type { Agent, Demand } from '../model.ts'
+import { ROOT } from '../share-tree.ts'
+import { LAPSE_MS, NOMINATED_PART } from '../tuning.ts'
+import type { Census } from './census.ts'
+import { hasClaim } from './offers.ts'
+import {
+  isWithinGuarantee,
+  Overtaking,
+  type Place,
+  tasksPerNomination,
+  When,
+} from './overtaking.ts'
+import { addNomination, endNomination, hasDeclined, isSuitable } from './rooms.ts'
+import type { Nomination } from './state.ts'
+
+/** Whether the demand has tasks without a nomination, and may get one more. */
+export function mayNominate(cluster: Cluster, demand: Demand, nowMs: number): boolean {
+  const { byDemand, all } = cluster.nominations
+  const nominated = (byDemand.get(demand)?.length ?? 0) * tasksPerNomination(demand)
+  if (waitingTasks(demand) === 0 || nominated >= demand.countAtPriority) return false
+  if (nowMs < demand.pausedUntilMs || hasClaim(cluster, demand)) return false
+  for (const other of byDemand.keys()) if (isSameRequest(demand, other)) return false
+  const others = [...all].filter((each) => !mayReplace(cluster, demand, each))
+  return isWithinBound(cluster, demand, others)
+}
+
+/** A request without a role waits in each role of its framework, but gets room in one. */
+function isSameRequest({ client, need }: Demand, other: Demand): boolean {
+  return (
+    other.client !== client &&
+    other.client.framework === client.framework &&
+    other.need.kind === need.kind
+  )
+}
+
+/** Each top-level role may have one nomination, and more while all together want a small part of the cluster. */
+function isWithinBound(cluster: Cluster, demand: Demand, others: readonly Nomination[]): boolean {
+  if (!others.some((each) => topRoleOf(each.demand) === topRoleOf(demand))) return true
+  return partWanted(cluster, [demand, ...others.map((each) => each.demand)]) <= NOMINATED_PART
+}
+
+/** The sum of the dominant shares of one nomination for each of the demands. */
+function partWanted({ tree }: Cluster, demands: readonly Demand[]): number {
+  let part = 0
+  for (const demand of demands) {
+    const shares = demand.need.amounts.map(({ number, millis }) => {
+      const { total } = tree.amounts(ROOT, number)
+      return total > 0 ? millis / total : 0
+    })
+    part += tasksPerNomination(demand) * Math.max(...shares)
+  }
+  return part
+}
+
+function topRoleOf({ client }: Demand): string {
+  return client.role.split('/', 1)[0]!
+}
+
+/** Whether the demand may take what the nomination keeps. */
+export function outranks({ tree }: Cluster, demand: Demand, nomination: Nomination): boolean {
+  const { client, priority } = nomination.demand
+  if (nomination.demand === demand || nomination.offeredMs !== undefined) return false
+  const isOtherRole = topRoleOf(nomination.demand) !== topRoleOf(demand)
+  if (isOtherRole && !nomination.isGuaranteed && isWithinGuarantee(demand)) return true
+  if (client.framework === demand.client.framework) return demand.priority > priority
+  // Older jobs may run for days, and are not a reason to keep another framework from its share.
+  return (
+    nomination.awaitsJobs &&
+    !nomination.isGuaranteed &&
+    tree.isAhead(demand.client.leaf, client.leaf)
+  )
+}
+
+/** Whether the demand may get the one nomination of its role instead. */
+function mayReplace(cluster: Cluster, demand: Demand, nomination: Nomination): boolean {
+  return topRoleOf(nomination.demand) === topRoleOf(demand) && outranks(cluster, demand, nomination)
+}
+
+/** Makes the nominations that the demand needs and may have, and returns them. */
+export function nominate(
+  cluster: Cluster,
+  demand: Demand,
+  census: Census,
+  nowMs: number,
+): Nomination[] {
+  if (!mayNominate(cluster, demand, nowMs)) return []
+  const { all } = cluster.nominations
+  const overtaking = new Overtaking(cluster, demand, census, nowMs)
+  const places = [...census.keys()]
+    .filter(
+      (agent) => isOpen(cluster, demand, agent) && !hasDeclined(cluster, demand, agent, nowMs),
+    )
+    .flatMap((agent) => overtaking.placesOn(agent))
+    .sort((a, b) => a.waitMs - b.waitMs || a.when - b.when)
+  const outranked = () => [...all].filter((each) => outranks(cluster, demand, each))
+  const made: Nomination[] = []
+  while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs)) {
+    const chosen = places.splice(0, overtaking.tasks)
+    const when = chosen.reduce(
+      (latest, place) => Math.max(latest, place.when),
+      overtaking.quotaFor(chosen, outranked()),
+    )
+    // If it fits now, it only has to wait for an offer.
+    if (when === When.NOW || when === When.NEVER) break
+    if (!overtaking.isGuaranteed && wouldPassRivals(cluster, demand, chosen)) break
+    if (when !== When.TAKEOVER && !isWithinBound(cluster, demand, [...all])) {
+      for (const each of all)
+        if (mayReplace(cluster, demand, each)) endNomination(cluster, each, nowMs)
+    }
+    const nomination = newNomination(demand, overtaking.isGuaranteed, when === When.JOBS, nowMs)
+    const tasksByAgent = new Map<Agent, number>()
+    for (const { agent } of chosen) tasksByAgent.set(agent, 1 + (tasksByAgent.get(agent) ?? 0))
+    addNomination(cluster, nomination, tasksByAgent, outranked())
+    made.push(nomination)
+  }
+  return made
+}
+
+/** Whether the demand may have a room on the agent, beside the nominations that it has. */
+export function isOpen(cluster: Cluster, demand: Demand, agent: Agent): boolean {
+  const rooms = cluster.nominations.rooms.get(agent) ?? []
+  return (
+    isSuitable(cluster, demand, agent) &&
+    rooms.every(({ nomination }) => outranks(cluster, demand, nomination))
+  )
+}
+
+/** Whether the client's other nominations will already put it ahead of those in the way. They lose what it gains. */
+function wouldPassRivals(cluster: Cluster, { client }: Demand, places: readonly Place[]): boolean {
+  const own = [...cluster.nominations.all].filter(
+    ({ demand, rooms }) =>
+      demand.client === client && rooms.some((each) => each.places < each.tasks),
+  )
+  const gain = partWanted(
+    cluster,
+    own.map(({ demand }) => demand),
+  )
+  return places.some(({ rivals }) =>
+    rivals.some(({ leaf }) => cluster.tree.isAhead(leaf, client.leaf, 2 * gain)),
+  )
+}
+
+function newNomination(
+  demand: Demand,
+  isGuaranteed: boolean,
+  awaitsJobs: boolean,
+  nowMs: number,
+): Nomination {
+  // A nomination that awaits jobs is made again when it lapses, so it only looks for a better agent then.
+  const patienceMs = awaitsJobs ? LAPSE_MS : Math.max(LAPSE_MS, 2 * (nowMs - demand.servedMs))
+  const times = { madeMs: nowMs, progressMs: nowMs, offeredMs: undefined }
+  return { demand, rooms: [], isGuaranteed, awaitsJobs, patienceMs, isDisplaced: false, ...times }
+}

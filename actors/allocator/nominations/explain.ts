@@ -1,0 +1,51 @@
+/** What nominations add to the explanations of offers. */
+import type { Explanation } from '../../../protocol/offer-reasons.ts'
+import { formatScalar, fromMillis } from '../../../src/resources/index.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Agent, Client } from '../model.ts'
+import { formatNeed } from '../need.ts'
+import { lackOf } from './part.ts'
+import { isFull, isOnOffer, type Room } from './state.ts'
+
+type Verdict = Pick<Explanation, 'reason' | 'message' | 'nomination'>
+
+function keptRooms({ nominations }: Cluster, agent: Agent): Room[] {
+  return (nominations.rooms.get(agent) ?? []).filter((room) => !isOnOffer(room))
+}
+
+/** Undefined unless room is kept for the client on the agent. */
+export function explainOwnRoom(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+): Verdict | undefined {
+  const room = keptRooms(cluster, agent).find((each) => each.nomination.demand.client === client)
+  if (room === undefined) return undefined
+  const { tasks, kept, nomination } = room
+  const { need } = nomination.demand
+  const missing = isFull(room) ? {} : lackOf(need, tasks, kept, cluster.names)
+  const resources = Object.fromEntries(
+    need.amounts.map((each) => [each.name, fromMillis(each.millis)]),
+  )
+  const what = `room is being kept here for ${tasks} of its tasks (${formatNeed(need)})`
+  const message = `${what}; ${progressOf(cluster, room, missing)}`
+  return { reason: 'CLAIMED', message, nomination: { tasks, resources, missing } }
+}
+
+function progressOf(cluster: Cluster, room: Room, missing: Record<string, number>): string {
+  if (room.nomination.rooms.every(isFull)) return 'it is complete, and will be offered'
+  if (isFull(room)) return 'it is complete, but the gang lacks room on other agents'
+  const amounts = Object.entries(missing).map(([name, each]) => `${name}:${formatScalar(each)}`)
+  const where = cluster.nominations.limited.has(room) ? ' within the quotas' : ''
+  const advice = cluster.preemption === undefined ? '. Preemption would be faster' : ''
+  return `it lacks ${amounts.join('; ')}${where} until smaller tasks end${advice}`
+}
+
+/** Undefined unless resources of the agent are kept for another client. */
+export function explainKept(cluster: Cluster, agent: Agent): Verdict | undefined {
+  const room = keptRooms(cluster, agent).find(({ kept }) => kept.resources.length > 0)
+  if (room === undefined) return undefined
+  const { role } = room.nomination.demand.client
+  const message = `free resources are kept for a larger waiting task of role '${role}'`
+  return { reason: 'CLAIMED', message }
+}

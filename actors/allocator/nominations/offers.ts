@@ -1,0 +1,176 @@
+/** Offers the rooms of nominations once they are full, and follows what the framework does with them. */
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import {
+  add,
+  filter,
+  isReserved,
+  isRevocable,
+  isShared,
+  quantityMillis,
+} from '../../../src/resources/index.ts'
+import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
+import type { Cluster } from '../cluster.ts'
+import { pauseDemand, restartWait, resumeDemand, waitingTasks } from '../demands.ts'
+import { usableBy } from '../eligibility.ts'
+import { refusedUntil } from '../filters.ts'
+import { availableOf } from '../ledger.ts'
+import type { Agent, Client, Demand } from '../model.ts'
+import { admits } from '../need.ts'
+import { GRANT_MS, KEEP_MS } from '../tuning.ts'
+import { endNomination, fill, isSuitable, setKept } from './rooms.ts'
+import { isFull, isOnOffer, type Nomination, type Room, tasksOf } from './state.ts'
+
+/** Before each periodic run: ends the nominations that are over, and checks the rooms of the others. */
+export function checkNominations(cluster: Cluster, nowMs: number): void {
+  const { byDemand, ready } = cluster.nominations
+  for (const [demand, nominations] of byDemand) {
+    let wanted = waitingTasks(demand) > 0 ? demand.countAtPriority : 0
+    for (const nomination of nominations) {
+      const tasks = tasksOf(nomination)
+      const isWanted =
+        (demand.together ? tasks === wanted : wanted > 0) && canLast(cluster, nomination)
+      const hasExpired = isWanted && isUnused(nomination, nowMs)
+      if (hasExpired) {
+        pauseDemand(demand, nowMs)
+        restartWait(demand, nowMs)
+      }
+      if (!isWanted || hasExpired) endNomination(cluster, nomination, nowMs)
+      // A framework may lower its count before it accepts.
+      else if (!nomination.rooms.some(isOnOffer)) wanted -= tasks
+    }
+  }
+  for (const nomination of cluster.nominations.all) {
+    for (const room of nomination.rooms) fill(cluster, room, nowMs)
+    if (nomination.rooms.every(isFull)) ready.add(nomination)
+  }
+}
+
+/** Before each run: a claim of preemption ends the nominations of its agents, its client and its quota. */
+export function endClaimed(cluster: Cluster, nowMs: number): void {
+  const { preemption, nominations } = cluster
+  if (preemption === undefined || preemption.claims.size === 0) return
+  for (const each of nominations.all)
+    if (!canLast(cluster, each)) endNomination(cluster, each, nowMs)
+}
+
+function canLast(cluster: Cluster, { demand, rooms }: Nomination): boolean {
+  return (
+    !hasClaim(cluster, demand) && rooms.every(({ agent }) => isSuitable(cluster, demand, agent))
+  )
+}
+
+/** Whether preemption makes room for the same client, or within the same quota. */
+export function hasClaim({ preemption }: Cluster, { client }: Demand): boolean {
+  for (const { demand } of preemption?.claims ?? []) {
+    if ((demand.client.quota ?? demand.client) === (client.quota ?? client)) return true
+  }
+  return false
+}
+
+function isUnused({ offeredMs, rooms }: Nomination, nowMs: number): boolean {
+  return (
+    offeredMs !== undefined && nowMs - offeredMs >= (rooms.every(isOnOffer) ? GRANT_MS : KEEP_MS)
+  )
+}
+
+/** Passes the rooms of each complete nomination to `give`. Filters and requests apply as to any offer. */
+export function offerRooms(
+  cluster: Cluster,
+  nowMs: number,
+  give: (agent: Agent, client: Client, bundle: Bundle, exclusiveMs: number) => void,
+): void {
+  const { ready } = cluster.nominations
+  for (const nomination of ready) {
+    ready.delete(nomination)
+    const { demand, rooms } = nomination
+    const { client, need } = demand
+    if (!isRequested(demand) || !canLast(cluster, nomination) || !rooms.every(isFull)) continue
+    const offers = rooms
+      .filter((room) => !isOnOffer(room))
+      .map((room) => ({ room, offer: offerOf(cluster, room) }))
+    const isRefused = offers.some(
+      ({ room, offer }) => refusedUntil(client.filters, room.agent, offer, nowMs) !== undefined,
+    )
+    if (isRefused) continue
+    nomination.offeredMs ??= nowMs
+    for (const { room, offer } of offers) {
+      setKept(cluster, room, EMPTY)
+      room.unanswered = need.amounts.map(({ millis }) => room.tasks * millis)
+      give(room.agent, client, offer, GRANT_MS)
+    }
+  }
+}
+
+/** False if the client has offers for all such tasks. */
+function isRequested(demand: Demand): boolean {
+  const { requests } = demand.client
+  const isOpen = ({ kind }: Demand['need'], at: number) =>
+    kind === demand.need.kind && requests!.left[at]! > 0
+  return waitingTasks(demand) > 0 && (requests === undefined || requests.needs.some(isOpen))
+}
+
+/** Like any offer for a request, it also has the role's reservations, and all ports if it needs some. */
+function offerOf(cluster: Cluster, { nomination, agent, kept }: Room): Bundle {
+  const { client, need } = nomination.demand
+  const needsPorts = need.ports > 0 || need.unique.some(({ name }) => name === 'ports')
+  const { resources } = usableBy(client, availableOf(cluster, agent), cluster.names)
+  const isAdded = (each: Resource) =>
+    !isRevocable(each) &&
+    (isReserved(each) || isShared(each) || (needsPorts && each.name === 'ports'))
+  return bundleOf(add(kept.resources, filter(resources, isAdded)), cluster.names)
+}
+
+/** The client has launched tasks with these resources. */
+export function noteRoomUse(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+  nowMs: number,
+): void {
+  const rooms = cluster.nominations.rooms.get(agent)
+  for (const demand of cluster.demands.get(client)?.values() ?? []) {
+    const { need } = demand
+    if (need.amounts.some(({ name, millis }) => millisOf(resources, name) < millis)) continue
+    if (!admits(need, agent)) continue
+    const own = rooms?.find((room) => room.nomination.demand === demand && isOnOffer(room))
+    if (own === undefined) {
+      restartWait(demand, nowMs)
+      continue
+    }
+    // Its other tasks are still overtaken, so their wait goes on.
+    demand.servedMs = nowMs
+    resumeDemand(demand)
+    endNomination(cluster, own.nomination, nowMs)
+    for (const { nomination } of rooms!) nomination.isDisplaced = true
+  }
+  noteRoomAnswer(cluster, client, agent, resources)
+}
+
+/** Offered resources are no longer on offer. A room is kept again if its tasks have not been launched. */
+export function noteRoomAnswer(
+  { nominations }: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+): void {
+  for (const room of nominations.rooms.get(agent) ?? []) {
+    const { demand } = room.nomination
+    if (demand.client !== client || room.unanswered === undefined) continue
+    const { amounts } = demand.need
+    room.unanswered = room.unanswered.map(
+      (left, at) => left - millisOf(resources, amounts[at]!.name),
+    )
+    // The client may also have answered an offer of the agent's other resources.
+    if (room.unanswered.some((left) => left > 0)) continue
+    room.unanswered = undefined
+    room.places = 0
+  }
+}
+
+function millisOf(resources: readonly Resource[], name: string): number {
+  let millis = 0
+  for (const each of resources)
+    if (each.name === name && each.type === 'SCALAR') millis += quantityMillis(each)
+  return millis
+}

@@ -1,0 +1,121 @@
+/** The part of an agent's resources that waiting tasks need. Pure. */
+import type { Resource } from '../../../protocol/v1/resources.ts'
+import {
+  countRanges,
+  equalLabels,
+  filter,
+  fromMillis,
+  isReserved,
+  isRevocable,
+  merge,
+  portRanges,
+  quantityMillis,
+  subtract,
+  topReservation,
+  withScalar,
+} from '../../../src/resources/index.ts'
+import { type Bundle, bundleOf, type ResourceNames, Trait } from '../bundle.ts'
+import { firstPorts } from '../chop.ts'
+import { usableBy } from '../eligibility.ts'
+import type { Demand, Need } from '../model.ts'
+import { provides, stockOf, tasksIn } from '../need.ts'
+
+/**
+ * The resources of a bundle that the tasks can use. A reservation with labels is for one certain
+ * task, so it counts only if they request a volume with the same labels.
+ */
+export function usableFor({ client, need }: Demand, bundle: Bundle, names: ResourceNames): Bundle {
+  const usable = usableBy(client, bundle, names)
+  if ((usable.traits & (Trait.RESERVED | Trait.REVOCABLE)) === 0) return usable
+  const labelsOf = (resource: Resource) => topReservation(resource)?.labels
+  const requested = usable.resources.filter((each) =>
+    need.unique.some((one) => provides(each, one)),
+  )
+  const isTheirs = (resource: Resource) =>
+    labelsOf(resource) === undefined ||
+    requested.some((each) => equalLabels(labelsOf(each), labelsOf(resource)))
+  return bundleOf(
+    filter(usable.resources, (each) => !isRevocable(each) && isTheirs(each)),
+    names,
+  )
+}
+
+/** Number of the tasks that fit into a bundle of one agent, at most `most`. */
+export function placesIn(
+  demand: Demand,
+  bundle: Bundle,
+  most: number,
+  names: ResourceNames,
+): number {
+  const stock = stockOf(usableFor(demand, bundle, names), names)
+  return tasksIn(stock, demand.need, Math.min(most, demand.maxPerAgent))
+}
+
+/**
+ * What these tasks take of usable resources, or as much of it as there is. Reservations come first,
+ * because quotas have counted them already.
+ * @param plainMax thousandths that may be taken of an unreserved resource, by the number of its name
+ */
+export function partOf(
+  need: Need,
+  tasks: number,
+  { resources }: Bundle,
+  plainMax: (name: number) => number,
+): Resource[] {
+  const scalars = need.amounts.flatMap(({ name, number, millis }) => {
+    const all = resources.filter((each) => each.name === name && isDivisible(each))
+    let left = tasks * millis
+    return all
+      .sort((a, b) => Number(isReserved(b)) - Number(isReserved(a)))
+      .flatMap((resource) => {
+        const most = isReserved(resource) ? left : Math.min(left, plainMax(number))
+        const part = Math.min(most, quantityMillis(resource))
+        left -= part
+        return part > 0 ? withScalar(resource, fromMillis(part)) : []
+      })
+  })
+  const unique = merge(need.unique.flatMap((wanted) => uniquePart(wanted, resources)))
+  const ports = subtract(resources, unique).filter(({ name }) => name === 'ports')
+  return [...scalars, ...unique, ...firstPorts(ports, tasks * need.ports)]
+}
+
+function isDivisible({ type, disk }: Resource): boolean {
+  return type === 'SCALAR' && disk === undefined
+}
+
+/** The requested volume or disk, or those of the requested ports or items that are there. */
+function uniquePart(wanted: Resource, resources: readonly Resource[]): Resource[] {
+  if (wanted.type === 'SCALAR')
+    return resources.filter((each) => provides(each, wanted)).slice(0, 1)
+  return resources
+    .filter(({ name, type }) => name === wanted.name && type === wanted.type)
+    .flatMap((resource) => {
+      const { ranges, set } = wanted
+      const own = merge([resource])
+      const requested = merge([{ ...resource, ...(ranges && { ranges }), ...(set && { set }) }])
+      return subtract(own, subtract(own, requested))
+    })
+}
+
+/** By name: what a bundle lacks for these tasks. Ports and other unique resources are counted. */
+export function lackOf(
+  need: Need,
+  tasks: number,
+  bundle: Bundle,
+  names: ResourceNames,
+): Record<string, number> {
+  const { own, ports, resources } = stockOf(bundle, names)
+  const lack = new Map<string, number>()
+  const add = (name: string, amount: number) => {
+    if (amount > 0) lack.set(name, amount + (lack.get(name) ?? 0))
+  }
+  for (const { name, number, millis } of need.amounts)
+    add(name, fromMillis(tasks * millis - (own[number] ?? 0)))
+  const fixed = need.unique.filter(({ name }) => name === 'ports')
+  add('ports', tasks * need.ports + countRanges(portRanges(fixed)) - ports)
+  for (const wanted of need.unique) {
+    const isThere = fixed.includes(wanted) || resources.some((each) => provides(each, wanted))
+    add(wanted.disk === undefined ? wanted.name : 'volumes', Number(!isThere))
+  }
+  return Object.fromEntries(lack)
+}

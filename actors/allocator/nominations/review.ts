@@ -1,0 +1,214 @@
+/**
+ * A review finds the requests that have waited while others launched, asks the master what runs on
+ * some of the agents that suit them, and makes nominations. It also replaces those that have lapsed.
+ */
+import { ListHolders, RescindEarlier } from '../../../protocol/allocator-nominations.ts'
+import { type Context, inSlices, type Pid } from '../../../src/runtime/index.ts'
+import type { Cluster } from '../cluster.ts'
+import { forgetWithdrawn, waitingDemands } from '../demands.ts'
+import { shuffle } from '../draw.ts'
+import { type Agent, type Demand, isSlow, wantsMore } from '../model.ts'
+import { EXCLUSIVE_MS, NOMINATE_AFTER_MS } from '../tuning.ts'
+import { type Listing, takeCensus } from './census.ts'
+import { isOpen, mayNominate, nominate } from './decision.ts'
+import { tasksPerNomination } from './overtaking.ts'
+import { placesIn } from './part.ts'
+import { endNomination, fill } from './rooms.ts'
+import type { Nomination } from './state.ts'
+
+/** The time from a periodic run to a review. Until its offers are answered, they distort shares and quotas. */
+const DELAY_MS = 400
+/** The pause after a review, as a multiple of its duration. */
+const REST_FACTOR = 20
+const REST_MS_MAX = 5000
+/** Requests for which one review searches. The others take turns. */
+const SEARCHES_MAX = 16
+/** Agents that it compares for each, beyond those that a gang needs. */
+const AGENTS_MAX = 200
+/** Agents in one question to the master, which answers it in one turn. */
+const AGENTS_PER_LIST = 50
+
+/** What a review needs of the allocator. */
+export interface Reviewer {
+  readonly cluster: Cluster
+  readonly master: Pid
+  /** Is called if the review has made or ended a nomination. */
+  changed(): void
+}
+
+/** After each periodic run. */
+export function planNominationReview(reviewer: Reviewer, cx: Context): void {
+  const { nominations, demands } = reviewer.cluster
+  if (demands.size === 0 || nominations.isReviewPlanned) return
+  nominations.isReviewPlanned = true
+  cx.after('nominations', DELAY_MS, () => {
+    nominations.isReviewPlanned = false
+    forgetWithdrawn(reviewer.cluster, cx.monotonic())
+    reviewNominations(reviewer, cx)
+  })
+}
+
+export function reviewNominations(reviewer: Reviewer, cx: Context): void {
+  const { cluster, master } = reviewer
+  const { nominations, settings } = cluster
+  const beganMs = cx.monotonic()
+  if (settings.nominationTimeoutMs === 0 || beganMs < nominations.nextReviewMs) return
+  const demands = chooseDemands(cluster, beganMs)
+  if (demands.length === 0) return
+  for (const demand of demands) demand.reviewedLaunches = cluster.launches
+  nominations.nextReviewMs = Number.POSITIVE_INFINITY
+  const rest = () => {
+    const restMs = Math.min(REST_MS_MAX, REST_FACTOR * (cx.monotonic() - beganMs))
+    nominations.nextReviewMs = cx.monotonic() + restMs
+  }
+  inSlices(searchAgents(cluster, demands), cx, (agents) =>
+    listHolders(cluster, master, [...agents], cx, (listings) =>
+      inSlices(decide(reviewer, demands, listings, cx), cx, rest),
+    ),
+  )
+}
+
+/** The demands that this review looks at: higher priorities first, then the oldest. */
+function chooseDemands(cluster: Cluster, nowMs: number): Demand[] {
+  const { all } = cluster.nominations
+  const isDue = ({ priority, sinceMs, reviewedLaunches, client }: Demand) =>
+    (priority > 0 || nowMs - sinceMs >= NOMINATE_AFTER_MS) &&
+    // Without a launch nobody has overtaken it, but another nomination may be in its way.
+    (cluster.launches > reviewedLaunches || all.size > 0) &&
+    wantsMore(client)
+  const due = waitingDemands(cluster).filter(isDue)
+  shuffle(due, cluster.random)
+  const lapsed = [...all].filter((each) => needsReview(cluster, each, nowMs))
+  const chosen = new Set(lapsed.map(({ demand }) => demand).slice(0, SEARCHES_MAX))
+  for (const demand of due.sort((a, b) => Number(b.priority > 0) - Number(a.priority > 0))) {
+    if (chosen.size === SEARCHES_MAX) break
+    if (mayNominate(cluster, demand, nowMs)) chosen.add(demand)
+  }
+  return [...chosen].sort(
+    (a, b) => Number(b.priority > 0) - Number(a.priority > 0) || a.servedMs - b.servedMs,
+  )
+}
+
+function needsReview(cluster: Cluster, nomination: Nomination, nowMs: number): boolean {
+  const { offeredMs, isDisplaced } = nomination
+  return offeredMs === undefined && (isDisplaced || hasLapsed(cluster, nomination, nowMs))
+}
+
+function hasLapsed({ settings }: Cluster, nomination: Nomination, nowMs: number): boolean {
+  const { progressMs, patienceMs, madeMs } = nomination
+  return nowMs - progressMs >= patienceMs || nowMs - madeMs >= settings.nominationTimeoutMs
+}
+
+/** Looks at the agents, one per step, from a random one on. */
+function* searchAgents(cluster: Cluster, demands: readonly Demand[]): Generator<void, Set<Agent>> {
+  const { agentsBySlot, nominations, names, random } = cluster
+  const agents = new Set<Agent>()
+  const first = random.int(Math.max(1, agentsBySlot.length))
+  for (const demand of demands) {
+    for (const { rooms } of nominations.byDemand.get(demand) ?? [])
+      for (const { agent } of rooms) agents.add(agent)
+    let left = AGENTS_MAX + tasksPerNomination(demand)
+    for (let step = 0; step < agentsBySlot.length && left > 0; step++) {
+      yield
+      const agent = agentsBySlot[(first + step) % agentsBySlot.length]
+      if (agent === undefined || !isOpen(cluster, demand, agent)) continue
+      if (placesIn(demand, agent.total, 1, names) === 0) continue
+      agents.add(agent)
+      left--
+    }
+    for (const agent of agentsOfQuota(cluster, demand)) agents.add(agent)
+  }
+  return agents
+}
+
+/** Tasks that use up the role's limit are in the way wherever they run. */
+function agentsOfQuota({ clients }: Cluster, { client: { quota } }: Demand): Agent[] {
+  const agents: Agent[] = []
+  for (const client of quota === undefined ? [] : clients) {
+    if (client === undefined || client.quota !== quota) continue
+    for (const agent of client.agents) if (agents.push(agent) === AGENTS_MAX) return agents
+  }
+  return agents
+}
+
+/** Leaves out the agents for which the master has not answered. */
+function listHolders(
+  cluster: Cluster,
+  master: Pid,
+  agents: Agent[],
+  cx: Context,
+  then: (listings: readonly Listing[]) => void,
+): void {
+  const listings: Listing[] = []
+  const next = () => {
+    if (agents.length === 0) return then(listings)
+    const agent_ids = agents.splice(0, AGENTS_PER_LIST).map(({ id }) => id)
+    cx.ask(master, ListHolders, { agent_ids }, {}, (outcome) => {
+      if (!outcome.ok) return then(listings)
+      for (const { agent_id, holders } of outcome.value.agents) {
+        const agent = cluster.agents.get(agent_id)
+        if (agent !== undefined) listings.push({ agent, holders, atMs: cx.monotonic() })
+      }
+      next()
+    })
+  }
+  next()
+}
+
+/** Takes one step for each demand, so that no run comes between the end of a nomination and its successor. */
+function* decide(
+  { cluster, master, changed }: Reviewer,
+  demands: readonly Demand[],
+  listings: readonly Listing[],
+  cx: Context,
+): Generator<void, void> {
+  const { byDemand, rooms } = cluster.nominations
+  const census = yield* takeCensus(cluster, listings)
+  for (const demand of demands) {
+    yield
+    const nowMs = cx.monotonic()
+    const ended = (byDemand.get(demand) ?? []).filter((each) => needsReview(cluster, each, nowMs))
+    const agents = ended.flatMap((each) => each.rooms.map(({ agent }) => agent))
+    for (const nomination of ended) {
+      // The tasks in its way may never end, so only later ones count from now on.
+      if (hasLapsed(cluster, nomination, nowMs) && !nomination.awaitsJobs)
+        demand.sinceMs = Math.max(demand.sinceMs, nomination.madeMs)
+      endNomination(cluster, nomination, nowMs)
+    }
+    const made = withoutNewOffers(cluster, census.keys(), () =>
+      nominate(cluster, demand, census, nowMs),
+    )
+    for (const room of agents.flatMap((agent) => rooms.get(agent) ?? [])) fill(cluster, room, nowMs)
+    for (const nomination of made) announce(cluster, nomination, master, cx)
+    if (ended.length + made.length > 0) changed()
+  }
+}
+
+/** An offer of all that is left on an agent inflates a share for a moment, so it must not decide who overtakes. */
+function withoutNewOffers<T>({ tree }: Cluster, agents: Iterable<Agent>, compare: () => T): T {
+  const offers = [...agents]
+    .flatMap(({ holdings }) => holdings)
+    .filter(({ run, client }) => run > 0 && !isSlow(client))
+    .map(({ client, latest }) => ({ leaf: client.leaf, millis: [...latest.millis] }))
+  for (const { leaf, millis } of offers) tree.discount(leaf, millis)
+  const result = compare()
+  for (const { leaf, millis } of offers)
+    tree.discount(
+      leaf,
+      millis.map((amount) => -amount),
+    )
+  return result
+}
+
+/** The framework gets the time to answer its offers of these agents. Those that it keeps are in the way. */
+function announce(cluster: Cluster, nomination: Nomination, master: Pid, cx: Context): void {
+  const { demand, rooms, madeMs } = nomination
+  const { role, framework } = demand.client
+  const hosts = rooms.map(({ agent }) => agent.hostname).join(', ')
+  cx.log('debug', 'keeping room', { framework_id: framework.id, role, hosts })
+  cx.after(`nomination ${cx.newId()}`, EXCLUSIVE_MS, () => {
+    if (!cluster.nominations.all.has(nomination) || nomination.offeredMs !== undefined) return
+    const agent_ids = nomination.rooms.map(({ agent }) => agent.id)
+    cx.send(master, RescindEarlier, { framework_id: framework.id, agent_ids, until_ms: madeMs })
+  })
+}
