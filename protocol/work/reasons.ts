@@ -35,7 +35,7 @@ export const reasonCodes = {
   FITS_NOWHERE: 'no agent could run it, even if it were idle',
   NO_ROOM: 'no agent has room for it now',
   NO_ROOM_BESIDE: 'the new instance {index} does not fit beside the old one',
-  HOLDS_RESOURCES: 'it is next, and keeps what comes free',
+  HOLDS_RESOURCES: 'it is next, and keeps what comes free, or the master keeps it on a {host}',
   QUEUED_BEHIND: 'other work is before it',
   OFFERS_HELD: 'another framework leaves its offers unanswered',
   AWAITS_HEADROOM: 'a driver lacks room for its executors',
@@ -71,6 +71,8 @@ export const reasonCodes = {
   STORAGE_LEFT: 'it no longer gets data that it had',
   STORAGE_KEPT: 'its storage keeps its size, or its files keep their owner',
   GROUP_UNFIT: 'it has no room on the host of its group',
+  UPDATE_AWAITS_ROOM:
+    'an update ends an instance whose successor needs more than its {host} has free',
   NEVER_STARTS: 'its schedule, its scale or its ulimits may keep it from starting',
   OTHER_OWNER: 'it replaces the document of another login',
 } as const

@@ -1,4 +1,5 @@
 /** Takes the calls of operators and proxies (protocol/work/index.ts). A change is answered once it is written. */
+
 import { isAudited, type Person, personOf } from '../../../protocol/audit.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import { fail } from '../../../protocol/errors.ts'
@@ -25,7 +26,9 @@ import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
 import { hasTies } from '../data/documents.ts'
-import type { PlacementState, Wait } from '../placement/state.ts'
+import { KEPT_AFTER_MS } from '../placement/kept-rooms.ts'
+import type { PlacementState } from '../placement/state.ts'
+import { mayLackRoom } from '../placement/update-room.ts'
 import { answerCertificateCall } from '../services/traffic/certificates.ts'
 import type { SchedulerState } from '../state.ts'
 import { refusalOfCall } from './access.ts'
@@ -188,20 +191,26 @@ function checkAndDispatch(
 }
 
 /**
- * Answers that say why work waits need to know who holds the offers, once it has waited for long. A
- * plan needs to know the room on the agents for groups that must be on one host.
+ * Answers that say why work waits need to know where room is kept for it, and who holds the offers once
+ * it has waited for long. A plan needs to know the room on the agents for groups that must be on one
+ * host, and for updates that need more of it.
  */
 function withFacts(state: PlacementState, call: WorkCall, then: () => void): void {
-  const { cx, waits, holders, driver, surveyor } = state
+  const { cx, waits, holders, keptRooms, driver, surveyor } = state
   const { type } = call
   const isPlan = type === 'APPLY_WORK' && call.apply_work.plan === true
-  if (isPlan && hasTies(documentsOf(call))) {
+  if (isPlan && (hasTies(documentsOf(call)) || mayLackRoom(state, documentsOf(call)))) {
     surveyor.refresh(then)
     return
   }
   const isExplained = /^GET_(?:QUEUE|JOBS?|RUN|SERVICES?)$/.test(type)
-  const isLong = ({ submittedMs }: Wait) => cx.now() - submittedMs >= HELD_OFFER_MS
-  if (isExplained && [...waits.values()].some(isLong)) holders.whenFresh(driver.frameworkId, then)
+  const waitedMs = isExplained ? [...waits.values()].map((each) => cx.now() - each.submittedMs) : []
+  const afterHolders = () => {
+    if (waitedMs.some((ms) => ms >= HELD_OFFER_MS)) holders.whenFresh(driver.frameworkId, then)
+    else then()
+  }
+  if (waitedMs.some((ms) => ms >= KEPT_AFTER_MS))
+    keptRooms.whenFresh(driver.frameworkId, afterHolders)
   else then()
 }
 

@@ -9,15 +9,17 @@
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'
+import { excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
+import { nextTemplateOf } from '../core/groups.ts'
 import type { Misfit } from '../core/reasons.ts'
 import { tieOf } from '../data/ties.ts'
 import { FirstHosts } from './colocated-host.ts'
 import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import { FreeAgents, roleOf } from './free-agents.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
-import { considerHold, inOrder, isHoldUnfair, notePassing } from './hold.ts'
+import { chargeHold, considerHold, inOrder, tasksBesideHold } from './hold.ts'
 import type { Launch } from './launch/placed.ts'
 import { levelsOf, Shares, topRoleOf } from './order.ts'
 import type { Pools } from './pools.ts'
@@ -36,6 +38,8 @@ import { Turn } from './turn.ts'
 /** While roles compete, a group grows by at most this fraction at once, or by a task per offer. */
 const GROWTH = 1 / 32
 const DEFERRALS_MAX = 2
+/** A task that has waited this long leaves no offer to smaller ones. */
+const OVERTAKEN_MS = 2000
 /** Pause between two times that the holder returns offers for another role. */
 const LEND_MS = 5000
 /** In one assignment. The scheduler does nothing else meanwhile, and must extend its lease in time. */
@@ -79,12 +83,6 @@ export class Assignment {
     const state = this.#state
     this.#isContended = waiters.some(({ role }) => role !== waiters[0]?.role)
     const shares = waiters.length > 1 ? new Shares(state) : undefined
-    if (
-      shares !== undefined &&
-      state.hold !== undefined &&
-      isHoldUnfair(state, shares.sort([...waiters]))
-    )
-      this.#endHold()
     const served = new Set<Waiter>()
     let line = inOrder(state, shares, [...waiters]).reverse()
     for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
@@ -98,7 +96,8 @@ export class Assignment {
         break
       }
       // A job takes one task at a time, since each changes its share.
-      const most = isLasting || line.length === 0 ? room : 1
+      const turn = isLasting || line.length === 0 ? room : 1
+      const most = Math.min(turn, Math.max(1, tasksBesideHold(state, waiter)))
       const before = this.#turns.get(waiter)?.placed ?? 0
       const { launches, mayGoOn } = group.together
         ? this.#placeGang(waiter)
@@ -108,12 +107,14 @@ export class Assignment {
       if (launches.length > 0) {
         served.add(waiter)
         if (state.hold?.waiter.wait === wait) this.#endHold()
-        delete wait.impatientMs
+        wait.servedMs = state.cx.monotonic()
         for (const level of levelsOf(role)) state.servedMs.set(level, state.cx.monotonic())
       }
       for (const launch of launches) {
         this.launches.push(launch)
-        shares?.add(workload, group.template(launch.pendingTask.version))
+        const template = group.template(launch.pendingTask.version)
+        shares?.add(workload, template)
+        chargeHold(state, role, template)
       }
       const isDone = before + launches.length === group.pending.length
       if (isDone) this.isIncomplete ||= (group.waiting ?? 0) > group.pending.length
@@ -121,7 +122,6 @@ export class Assignment {
       else this.#wanting.push(waiter)
       if (launches.length > 0 && !isLasting) line = inOrder(state, shares, line.reverse()).reverse()
     }
-    notePassing(state, served, this.#unplaced)
     if (served.size > 0) for (const { wait } of waiters) wait.deferrals = 0
   }
 
@@ -274,8 +274,8 @@ export class Assignment {
   }
 
   /** Whether the first group of an earlier role could use an offer. */
-  #wantedAheadOf({ role, wait }: Waiter): (candidate: RemainingOffer) => boolean {
-    const { hold, feasibility } = this.#state
+  #wantedAheadOf({ role, wait, group: own }: Waiter): (candidate: RemainingOffer) => boolean {
+    const { cx, hold, feasibility } = this.#state
     const first =
       this.#isContended && hold === undefined && wait.deferrals < DEFERRALS_MAX
         ? this.#wanting.find(
@@ -286,6 +286,10 @@ export class Assignment {
     const pendingTask = first?.group.pending.at(-1)
     if (first === undefined || pendingTask === undefined) return () => false
     const request = this.#turnOf(first).request(pendingTask)
+    // The master may have kept the offer for this task, because such smaller ones overtook it.
+    const isLarger = excessOf(toAmounts(nextTemplateOf(own)), toAmounts(request.template))
+    if (isLarger && cx.monotonic() - (wait.servedMs ?? wait.beganMs) >= OVERTAKEN_MS)
+      return () => false
     return (candidate) => candidate.placementFailure(request) === undefined
   }
 

@@ -1,8 +1,7 @@
 /**
- * Tells a master that preempts which tasks wait, in each role. The master ends tasks of other roles
- * for them, so the demand has only those that would use the room.
- * Every master is told about the group that holds offers, so that it does not lend them to others,
- * and about the agents that a service waits for (spread.ts).
+ * Tells the master which tasks wait, in each role. It keeps room for them if smaller tasks overtake
+ * them, and may end tasks of other roles, so the demand has only those that would use the room. It also
+ * does not lend the offers of a gang to others, and offers the agents that a service waits for (spread.ts).
  */
 
 import { literalPattern } from '../../../src/base/input/regex.ts'
@@ -14,24 +13,33 @@ import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
+import type { PendingTask, VolumeBinding } from '../core/groups.ts'
 import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
+import { volumeId } from '../data/volumes/bindings.ts'
+import { barrierFor } from './hold.ts'
 import { topRoleOf } from './order.ts'
 import { spreadingOf } from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
+import { unsuitedHosts } from './unsuited.ts'
 
 /** In one request. */
 export const NEEDS_MAX = 100
+/** Most tasks find a place within this time. Only a master that preempts hears of them sooner. */
+const DECLARE_AFTER_MS = 150
+/** Of one group, unless the master preempts. A large array then need not send a request for each launch. */
+const TASKS_MAX = 100
+/** Work with a higher priority may take the room that the master keeps for other work. */
+const Priority = { PASSES_GANG: 1, SERVICE: 2 } as const
 
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
-  const { driver, hold, offers } = state
-  const { isPreempting } = state.master
+  const { driver, offers } = state
   const ofHolder = needsOfHolder(state)
   const places = ofHolder.length > 0 ? [] : waiters.flatMap((each) => awaitedPlaces(state, each))
   const isExact = ofHolder.length + places.length > 0
-  if (hold === undefined && !isPreempting && !isExact && state.demand === undefined) return
-  const waiting = isPreempting ? waiters.flatMap((each) => needsOf(state, each)) : gangOf(state)
+  const waiting = waiters.flatMap((each) => (delayOf(state, each) > 0 ? [] : needsOf(state, each)))
+  if (state.demand === undefined && !isExact && waiting.length === 0) return
   // Other needs of the same role could take the whole limit again.
   const asking = new Set(places.map(({ role }) => role))
   const others = joined(waiting).filter(({ role }) => !asking.has(role))
@@ -41,19 +49,22 @@ export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): 
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
-  driver.request(needs, { wholeOffers: !isExact && (isPreempting || needs.length > 0) })
+  driver.request(needs, { wholeOffers: !isExact })
   if (ofHolder.length === 0) return
   const held = [...offers.values()].filter((each) => each.allocation_info?.role === needs[0]?.role)
   for (const { id } of held) offers.delete(id.value)
   driver.decline(held, { refuse_seconds: 0 })
 }
 
-/** The tasks for which offers are held. A single large task counts as a gang of one. */
-function gangOf({ hold }: PlacementState): Need[] {
-  if (hold === undefined || hold.waiter.group.pending.length === 0) return []
-  const { group, role } = hold.waiter
-  const count = group.together ? group.pending.length : 1
-  return [{ ...needOf(nextTemplateOf(group), group.place, role), together: true, count }]
+/** Time until the master must hear of a further group, ms. */
+export function nextDemandMs(state: PlacementState, waiters: readonly Waiter[]): number {
+  const delays = waiters.map((each) => delayOf(state, each)).filter((ms) => ms > 0)
+  return delays.reduce((least, ms) => Math.min(least, ms), Number.POSITIVE_INFINITY)
+}
+
+function delayOf({ cx, master, hold }: PlacementState, { wait }: Waiter): number {
+  if (master.isPreempting || hold?.waiter.wait === wait) return 0
+  return wait.beganMs + DECLARE_AFTER_MS - cx.monotonic()
 }
 
 /**
@@ -65,8 +76,7 @@ function needsOfHolder({ hold, surveyor }: PlacementState): Need[] {
   if (hold === undefined || places === undefined || places.size > NEEDS_MAX) return []
   const { group, role, workload } = hold.waiter
   // The class "spare" must not make the master preempt.
-  if (!group.together || workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role)))
-    return []
+  if (workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role))) return []
   const need = needOf(nextTemplateOf(group), group.place, role)
   return [...places].map(([agentId, count]) => ({ ...need, agentId, count }))
 }
@@ -86,55 +96,87 @@ function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
   return [...places].slice(0, NEEDS_MAX).map(([agentId, count]) => ({ ...kind, agentId, count }))
 }
 
-function needsOf(state: PlacementState, { group, workload, wait }: Waiter): Need[] {
-  const { roles, data } = state
-  // The class "spare" takes only what nobody wants, and work behind a gang must not start.
-  if (workload.rank === 0 || wait.isBehind || !canDescribePlace(group)) return []
-  const { main, storage } = rolesOfName(roles, group.name)
-  // An instance with data waits for its own reservation.
-  const pending = group.pending.filter(({ binding }) => binding?.used !== true)
-  // Each launch may rule out further agents.
-  const isLimited = Object.keys(group.place.max_per).length > 0
+function needsOf(state: PlacementState, waiter: Waiter): Need[] {
+  const { roles, data, hold, master } = state
+  const { group, workload, wait } = waiter
+  const isHolder = hold?.waiter.wait === wait
+  const spreads = Object.keys(group.place.max_per).length > 0
+  // The class "spare" takes only what nobody wants, and preemption cannot spread a gang.
+  const mayPreempt = workload.rank > 0 && !(group.together && spreads)
+  if (!mayPreempt && (master.isPreempting || !isHolder)) return []
+  const barrier = barrierFor(state, waiter)
+  // The gang is the first request of its role.
+  if (barrier !== undefined && topRoleOf(waiter.role) === topRoleOf(hold!.waiter.role)) return []
+  const hosts = unsuitedHosts(state, waiter, barrier && hold!.forecast.agents)
+  if (hosts === undefined && !isHolder) return []
+  const { host: perHost } = group.place.max_per
+  const passesGang = hold !== undefined && !isHolder && barrier === undefined
+  const priority = waiter.isLasting ? Priority.SERVICE : passesGang && Priority.PASSES_GANG
+  const common = {
+    notOn: excludedFor(group, hosts ?? []),
+    ...(group.together && { together: true }),
+    ...(group.together && perHost !== undefined && { maxPerAgent: perHost }),
+    ...(workload.rank === 0 && { revocable: true }),
+    ...(priority && { priority }),
+  }
   const kinds = new Map<string, Need & { count: number }>()
-  for (const task of isLimited ? pending.slice(0, 1) : pending) {
-    const tie = tieOf(state.data, group, task)
+  for (const task of declaredTasks(state, group)) {
+    const tie = tieOf(data, group, task)
     if (tie?.problem !== undefined) continue
-    const { version, agentId = tie?.host?.agent_id } = task
-    const key = `${version} ${agentId}`
-    const known = kinds.get(key)
-    if (known !== undefined) {
-      known.count++
-      continue
-    }
-    const template = group.template(version)
-    const role = usesStorage(template) ? storage : main
-    const need = needOf(template, group.place, role)
-    const unplaced = storageOf(group.name, template).flatMap(([name]) => {
-      const { binding, size = 0 } = data.namedStorage.get(name) ?? {}
-      return binding === undefined ? size : []
-    })
-    const sizes = [...Object.values(ownStorage(template) ?? {}), ...unplaced]
-    kinds.set(key, {
-      ...need,
-      disk: sizes.reduce((sum, mb) => sum + mb, need.disk ?? 0),
-      notOn: excludedFor(group),
+    const home = task.binding?.used ? task.binding : undefined
+    const { version, agentId = home?.agent_id ?? tie?.host?.agent_id } = task
+    const key = `${version} ${agentId} ${home?.id}`
+    const need = kinds.get(key) ?? {
+      ...needWithStorage(state, group, group.template(version), home),
+      ...common,
       ...(agentId !== undefined && { agentId }),
-      ...(group.together && { together: true }),
-      count: 1,
-    })
+      count: 0,
+    }
+    kinds.set(key, need)
+    need.count++
   }
   return [...kinds.values()].filter(({ role = '' }) => roles.has(role))
 }
 
-/** A request cannot spread a gang, and knows neither regions nor zones. */
-function canDescribePlace({ place: { on, not_on, max_per }, together }: TaskGroup): boolean {
-  const named = Object.keys({ ...on, ...not_on, ...max_per })
-  if (named.includes('region') || named.includes('zone')) return false
-  return !together || Object.keys(max_per).length === 0
+function declaredTasks({ master }: PlacementState, group: TaskGroup): readonly PendingTask[] {
+  const { pending, members, together, place } = group
+  if (together) return pending
+  const hasData = ({ binding }: PendingTask) => binding?.used === true
+  const present = new Set(pending.some(hasData) ? members.map(({ index }) => index) : [])
+  // An instance with data waits for its predecessor. Then it may need more than its reservation.
+  const ready =
+    present.size === 0
+      ? pending
+      : pending.filter((each) => !hasData(each) || !present.has(each.index))
+  // Each launch may rule out further agents.
+  if (Object.keys(place.max_per).length > 0) return ready.slice(0, 1)
+  return master.isPreempting ? ready : ready.slice(0, TASKS_MAX)
 }
 
-/** Patterns by attribute: the patterns in `not_on`, and the values that have reached `max_per`. */
-function excludedFor(group: TaskGroup): Record<string, string[]> {
+/** What one task needs, with the volumes that it has and the disk for those that it must create. */
+function needWithStorage(
+  { roles, data }: PlacementState,
+  group: TaskGroup,
+  template: Template,
+  home: VolumeBinding | undefined,
+): Need {
+  const { main, storage } = rolesOfName(roles, group.name)
+  const need = needOf(template, group.place, usesStorage(template) ? storage : main)
+  const named = storageOf(group.name, template).flatMap(([name]) => {
+    const { binding, size = 0 } = data.namedStorage.get(name) ?? {}
+    return binding === undefined ? size : []
+  })
+  const own = Object.entries(ownStorage(template) ?? {}).flatMap(([folder, size]) =>
+    Object.hasOwn(home?.volumes ?? {}, folder) ? [] : size,
+  )
+  const disk = [...own, ...named].reduce((sum, mb) => sum + mb, need.disk ?? 0)
+  if (home === undefined) return { ...need, disk }
+  const volumes = Object.keys(home.volumes).map((folder) => ({ id: volumeId(home, folder) }))
+  return { ...need, disk, volumes }
+}
+
+/** Patterns by attribute: these hosts, the patterns in `not_on`, and the values that have reached `max_per`. */
+function excludedFor(group: TaskGroup, hosts: readonly string[]): Record<string, string[]> {
   const { not_on, max_per } = group.place
   const members = siblingsOf(group)
   const excluded = new Map(Object.entries(not_on).map(([name, pattern]) => [name, [pattern]]))
@@ -145,6 +187,7 @@ function excludedFor(group: TaskGroup): Record<string, string[]> {
       .map(literalPattern)
     excluded.set(name, [...(excluded.get(name) ?? []), ...full])
   }
+  if (hosts.length > 0) excluded.set('host', [...(excluded.get('host') ?? []), ...hosts])
   return Object.fromEntries(excluded)
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
+import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
@@ -51,7 +51,7 @@ export function explainPlacementFailure(
   )
 }
 
-/** Its quota, or else why its placement has failed. */
+/** The room that the master keeps for it. Then its quota, or else why its placement has failed. */
 export function explainWait(
   state: PlacementState,
   group: TaskGroup,
@@ -59,7 +59,23 @@ export function explainWait(
   shares?: Shares,
 ): Reason[] {
   const quota = explainQuota(state, group, shares)
-  return quota ? [quota] : explainPlacementFailure(state, group.name, sees)
+  const reasons = quota ? [quota] : explainPlacementFailure(state, group.name, sees)
+  const kept = explainKeptRoom(state, group)
+  return kept ? [kept, ...reasons] : reasons
+}
+
+function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
+  const [task] = group.pending
+  if (task === undefined || state.waits.get(group.name) === undefined) return undefined
+  const { main, storage } = rolesOfName(state.roles, group.name)
+  const agentId = task.binding?.used
+    ? task.binding.agent_id
+    : tieOf(state.data, group, task)?.host?.agent_id
+  return state.keptRooms.explain(group, {
+    role: usesStorage(nextTemplateOf(group)) ? storage : main,
+    isPreempting: state.master.isPreempting === true,
+    ...(agentId !== undefined && { agentId }),
+  })
 }
 
 function explainInfeasible(state: PlacementState, group: string): Reason | undefined {
@@ -77,7 +93,11 @@ function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
   if (hold?.waiter.group.name === group) return because('HOLDS_RESOURCES', holdText(hold))
   if (hold !== undefined && waits.get(group)?.isBehind)
     return because('QUEUED_BEHIND', behindText(hold, group))
-  const all = [...(placementFailures.get(group) ?? [])]
+  const { binding } = waits.get(group)?.group.pending[0] ?? {}
+  const misfits = [...(placementFailures.get(group) ?? [])]
+  // Other agents do not matter to an instance with data.
+  const atHome = binding?.used ? misfits.filter(([host]) => host === binding.host) : []
+  const all = (atHome.length > 0 ? atHome : misfits)
     .map(([host, why]) => `${host}: ${why.text}`)
     .sort()
   if (waits.get(group)?.avoidsHost) all.unshift('it avoids a host where tasks have failed')
@@ -173,8 +193,7 @@ function newStorageOf(
 
 function holdText({ waiter: { group }, forecast }: Hold): string {
   if (forecast.agents.size === 0) return 'is next, when its role is far enough below its quota'
-  const goal = group.together ? `all ${group.pending.length} tasks fit` : 'a task fits'
-  return `is next, and holds free resources until ${goal}`
+  return `is next, and holds free resources until all ${group.pending.length} tasks fit`
 }
 
 function behindText({ waiter: { group, workload }, forecast }: Hold, name: string): string {

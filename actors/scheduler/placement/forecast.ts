@@ -5,10 +5,18 @@
 
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type { AgentState, Offer, Resource } from '../../../protocol/v1/index.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import { isAllocatableTo, isPersistentVolume, upgrade } from '../../../src/resources/index.ts'
-import { addAmounts, amountsIn, atLeastNothing } from '../../../src/workloads/fit/amounts.ts'
+import {
+  AMOUNT_NAMES,
+  addAmounts,
+  amountsIn,
+  atLeastNothing,
+  excessOf,
+  toAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
-import { lastingAmounts } from '../../../src/workloads/parts.ts'
+import { lastingAmounts, launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { siblingsOf, type TaskGroup } from '../core/groups.ts'
@@ -26,6 +34,8 @@ export interface Occupant {
   readonly template: Template
   /** Infinity for a job without a time limit; undefined for a service. */
   readonly endMs: number | undefined
+  /** An estimate, which only orders the agents. */
+  readonly likelyEndMs: number
 }
 
 export interface Outlook {
@@ -34,6 +44,8 @@ export interface Outlook {
   readonly role: string
   /** The master's region. */
   readonly region: string | undefined
+  /** Ids of the agents that it holds already. */
+  readonly held: ReadonlySet<string>
 }
 
 /** Undefined: it would not even fit if only the services were left. */
@@ -54,38 +66,94 @@ export function forecast(group: TaskGroup, outlook: Outlook): Forecast | undefin
   const lasting = occupied(empty, services)
   const [first] = requests()
   if (first === undefined || !fits(occupied(lasting, []))) return undefined
-  const agents = new Set(
+  const candidates = new Set(
     [...lasting]
       .filter(([, agent]) => agent.placementFailure(first) === undefined)
       .map(([id]) => id),
   )
 
+  const withoutOthers = occupied(lasting, [])
   for (const agent of survey.agents)
     lasting.get(idOf(agent))?.occupy(foreignUse(agent, survey, role), [])
   const jobs = occupants.filter(
-    ({ task, endMs }) => endMs !== undefined && agents.has(task.agent_id),
+    ({ task, endMs }) => endMs !== undefined && candidates.has(task.agent_id),
   )
   const leftAt = (atMs: number) => jobs.filter(({ endMs = 0 }) => endMs > atMs)
   const fitsAt = (atMs: number) => fits(occupied(lasting, leftAt(atMs)))
-  if (!fitsAt(Number.POSITIVE_INFINITY)) return { agents, awaitsJobs: false }
-  const now = place(occupied(lasting, jobs))
+  const present = occupied(lasting, jobs)
+  const neededOf = (then: Agents) => {
+    if (!group.together) return candidates
+    const order = bySoonestPlace([...candidates], first, present, jobs, outlook.held)
+    const placeOn = (count: number) => place(occupied(pick(then, order.slice(0, count)), []))
+    const count = firstIndex(order.length, (at) => Array.isArray(placeOn(at)))
+    const placed = placeOn(count)
+    return Array.isArray(placed)
+      ? new Set(placed.map(({ offer }) => offer.agent_id.value))
+      : candidates
+  }
+  if (!fitsAt(Number.POSITIVE_INFINITY))
+    return { candidates, agents: neededOf(withoutOthers), awaitsJobs: false }
+  const now = place(occupied(present, []))
   if (Array.isArray(now)) {
     const places = new Map<string, number>()
     for (const { offer } of now)
       places.set(offer.agent_id.value, (places.get(offer.agent_id.value) ?? 0) + 1)
-    return { agents, awaitsJobs: false, fitsNow: true, places }
+    return { candidates, agents: new Set(places.keys()), awaitsJobs: false, fitsNow: true, places }
   }
   const ends = [...new Set(jobs.map(({ endMs = 0 }) => endMs))]
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
-  let [low, high] = [0, ends.length]
+  const startMs = ends[firstIndex(ends.length, (at) => fitsAt(ends[at] as number))]
+  const agents = neededOf(occupied(lasting, leftAt(startMs ?? Number.POSITIVE_INFINITY)))
+  return { candidates, agents, awaitsJobs: true, ...(startMs !== undefined && { startMs }) }
+}
+
+/** The lowest index below `length` from which on the test holds, or else `length`. */
+function firstIndex(length: number, holds: (index: number) => boolean): number {
+  let [low, high] = [0, length]
   while (low < high) {
     const middle = (low + high) >> 1
-    if (fitsAt(ends[middle] as number)) high = middle
+    if (holds(middle)) high = middle
     else low = middle + 1
   }
-  const startMs = ends[low]
-  return { agents, awaitsJobs: true, ...(startMs !== undefined && { startMs }) }
+  return low
+}
+
+/**
+ * Orders agents by when they will probably have room for a task. Those that are held come right after
+ * those with room, because an estimate is not worth what they have gathered.
+ */
+function bySoonestPlace(
+  ids: string[],
+  { template }: PlacementRequest,
+  present: Agents,
+  jobs: readonly Occupant[],
+  held: ReadonlySet<string>,
+): string[] {
+  const wanted = toAmounts(launchAmounts(template))
+  const byAgent = groupBy(jobs, ({ task }) => task.agent_id)
+  const keyOf = (id: string) => {
+    const free = present.get(id)!.amounts()
+    const names = AMOUNT_NAMES.filter((name) => wanted[name] > 0)
+    const places = Math.min(...names.map((name) => free[name] / wanted[name]))
+    let placeMs = 0
+    for (const job of (byAgent.get(id) ?? []).sort((a, b) => a.likelyEndMs - b.likelyEndMs)) {
+      if (excessOf(wanted, free) === undefined) break
+      addAmounts(free, job.template)
+      placeMs = job.likelyEndMs
+    }
+    // Tasks of other frameworks are in the way.
+    if (excessOf(wanted, free) !== undefined) placeMs = Number.MAX_SAFE_INTEGER
+    return { id, tier: places >= 1 ? 0 : held.has(id) ? 1 : 2, placeMs, places }
+  }
+  return ids
+    .map(keyOf)
+    .sort((a, b) => a.tier - b.tier || a.placeMs - b.placeMs || b.places - a.places)
+    .map(({ id }) => id)
+}
+
+function pick(agents: Agents, ids: readonly string[]): Agents {
+  return new Map(ids.map((id) => [id, agents.get(id)!]))
 }
 
 type Agents = ReadonlyMap<string, RemainingOffer>

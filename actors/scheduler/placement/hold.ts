@@ -1,22 +1,28 @@
 /**
- * Keeps large work from starving. A gang needs room for all of its tasks at once, but resources come
- * free one task at a time. So the first gang in the queue holds what comes free, and other jobs
- * pass it only if their time limit ends before it can start (backfill). A single task does the
- * same once smaller ones keep passing it.
+ * Keeps gangs from starving. A gang needs room for all of its tasks at once, but resources come free
+ * one task at a time. So the first gang in the queue holds what comes free on the agents that it needs,
+ * and other jobs pass it there only if their time limit ends before it can start (backfill).
  *
- * A group that also depends on other frameworks gives up after a while, and tries again after a
- * random pause. Otherwise two frameworks with gangs could block each other for ever.
+ * A gang that also depends on other frameworks gives up after a while, and tries again after a
+ * random pause. Otherwise two frameworks with gangs could block each other for ever. The master keeps
+ * room for it if their tasks overtake it, as it does for large single tasks (demand.ts).
  */
 
+import { groupBy } from '../../../src/base/group-by.ts'
+import { mapValues } from '../../../src/base/map-values.ts'
+import { expectedRemaining } from '../../../src/base/remaining.ts'
 import { backoff } from '../../../src/base/time.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
   addAmounts,
+  amountsIn,
   excessOf,
   noAmounts,
   toAmounts,
 } from '../../../src/workloads/fit/amounts.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
@@ -27,13 +33,10 @@ import { type Shares, topRoleOf } from './order.ts'
 import type { Forecast, Hold, PlacementState, Waiter } from './state.ts'
 import type { Survey } from './survey.ts'
 
-/** How long a gang, and a single task, hold resources while they depend on others. */
+/** How long a gang holds resources while it depends on others. */
 const GATHER_MS = 30_000
-const GATHER_ONE_MS = 5000
 const PAUSE_MS = 2000
 const PAUSE_MS_MAX = 120_000
-/** How long smaller tasks of its own role may pass a single task. */
-const PATIENCE_MS = 60_000
 /** How long a forecast is used. */
 export const FORECAST_MS = 2000
 
@@ -52,15 +55,14 @@ export function usageByAgent({ tasks }: Core): Survey['own'] {
 export function reviewHold(state: PlacementState, waiters: readonly Waiter[]): void {
   const { hold, cx } = state
   if (hold === undefined) return
-  state.hold = undefined
   const waiter = waiters.find(({ wait }) => wait === hold.waiter.wait)
   const predicted = waiter && forecastOf(state, waiter)
+  state.hold = undefined
   if (waiter === undefined || predicted === undefined) return
   const nowMs = cx.monotonic()
-  const gatherMs = waiter.group.together ? GATHER_MS : GATHER_ONE_MS
-  const untilMs = predicted.awaitsJobs ? undefined : (hold.untilMs ?? nowMs + gatherMs)
+  const untilMs = predicted.awaitsJobs ? undefined : (hold.untilMs ?? nowMs + GATHER_MS)
   if (untilMs === undefined || nowMs < untilMs) {
-    state.hold = { ...hold, waiter, forecast: predicted, untilMs }
+    state.hold = { ...holdOf(state, waiter, predicted), untilMs, lendMs: hold.lendMs }
     return
   }
   const pauseMs = backoff(PAUSE_MS, PAUSE_MS_MAX, waiter.wait.tries++)
@@ -70,23 +72,27 @@ export function reviewHold(state: PlacementState, waiters: readonly Waiter[]): v
   scheduleEvaluation(state)
 }
 
-/**
- * Whether a single task must end its hold, because another role has fallen below its share. A gang
- * goes on, or one that needs more than its role's share would never start.
- * @param waiters in the order of their shares
- */
-export function isHoldUnfair(state: PlacementState, waiters: readonly Waiter[]): boolean {
-  const holder = state.hold?.waiter
-  if (holder === undefined || holder.group.together) return false
-  const position = waiters.findIndex(({ role }) => role === holder.role)
-  return waiters.slice(0, position).some((waiter) => forecastOf(state, waiter) !== undefined)
+/** A whole place for one of its tasks is needed wherever it comes free, and cannot wait for the next forecast. */
+function holdOf(state: PlacementState, waiter: Waiter, predicted: Forecast) {
+  const { group, role } = waiter
+  const template = nextTemplateOf(group)
+  const agents = new Set(predicted.agents)
+  for (const { agent_id, resources = [] } of state.offers.values()) {
+    if (!predicted.candidates.has(agent_id.value)) continue
+    if (!excessOf(launchAmounts(template), amountsIn(resources))) agents.add(agent_id.value)
+  }
+  const limits = state.surveyor.last?.limits.get(topRoleOf(role))
+  const used =
+    limits && addAmounts(usageOfRole(state, role).present, template, group.pending.length)
+  const spareQuota = mapValues(
+    limits ?? {},
+    (limit = 0, name) => limit - (used?.[name as keyof Amounts] ?? 0),
+  )
+  return { waiter, forecast: { ...predicted, agents }, spareQuota }
 }
 
 export function wantsHold({ group, wait }: Waiter, nowMs: number): boolean {
-  return (
-    nowMs >= wait.againMs &&
-    (group.together || nowMs >= (wait.impatientMs ?? Number.POSITIVE_INFINITY))
-  )
+  return group.together && nowMs >= wait.againMs
 }
 
 /**
@@ -116,36 +122,13 @@ export function considerHold(
   }
   if (wanting.some((each) => each.role !== waiter.role && isOwed(each))) return
   const first = ahead.find(canHold) ?? waiter
-  if (first.role !== waiter.role || (hold !== undefined && first.wait === hold.waiter.wait)) return
+  if (first.role !== waiter.role || !first.group.together || first.wait === hold?.waiter.wait)
+    return
   const predicted = forecastOf(state, first) as Forecast
   const untilMs = predicted.awaitsJobs ? undefined : nowMs + GATHER_MS
-  state.hold = { waiter: first, forecast: predicted, untilMs, lendMs: 0 }
+  state.hold = { ...holdOf(state, first, predicted), untilMs, lendMs: 0 }
   // It may have declined a part of what it needs.
   if (state.roles.has(first.role)) state.driver.revive([first.role])
-}
-
-/** Notes which of the groups that found no place have larger tasks than those that did. */
-export function notePassing(
-  state: PlacementState,
-  placed: Iterable<Waiter>,
-  unplaced: readonly Waiter[],
-): void {
-  const sizeOf = ({ group }: Waiter) => toAmounts(nextTemplateOf(group))
-  const smallest = new Map<string, Amounts>()
-  for (const waiter of placed) {
-    const size = sizeOf(waiter)
-    const least = smallest.get(waiter.role) ?? size
-    for (const name of AMOUNT_NAMES) least[name] = Math.min(least[name], size[name])
-    smallest.set(waiter.role, least)
-  }
-  const nowMs = state.cx.monotonic()
-  for (const [role, least] of smallest) {
-    for (const waiter of unplaced) {
-      if (excessOf(sizeOf(waiter), least) === undefined) continue
-      const fromMs = role === waiter.role ? nowMs + PATIENCE_MS : nowMs
-      waiter.wait.impatientMs = Math.min(waiter.wait.impatientMs ?? fromMs, fromMs)
-    }
-  }
 }
 
 /** Whether it goes before the holder, even if it came later. Services must not stay down. */
@@ -155,18 +138,37 @@ export function outranks(waiter: Waiter, holder: Waiter): boolean {
   return waiter.isLasting && !holder.isLasting && (lead >= 0 || waiter.role !== holder.role)
 }
 
-/** Whether the hold keeps the group away from an agent. */
-export function barrierFor(
-  state: PlacementState,
-  waiter: Waiter,
-): ((agentId: string) => boolean) | undefined {
-  const { hold, cx, surveyor } = state
+/** From which agents the hold keeps the group away: those that the gang holds, or all. */
+export function barrierFor(state: PlacementState, waiter: Waiter): 'held' | 'all' | undefined {
+  const { hold, cx } = state
   if (hold === undefined || mayPass(waiter, hold, cx.now())) return undefined
-  const top = topRoleOf(hold.waiter.role)
-  if (top !== topRoleOf(waiter.role) && isWithinGuarantee(state, waiter)) return undefined
+  const isOtherRole = topRoleOf(hold.waiter.role) !== topRoleOf(waiter.role)
+  if (isOtherRole) return isWithinGuarantee(state, waiter) ? undefined : 'held'
+  const { group } = waiter
   // Wherever it ran, it would use up the quota that the holder needs.
-  if (surveyor.last?.limits.has(top) && top === topRoleOf(waiter.role)) return () => true
-  return (agentId) => hold.forecast.agents.has(agentId)
+  return tasksBesideHold(state, waiter) < (group.together ? group.pending.length : 1)
+    ? 'all'
+    : 'held'
+}
+
+/** How many more tasks of the group leave the holder enough of their role's limit. */
+export function tasksBesideHold({ hold, cx }: PlacementState, waiter: Waiter): number {
+  const shares = hold && topRoleOf(hold.waiter.role) === topRoleOf(waiter.role)
+  if (!shares || mayPass(waiter, hold, cx.now())) return Number.POSITIVE_INFINITY
+  const wanted = toAmounts(nextTemplateOf(waiter.group))
+  const counts = AMOUNT_NAMES.filter((name) => wanted[name] > 0).map((name) =>
+    // Amounts are thousandths.
+    Math.floor(((hold.spareQuota[name] ?? Number.POSITIVE_INFINITY) + 0.0005) / wanted[name]),
+  )
+  return Math.min(...counts)
+}
+
+/** A task of this role has got a place. */
+export function chargeHold({ hold }: PlacementState, role: string, template: Template): void {
+  if (hold === undefined || topRoleOf(hold.waiter.role) !== topRoleOf(role)) return
+  const amounts = toAmounts(template)
+  for (const name of AMOUNT_NAMES)
+    if (hold.spareQuota[name] !== undefined) hold.spareQuota[name] -= amounts[name]
 }
 
 /** A gang may wait for ever for the jobs of its own role, and must not void a guarantee meanwhile. */
@@ -200,8 +202,8 @@ function forecastOf(state: PlacementState, waiter: Waiter): Forecast | undefined
   return wait.forecast.value
 }
 
-function predict(state: PlacementState, { group, role }: Waiter): Forecast | undefined {
-  const { surveyor, tasks, master, roles, maintenance } = state
+function predict(state: PlacementState, { group, role, wait }: Waiter): Forecast | undefined {
+  const { surveyor, master, maintenance, hold } = state
   const template = nextTemplateOf(group)
   // An instance with storage waits for its own reservation.
   if (surveyor.last === undefined || usesStorage(template)) return undefined
@@ -209,26 +211,51 @@ function predict(state: PlacementState, { group, role }: Waiter): Forecast | und
   if (state.data.colocations.get(group.record) !== undefined) return undefined
   const agents = surveyor.last.agents.filter((agent) => !maintenance.has(idOf(agent)))
   const survey = { ...surveyor.last, agents }
-  const top = topRoleOf(role)
-  const lasting = toAmounts(template, group.together ? group.pending.length : 1)
-  const present = { ...lasting }
-  const occupants = [...tasks.values()].map(({ workload, task }): Occupant => {
-    const own = workload.templateOf(task)
-    const stays = workload.isLasting && task.ending !== true
-    if (!task.borrowed && topRoleOf(rolesOfName(roles, workload.document.name).main) === top)
-      for (const sum of stays ? [lasting, present] : [present]) addAmounts(sum, own)
-    const endMs = task.ending ? 0 : (workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY)
-    return { task, template: own, endMs: stays ? undefined : endMs }
-  })
-  const limits = survey.limits.get(top) ?? {}
+  const { lasting, present } = usageOfRole(state, role)
+  for (const sum of [lasting, present])
+    addAmounts(sum, template, group.together ? group.pending.length : 1)
+  const limits = survey.limits.get(topRoleOf(role)) ?? {}
   if (excessOf(lasting, limits) !== undefined) return undefined
-  const predicted = forecast(group, { survey, occupants, role, region: master.region })
+  const held = hold?.waiter.wait === wait ? hold.forecast.agents : new Set<string>()
+  const occupants = occupantsOf(state)
+  const predicted = forecast(group, { survey, occupants, role, region: master.region, held })
   // Until its role is below its limit, free resources are of no use to it.
   const awaitsQuota = predicted !== undefined && excessOf(present, limits) !== undefined
-  return awaitsQuota ? { agents: new Set(), awaitsJobs: true } : predicted
+  return awaitsQuota ? { candidates: new Set(), agents: new Set(), awaitsJobs: true } : predicted
 }
 
-/** The queue. The group that holds resources stays at its head, whatever the shares do meanwhile. */
+/** What the scheduler's tasks use of a top-level role's limit: all of them, and those that stay. */
+function usageOfRole({ tasks, roles }: PlacementState, role: string) {
+  const [lasting, present] = [noAmounts(), noAmounts()]
+  for (const { workload, task } of tasks.values()) {
+    const own = rolesOfName(roles, workload.document.name).main
+    if (task.borrowed || topRoleOf(own) !== topRoleOf(role)) continue
+    const stays = workload.isLasting && task.ending !== true
+    for (const sum of stays ? [lasting, present] : [present])
+      addAmounts(sum, workload.templateOf(task))
+  }
+  return { lasting, present }
+}
+
+function occupantsOf({ tasks, cx }: PlacementState): Occupant[] {
+  const nowMs = cx.now()
+  return [...groupBy(tasks.values(), ({ workload }) => workload)].flatMap(([workload, own]) => {
+    const remaining = expectedRemaining(own.map(({ task }) => nowMs - task.launched_ms))
+    return own.map(({ task }): Occupant => {
+      const stays = workload.isLasting && task.ending !== true
+      const endMs = task.ending ? 0 : (workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY)
+      const likelyEndMs = Math.min(endMs, nowMs + remaining(nowMs - task.launched_ms))
+      return {
+        task,
+        template: workload.templateOf(task),
+        endMs: stays ? undefined : endMs,
+        likelyEndMs,
+      }
+    })
+  })
+}
+
+/** The queue. The gang that holds resources stays at its head, whatever the shares do meanwhile. */
 export function inOrder(
   { hold }: PlacementState,
   shares: Shares | undefined,

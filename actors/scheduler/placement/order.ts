@@ -1,7 +1,7 @@
 /**
  * The order of waiting work. The role with the smallest share of the cluster goes first. Within a
  * role: the higher class, services before jobs, the owner and then the job with the smallest share,
- * and the oldest. A share is the largest fraction that somebody has of any resource.
+ * the job that has gone longest without a launch, and the oldest. A share is the largest fraction that somebody has of any resource.
  */
 
 import { ancestorsOf } from '../../../src/resources/index.ts'
@@ -34,6 +34,7 @@ export function waitersOf(state: PlacementState): Waiter[] {
     const wait = before.get(group.name) ?? {
       group,
       submittedMs: group.submittedMs ?? state.cx.now(),
+      beganMs: state.cx.monotonic(),
       tries: 0,
       againMs: 0,
       isBehind: false,
@@ -94,12 +95,17 @@ export class Shares {
       this.#compareRoles(a, b),
     )
     const places = new Map(roles.map((role, index) => [role, index]))
+    const served = new Map<Workload, number>()
+    for (const { workload, wait } of waiters)
+      served.set(workload, Math.max(served.get(workload) ?? -1, wait.servedMs ?? -1))
+    // Or an array whose tasks have all ended for a larger task would take that task's room.
+    const compareTurns = (a: Waiter, b: Waiter) => served.get(a.workload)! - served.get(b.workload)!
     return waiters.sort(
       (a, b) =>
         places.get(a.role)! - places.get(b.role)! ||
         b.workload.rank - a.workload.rank ||
         Number(b.isLasting) - Number(a.isLasting) ||
-        (a.isLasting ? 0 : this.#compareJobs(a, b)) ||
+        (a.isLasting ? 0 : this.#compareJobs(a, b) || compareTurns(a, b)) ||
         a.wait.submittedMs - b.wait.submittedMs,
     )
   }

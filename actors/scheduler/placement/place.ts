@@ -6,12 +6,13 @@ import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { type Core, scheduleEvaluation } from '../core/state.ts'
 import { deletePlan } from '../core/tables.ts'
-import { stateDemand } from './demand.ts'
+import { nextDemandMs, stateDemand } from './demand.ts'
 import { FailingHosts } from './failing-hosts.ts'
 import { checkFeasibility } from './feasibility.ts'
 import { withHeadroom } from './headroom.ts'
 import { usageByAgent } from './hold.ts'
 import { Holders } from './holders.ts'
+import { KeptRooms } from './kept-rooms.ts'
 import { launchAll } from './offers.ts'
 import { waitersOf } from './order.ts'
 import { preempt } from './preempt.ts'
@@ -35,6 +36,7 @@ export function createPlacement(
       () => scheduleEvaluation(core),
     ),
     holders: new Holders(core.cx),
+    keptRooms: new KeptRooms(core.cx),
     failingHosts: new FailingHosts(core),
     offers: new Map(),
     agents: new Map(),
@@ -63,12 +65,14 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
   checkFeasibility(state, all, isNew || isRevived)
   stateDemand(state, waiters)
   const wasSpreading = waiters.some(({ wait }) => wait.spreading)
+  const holder = state.hold?.waiter.wait
   const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
   const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
-  // A service may have begun or ceased to wait for better agents.
-  if (wasSpreading || waiters.some(({ wait }) => wait.spreading)) stateDemand(state, waiters)
+  // A service may have begun or ceased to wait for better agents, or a gang to hold them.
+  const spreads = wasSpreading || waiters.some(({ wait }) => wait.spreading)
+  if (spreads || state.hold?.waiter.wait !== holder) stateDemand(state, waiters)
   const spreadMs = nextSpreadingMs(waiters, state.cx.monotonic())
-  return Math.min(launchMs, spreadMs, preemptForAll(state, groups))
+  return Math.min(launchMs, spreadMs, nextDemandMs(state, waiters), preemptForAll(state, groups))
 }
 
 export function addOffer({ offers, agents, cx }: PlacementState, offer: Offer): void {

@@ -33,11 +33,11 @@ export class Pools {
     if (state.hold !== this.#hold) this.#pools.clear()
     this.#hold = state.hold
     const { rank } = waiter.workload
-    const isBarred = barrierFor(state, waiter)
-    waiter.wait.isBehind = isBarred !== undefined
+    const barrier = barrierFor(state, waiter)
+    waiter.wait.isBehind = barrier !== undefined
     const roles = this.#rolesFor(waiter.group, pendingTask)
     const isGlobal = pendingTask?.agentId !== undefined
-    const key = [rank, isGlobal, isBarred && topRoleOf(waiter.role), ...roles].join(' ')
+    const key = [rank, isGlobal, barrier, barrier && topRoleOf(waiter.role), ...roles].join(' ')
     const known = this.#pools.get(key)
     if (known !== undefined) return known
     const team = teamOf(state.rules.known, waiter.role)
@@ -46,13 +46,14 @@ export class Pools {
       // A higher class has preempted tasks there, and may not have launched yet.
       const taker = state.preemptedAgents.get(agentId)
       const isTaken = taker !== undefined && taker.rank > rank && taker.team === team
-      return roles.includes(this.#roleOf(offer)) && !isTaken && isBarred?.(agentId) !== true
+      const isBarred = barrier === 'all' || (barrier && state.hold?.forecast.agents.has(agentId))
+      return roles.includes(this.#roleOf(offer)) && !isTaken && !isBarred
     })
     this.#pools.set(key, pool)
     return pool
   }
 
-  /** The offers that the first group in the queue keeps. */
+  /** The offers that the first gang in the queue keeps. */
   held(): RemainingOffer[] {
     const { hold } = this.#state
     if (hold === undefined) return []

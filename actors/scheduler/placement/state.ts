@@ -1,6 +1,9 @@
 /** The part that turns plans and offers into launches. None of its state is stored. */
+
 import type { Offer } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
+import type { Amounts } from '../../../src/workloads/fit/amounts.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
 import type { LaunchHook, TaskGroup } from '../core/groups.ts'
 import type { Misfit } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
@@ -8,7 +11,8 @@ import type { Workload } from '../core/workload.ts'
 import type { DataState } from '../data/state.ts'
 import type { FailingHosts } from './failing-hosts.ts'
 import type { Holders } from './holders.ts'
-import type { Surveyor } from './survey.ts'
+import type { KeptRooms } from './kept-rooms.ts'
+import type { Survey, Surveyor } from './survey.ts'
 
 export interface PlacementState extends Core {
   readonly data: DataState
@@ -17,6 +21,7 @@ export interface PlacementState extends Core {
   readonly isRouted: (port: number) => boolean
   readonly surveyor: Surveyor
   readonly holders: Holders
+  readonly keptRooms: KeptRooms
   readonly failingHosts: FailingHosts
   /** Unanswered offers. */
   readonly offers: Map<string, Offer>
@@ -73,8 +78,16 @@ export interface Wait {
   readonly submittedMs: number
   /** As of the last evaluation. */
   group: TaskGroup
-  /** From when on it may hold resources, since smaller tasks have passed it. */
-  impatientMs?: number
+  /** When the group began to want tasks, and when it last got one. */
+  readonly beganMs: number
+  servedMs?: number
+  /** The hosts that it cannot use, and what that depends on (unsuited.ts). */
+  unfit?: {
+    readonly survey: Survey | undefined
+    readonly template: Template
+    readonly members: number
+    readonly hosts: readonly string[]
+  }
   /** When it first had offers from which to choose the host of its group (colocated-host.ts). */
   offeredMs?: number
   /** Its last wait for better agents, unless that has succeeded. */
@@ -116,7 +129,8 @@ export interface Spreading {
 
 /** When and where a group can start. */
 export interface Forecast {
-  /** Ids of the agents that could run one of its tasks. */
+  /** Ids of the agents that could run one of its tasks, and of those that it needs. */
+  readonly candidates: ReadonlySet<string>
   readonly agents: ReadonlySet<string>
   /** The end of this scheduler's jobs is enough, and is needed. Otherwise it depends on others. */
   readonly awaitsJobs: boolean
@@ -128,10 +142,12 @@ export interface Forecast {
   readonly startMs?: number
 }
 
-/** The first group in the queue keeps what comes free. */
+/** The first gang in the queue keeps what comes free on the agents that it needs. */
 export interface Hold {
   waiter: Waiter
   forecast: Forecast
+  /** What the limit of its top-level role leaves beside the gang and the role's tasks. */
+  readonly spareQuota: Partial<Amounts>
   /** When it gives up, if it depends on others (monotonic). */
   untilMs: number | undefined
   /** When it may next return offers, so that work of another role can pass (monotonic). */

@@ -1,4 +1,5 @@
 /** Applies documents, or tells what they would change. */
+
 import type { Finding, Reason } from '../../../../protocol/work/index.ts'
 import { groupBy } from '../../../../src/base/group-by.ts'
 import { boundsOf } from '../../../../src/workloads/linux-spec.ts'
@@ -21,6 +22,7 @@ import { sourceRefusals } from '../../files/sent-files.ts'
 import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
 import { loginRefusals } from '../../logins/launching.ts'
 import { groupWarnings } from '../../placement/unfit-groups.ts'
+import { updateWarnings } from '../../placement/update-room.ts'
 import { secretWarnings } from '../../secrets/store.ts'
 import { cycleRefusals } from '../../services/dependencies.ts'
 import { tlsWarnings } from '../../services/traffic/certificates.ts'
@@ -59,6 +61,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
     const warnings = [
       ...warningsAbout(state, documents, all),
+      ...(plan ? updateWarnings(state.placement, documents, all) : []),
       ...writerWarnings(state.data, all, (each) => maySee(caller, existing(each))),
     ]
     const byDocument = groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)

@@ -1,0 +1,81 @@
+/**
+ * The room that the master keeps for waiting tasks, because smaller ones overtake them. The scheduler
+ * asks for it only when somebody wants to know why the work waits.
+ */
+import { ExplainOffers, type OfferExplanation } from '../../../protocol/operator/index.ts'
+import type { Reason } from '../../../protocol/work/index.ts'
+import type { Context } from '../../../src/runtime/index.ts'
+import { excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
+import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
+import { because } from '../core/reasons.ts'
+import { readList } from '../core/requests.ts'
+
+/** Most work starts sooner, and answers about it need not ask the master. */
+export const KEPT_AFTER_MS = 1000
+const FRESH_MS = 500
+const OUTDATED_MS = 5000
+/** An answer about waiting work should not wait long for a master that is down. */
+const TIMEOUT_MS = 1000
+const LISTED_MAX = 3
+
+export class KeptRooms {
+  readonly #cx: Context
+  readonly #readers: Array<() => void> = []
+  #found: readonly OfferExplanation[] = []
+  #readMs = Number.NEGATIVE_INFINITY
+
+  constructor(cx: Context) {
+    this.#cx = cx
+  }
+
+  /** Calls `then` once they are known, or the master has not answered. */
+  whenFresh(frameworkId: string, then: () => void): void {
+    if (this.#cx.monotonic() - this.#readMs < FRESH_MS) return void then()
+    if (this.#readers.push(then) > 1) return
+    const end = (explanations: readonly OfferExplanation[]) => {
+      this.#found = explanations.filter(({ nomination }) => nomination !== undefined)
+      this.#readMs = this.#cx.monotonic()
+      for (const reader of this.#readers.splice(0)) reader()
+    }
+    const fields = { explain_offers: { framework_id: { value: frameworkId }, nominated: true } }
+    readList(
+      this.#cx,
+      ExplainOffers,
+      () => end([]),
+      ({ explain_offers }) => end(explain_offers.explanations),
+      { fields, timeoutMs: TIMEOUT_MS },
+    )
+  }
+
+  /**
+   * Undefined unless room is kept for tasks like those of the group.
+   * @param agentId the only agent that its next task can use, if there is one
+   */
+  explain(
+    group: TaskGroup,
+    { role, agentId, isPreempting }: { role: string; agentId?: string; isPreempting: boolean },
+  ): Reason | undefined {
+    if (this.#cx.monotonic() - this.#readMs > OUTDATED_MS) return undefined
+    // The request has the disk of new volumes too.
+    const wanted = { ...toAmounts(launchAmounts(nextTemplateOf(group))), disk: 0 }
+    const rooms = this.#found.filter(({ role: own, agent_id, nomination }) => {
+      const amounts = { ...toAmounts(nomination!.resources), disk: 0 }
+      const isSame = !excessOf(amounts, wanted) && !excessOf(wanted, amounts)
+      return isSame && own === role && (agentId ?? agent_id.value) === agent_id.value
+    })
+    if (rooms[0] === undefined) return undefined
+    const listed = rooms.slice(0, LISTED_MAX).map(roomText)
+    if (rooms.length > LISTED_MAX) listed.push(`${rooms.length - LISTED_MAX} more`)
+    const advice = isPreempting ? '' : ' (preemption would be faster)'
+    const message = `room is being kept for it on ${listed.join(', ')} until smaller tasks end${advice}`
+    return because('HOLDS_RESOURCES', message, { host: rooms[0].hostname })
+  }
+}
+
+function roomText({ hostname, nomination }: OfferExplanation): string {
+  const missing = Object.entries(nomination!.missing).map(([name, amount]) =>
+    name === 'mem' || name === 'disk' ? `${amount} MB of ${name}` : `${amount} ${name}`,
+  )
+  return `${hostname} (${missing.length > 0 ? `still missing: ${missing.join(' and ')}` : 'complete'})`
+}

@@ -1,0 +1,81 @@
+/**
+ * A request selects agents only by their attributes and host names. So it names the hosts that a
+ * group cannot use for other reasons, or the master would keep room there in vain.
+ */
+import { literalPattern } from '../../../src/base/input/regex.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
+import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
+import { idOf } from '../data/volumes/on-agents.ts'
+import { wholeAgent } from './forecast.ts'
+import type { PlacementState, Waiter } from './state.ts'
+import { OUTDATED_MS } from './survey.ts'
+
+/** More would make each request expensive. */
+const HOSTS_MAX = 1000
+/** Each pattern may have 500 characters, and a host name half of that. */
+const PATTERN_LENGTH = 200
+
+/**
+ * Patterns for the hosts that lack a feature, are in the wrong region or zone, or are held by a
+ * gang. Undefined: a request cannot say where the group may run.
+ */
+export function unsuitedHosts(
+  state: PlacementState,
+  waiter: Waiter,
+  heldAgents: ReadonlySet<string> | undefined,
+): string[] | undefined {
+  const { surveyor } = state
+  const { place } = waiter.group
+  const named = Object.keys({ ...place.on, ...place.not_on, ...place.max_per })
+  const needsDomains = named.includes('region') || named.includes('zone')
+  const needsFeatures = featuresOf(nextTemplateOf(waiter.group)).length > 0
+  if (!needsDomains && !needsFeatures && heldAgents === undefined) return []
+  surveyor.keepFresh(OUTDATED_MS)
+  const held = heldAgents && surveyor.last?.agents.filter((each) => heldAgents.has(idOf(each)))
+  const hosts = [
+    ...(held ?? []).map(({ agent_info }) => agent_info.hostname),
+    ...(needsDomains || needsFeatures ? unfitHosts(state, waiter, needsDomains) : []),
+  ]
+  if (surveyor.last !== undefined && hosts.length <= HOSTS_MAX) return patternsOf(hosts)
+  // Most agents have the features, so a request without them is still of use.
+  return needsDomains || heldAgents !== undefined ? undefined : []
+}
+
+/** The answer lasts until the survey or the group's tasks change. */
+function unfitHosts(
+  state: PlacementState,
+  waiter: Waiter,
+  needsDomains: boolean,
+): readonly string[] {
+  const { group, role, wait } = waiter
+  const survey = state.surveyor.last
+  const template = nextTemplateOf(group)
+  const members = needsDomains ? group.members.length : 0
+  const { unfit } = wait
+  if (unfit?.survey === survey && unfit?.template === template && unfit.members === members)
+    return unfit.hosts
+  const constraints = new Constraints(group.place, state.master.region)
+  const counts = SpreadCounts.ofTasks(siblingsOf(group))
+  const hosts = (survey?.agents ?? [])
+    .map((agent) => wholeAgent(agent, role))
+    .filter(
+      (agent) =>
+        missingInOffer(agent.offer, featuresOf(template)) !== undefined ||
+        (needsDomains && constraints.broken(agent, counts) !== undefined),
+    )
+    .map(({ offer }) => offer.hostname)
+  wait.unfit = { survey, template, members, hosts }
+  return hosts
+}
+
+/** Few patterns, because the master compiles each. */
+function patternsOf(hosts: readonly string[]): string[] {
+  const patterns: string[] = []
+  for (const host of [...new Set(hosts)].sort().map(literalPattern)) {
+    const last = patterns.at(-1)
+    if (last === undefined || last.length + host.length > PATTERN_LENGTH) patterns.push(host)
+    else patterns[patterns.length - 1] = `${last}|${host}`
+  }
+  return patterns
+}

@@ -1,0 +1,91 @@
+/** Tells a plan that an update would end an instance, and then wait for room for its successor. */
+
+import type { Finding } from '../../../protocol/work/index.ts'
+import { budgetOf, minimumAvailable } from '../../../src/workloads/budget.ts'
+import {
+  AMOUNT_NAMES,
+  type Amounts,
+  addAmounts,
+  excessOf,
+  toAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
+import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
+import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { rolesOfName } from '../core/roles.ts'
+import type { Change, Workload } from '../core/workload.ts'
+import { servicePrefix } from '../core/workload.ts'
+import { unusedAgents } from './forecast.ts'
+import type { PlacementState } from './state.ts'
+import { FRESH_MS } from './survey.ts'
+
+/** Whether a plan of these documents needs a survey for its warnings. */
+export function mayLackRoom(state: PlacementState, documents: WorkloadDocuments): boolean {
+  return Object.entries(documents.service).some(([name, document]) => {
+    const workload = state.workloads.get(servicePrefix + name)
+    return workload !== undefined && endsFirst(workload, document)
+  })
+}
+
+/** Whether an instance may end before its successor has a place. */
+function endsFirst(workload: Workload, document: ServiceDocument): boolean {
+  const running = [...workload.members()].length
+  const { count = running, update } = document
+  if (running === 0 || count === 0) return false
+  const { surge } = budgetOf(update, count)
+  return (
+    ownStorage(document) !== undefined || surge === 0 || minimumAvailable(update, count) < count
+  )
+}
+
+/** Warnings for the documents of a plan. They need a recent survey. */
+export function updateWarnings(
+  state: PlacementState,
+  documents: WorkloadDocuments,
+  changes: readonly Change[],
+): Finding[] {
+  if (!state.surveyor.isFresh(FRESH_MS)) return []
+  return changes.flatMap(({ workload, summary: { kind, name, change } }) => {
+    const document =
+      kind === 'service' && change === 'replace' ? documents.service[name] : undefined
+    const lack = document && endsFirst(workload, document) && lackOfRoom(state, workload, document)
+    if (!lack) return []
+    const advice = state.master.isPreempting ? '' : '. Make room first, or turn on preemption'
+    const message = `${lack.text}. It stays down until other tasks have ended${advice}`
+    return { code: 'UPDATE_AWAITS_ROOM', message, host: lack.host, kind, name }
+  })
+}
+
+/** Describes the first instance whose successor would have to wait. */
+function lackOfRoom(state: PlacementState, workload: Workload, document: ServiceDocument) {
+  const { main, storage } = rolesOfName(state.roles, workload.document.name)
+  const isTied = usesStorage(document) || document.place.same_host !== undefined
+  const agents = unusedAgents(state, usesStorage(document) ? storage : main)
+  const free = new Map(agents.map((each) => [each.offer.agent_id.value, each.amounts()]))
+  const wanted = toAmounts(document)
+  const mayMove = !isTied && document.mode !== 'global'
+  if (mayMove && [...free.values()].some((each) => !excessOf(wanted, each))) return undefined
+  for (const task of workload.members()) {
+    const room = free.get(task.agent_id)
+    if (room === undefined || task.borrowed) continue
+    const former = workload.templateOf(task)
+    // Only a reservation keeps waiting work from taking what the instance leaves.
+    const isSafe = ownStorage(former) !== undefined || state.waits.size === 0
+    const available = addAmounts({ ...room }, isSafe ? former : {})
+    if (excessOf(wanted, available) === undefined) continue
+    const has = isSafe
+      ? 'also with what the old one leaves'
+      : 'and waiting work may take what the old one leaves'
+    const text = `the update ends instance ${task.index} first. Its successor needs ${shortageText(wanted, available)} more than ${task.host} has free, ${has}`
+    return { text, host: task.host }
+  }
+  return undefined
+}
+
+function shortageText(wanted: Amounts, free: Amounts): string {
+  return AMOUNT_NAMES.filter((name) => wanted[name] > free[name])
+    .map((name) => {
+      const amount = Number((wanted[name] - free[name]).toFixed(3))
+      return name === 'mem' || name === 'disk' ? `${amount} MB of ${name}` : `${amount} ${name}`
+    })
+    .join(' and ')
+}

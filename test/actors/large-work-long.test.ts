@@ -1,0 +1,190 @@
+/** Large services, jobs and gangs beside small tasks, on a whole cluster in memory. */
+import { floodedCluster, promisedMs, smallMs } from '../support/flooded-cluster.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('large work')
+
+const update = { healthy_after: 1 }
+const service = (name: string, cpus: number, more = {}) => ({
+  ...{ command: `sleep 1e6 # ${name}`, cpus, update },
+  ...more,
+})
+const gang = { command: 'sleep 1e6 # gang', together: true, count: 2, cpus: 4 }
+
+for (const role of ['shop', 'batch']) {
+  test(`beside the arrays of ${role === 'shop' ? 'its own' : 'another'} role, a large service waits only for the tasks that run`, async () => {
+    const c = await floodedCluster()
+    await c.arrays(role)
+    await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+    await c.starts('web', smallMs)
+    await c.stop()
+  })
+}
+
+test('the room for a service lasts as long as the jobs in its way run', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  for (const seconds of [20, 200, 400, 600])
+    await c.submit(`batch/long-${seconds}`, { command: `sleep ${seconds}` })
+  await c.submit('batch/next', { command: 'sleep 1000', count: 4 })
+  await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+  await c.starts('web', 402_000)
+  await c.stop()
+})
+
+test('another framework with a smaller share passes a service that waits for old jobs', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.submit('long', { command: 'sleep 1e6' })
+  await c.w.apply({ service: { web: service('web', 4) } })
+  await c.w.until(async () => /room is being kept/.test((await c.w.service('web')).reason))
+  await c.framework('small', { cpus: 1, mem: 64 })
+  await c.starts('small', 5000)
+  await c.stop()
+})
+
+test('a large job starts beside the arrays of its own role', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.arrays('lab')
+  await c.submit('lab/large', { command: 'sleep 1e6 # large', cpus: 4 })
+  await c.starts('large', 3 * smallMs)
+  await c.stop()
+})
+
+test('a service gets room only on agents that it can use', async () => {
+  const c = await floodedCluster({ attributes: (index) => `zone:z${index}` })
+  await c.flood()
+  await c.w.apply({ service: { web: service('web', 4, { place: { on: { zone: 'z2' } } }) } })
+  await c.starts('web')
+  await c.stop()
+})
+
+for (const [what, before, after] of [
+  [
+    'storage of its own that grows',
+    service('old', 1, { storage: 10 }),
+    service('new', 4, { storage: 10 }),
+  ],
+  ...[
+    {
+      storage: { data: { name: 'orders', size: 10 } },
+      update: { ...update, surge: 0, min_available: 0 },
+    },
+  ].map((more) => ['named storage', service('old', 3, more), service('new', 3, more)]),
+]) {
+  test(`an instance with ${what} gets its room back after an update, and the plan warns of the wait`, async () => {
+    const c = await floodedCluster()
+    await c.w.apply({ service: { 'shop/db': before } })
+    await c.w.reaches('shop/db', 'running')
+    const [host] = c.running('old')[0].split(':')
+    await c.arrays('batch')
+    const work = { service: { 'shop/db': after } }
+    const { warnings } = (await c.w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } }))
+      .apply_work
+    assert.equal(
+      warnings.map(({ code, host }) => [code, host]),
+      [['UPDATE_AWAITS_ROOM', host]],
+    )
+    assert.match(warnings[0].message, `needs 3 cpus more than ${host} has free`)
+    await c.w.apply(work)
+    await c.starts('new')
+    await c.stop()
+  })
+}
+
+test('a plan does not warn if the successor has room', async () => {
+  const c = await floodedCluster()
+  await c.w.apply({ service: { db: service('old', 1, { storage: 10 }) } })
+  await c.w.reaches('db', 'running')
+  const work = { service: { db: service('new', 4, { storage: 10 }) } }
+  const { apply_work } = await c.w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } })
+  assert.equal(apply_work.warnings, [])
+  await c.stop()
+})
+
+test('the queue and the service say where room is kept, and what is missing', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.submit('batch/long', { command: 'sleep 1e6', count: 2 })
+  await c.w.apply({ service: { web: service('web', 3) } })
+  await c.w.world.advance(3000)
+  const message =
+    'room is being kept for it on a1 (still missing: 1 cpus) until smaller tasks end (preemption would be faster)'
+  const [queued] = (await c.w.call({ type: 'GET_QUEUE' })).get_queue.queue
+  for (const { reasons } of [queued, await c.w.service('web')])
+    assert.equal(reasons[0], { code: 'HOLDS_RESOURCES', message, host: 'a1' })
+  await c.stop()
+})
+
+for (const [what, fields] of [
+  ['whole agents', {}],
+  ['one task on each host', { cpus: 2, count: 3, place: { max_per: { host: 1 } } }],
+] as const) {
+  test(`a gang that needs ${what} starts beside the small tasks of another framework`, async () => {
+    const c = await floodedCluster()
+    await c.flood()
+    await c.submit('lab/gang', { ...gang, ...fields })
+    await c.starts('gang', promisedMs, fields.count ?? 2)
+    await c.stop()
+  })
+}
+
+const onFirst = { place: { on: { host: 'a1' } } }
+const small = { command: 'sleep 1e6 # small', ...onFirst }
+
+for (const [what, pass] of [
+  ['a service', (c) => c.w.apply({ service: { 'shop/web': service('small', 1, onFirst) } })],
+  ['a higher class', (c) => c.submit('lab/urgent', { ...small, class: 'preferred' })],
+  [
+    'work within a guarantee',
+    (c) => c.quota('prod', 'cpus:1').then(() => c.submit('prod/report', small)),
+  ],
+] as const) {
+  test(`${what} takes the room that the master keeps for a gang`, async () => {
+    const c = await floodedCluster({ agents: 2 })
+    await c.flood({ on: { host: 'a2' } })
+    // Three tasks overtake the gang, and then one cpu comes free.
+    const seconds = (index: number) => [5, 5, 5, 14][index] ?? 1000
+    await c.framework('long', { cpus: 1, mem: 64, count: 7, on: { host: 'a1' } }, { seconds })
+    await c.w.world.advance(1000)
+    await c.submit('lab/gang', { ...gang, cpus: 2, ...onFirst })
+    const queue = async () => (await c.w.call({ type: 'GET_QUEUE' })).get_queue.queue
+    await c.w.until(async () => /missing: 3 cpus/.test((await queue())[0]?.reason), 30_000)
+    await pass(c)
+    // The scheduler may need 10 s to learn of a guarantee.
+    await c.starts('small', 12_000)
+    await c.stop()
+  })
+}
+
+test('a waiting gang blocks only the agents that it needs', async () => {
+  const c = await floodedCluster({ agents: 4 })
+  await c.submit('lab/long', { command: 'sleep 100', count: 3, place: { max_per: { host: 1 } } })
+  await c.submit('lab/gang', gang)
+  await c.arrays('batch')
+  assert.ok((await c.meanFlood(20_000)) > 5.5)
+  await c.starts('gang', 72_000, 2)
+  await c.stop()
+})
+
+test('a waiting gang leaves its role what the limit has to spare, and no more', async () => {
+  const c = await floodedCluster({ agents: 2 })
+  await c.quota('lab', '', 'cpus:7')
+  const on = (host: string) => ({ place: { on: { host } } })
+  await c.submit('lab/long', { command: 'sleep 60', ...on('a1') })
+  await c.submit('lab/gang', { ...gang, cpus: 2, ...on('a1') })
+  await c.submit('lab/other', { command: 'sleep 1e6 # other', count: 4, ...on('a2') })
+  await c.w.world.advance(20_000)
+  assert.is(c.running('other').length, 2)
+  await c.starts('gang', 45_000, 2)
+  await c.stop()
+})
+
+test('a large job of another role gets room beside the agents that a gang holds', async () => {
+  const c = await floodedCluster({ agents: 2 })
+  await c.submit('lab/long', { command: 'sleep 1e6', place: { on: { host: 'a1' } } })
+  await c.submit('lab/gang', { ...gang, cpus: 2, place: { on: { host: 'a1' } } })
+  await c.arrays('batch')
+  await c.submit('shop/large', { command: 'sleep 1e6 # large', cpus: 3 })
+  await c.starts('large')
+  await c.stop()
+})
+
+test.run()
