@@ -201,9 +201,10 @@ export class Framework {
       port,
     })
     const runMsMax = habit === 'flooding' ? floodRunMsMax : pick(this.#draw, [2000, 12_000])
+    const runMs = this.plan.runMs ?? runMsMax - this.#draw.int(runMsMax / 2)
     const variables = [
       { name: taskVariable, value: id },
-      { name: scriptVariable, value: `${runMsMax - this.#draw.int(runMsMax / 2)} 0 end` },
+      { name: scriptVariable, value: `${runMs} 0 end` },
     ]
     const command = { value: 'simulated', environment: { variables } }
     return { name: id, task_id: { value: id }, agent_id, command }
@@ -223,7 +224,7 @@ export class Framework {
     if (this.waiting !== undefined) return
     const { habit, thinkMs } = this.plan
     this.#cluster.mark(`a ${thinkMs > 0 ? 'slow' : 'quick'} ${habit} framework starts a job`)
-    this.#after(this.#draw.int(10_000), () => this.#beginJob())
+    if (this.plan.runMs === undefined) this.#after(this.#draw.int(10_000), () => this.#beginJob())
   }
 
   /** Runs `act` as a turn of the scheduler. The host's clock holds it back during a freeze. */

@@ -42,6 +42,8 @@ export interface FrameworkPlan {
   readonly sizes: readonly Size[]
   /** Number of tasks in each job. Default: it varies. */
   readonly jobTasks?: number
+  /** It has only one job, whose tasks run for this long. */
+  readonly runMs?: number
 }
 
 export interface OffersPlan {
@@ -86,6 +88,8 @@ const duels: ReadonlyArray<readonly [Habit, Habit, Partial<FrameworkPlan>]> = [
 
 export function drawOffersPlan(seed: string): OffersPlan {
   const plan = drawCrowd(seed)
+  const overtaking = stream(seed, 'overtaken')
+  if (overtaking.int(7) === 0) return drawOvertaking(overtaking, plan.cluster)
   const draw = stream(seed, 'duel')
   return draw.int(8) === 0 ? drawDuel(draw, plan.cluster) : plan
 }
@@ -104,6 +108,56 @@ function drawDuel(draw: Random, cluster: Plan): OffersPlan {
   }
 }
 
+/**
+ * A flood, and a framework that requests larger tasks once the cluster is full:
+ * - `task` and `gang` want what they request, again and again.
+ * - `limited` shares the limit of its role with the flood.
+ * - `false` declines its room, or never answers.
+ * - `blocked` can never start, because each agent has an older task that does not end.
+ * - `lapsing` is overtaken by such tasks on all agents but one.
+ * - `greedy` wants the whole cluster, and keeps what it gets.
+ */
+const requesters = ['task', 'gang', 'limited', 'false', 'blocked', 'lapsing', 'greedy'] as const
+
+function drawOvertaking(draw: Random, cluster: Plan): OffersPlan {
+  const kind = pick(draw, requesters)
+  const chaosMs = 3 * workMs
+  const hasStayers = kind === 'blocked' || kind === 'lapsing'
+  const agents = [0, 1, 2].map((index) => drawAgent(draw, index, hasStayers ? [4] : [4, 6]))
+  const flood = drawFramework(draw, 'flooding', 0, [small])
+  const habit =
+    kind === 'gang'
+      ? 'gathering'
+      : kind === 'false'
+        ? pick<Habit>(draw, ['declining', 'holding'])
+        : 'working'
+  const requester: FrameworkPlan = {
+    ...drawFramework(draw, habit, 1, []),
+    hasNeeds: true,
+    startMs: 15_000 + draw.int(5000),
+    sizes: [{ ...small, cpus: hasStayers ? 4 : 2 + draw.int(3) }],
+    jobTasks: kind === 'gang' ? 2 : 1,
+    ...(kind === 'limited' && { role: flood.role }),
+    ...(kind === 'greedy' && { jobTasks: 100, runMs: chaosMs }),
+  }
+  // Each needs the same port, so they run on different agents.
+  const stayer: FrameworkPlan = {
+    ...drawFramework(draw, 'working', 2, [withPort]),
+    role: 'stayers',
+    hasNeeds: true,
+    thinkMs: 0,
+    runMs: chaosMs,
+    ...(kind === 'blocked'
+      ? { jobTasks: agents.length, startMs: 0 }
+      : { jobTasks: agents.length - 1, startMs: requester.startMs + 500 }),
+  }
+  return {
+    cluster: { ...cluster, agents, faults: [], chaosMs },
+    frameworks: [flood, requester, ...(hasStayers ? [stayer] : [])],
+    guarantees: new Map(kind === 'limited' ? [[flood.role, 2]] : []),
+  }
+}
+
 function drawCrowd(seed: string): OffersPlan {
   const draw = stream(seed, 'offers')
   const isFlooded = draw.int(4) === 0
@@ -118,7 +172,7 @@ function drawCrowd(seed: string): OffersPlan {
     ...times('holding', [0, 1, 1, 2]),
     ...times('declining', [0, 0, 0, 1, 2, 8]),
   ]
-  // Without preemption, a flood of small tasks may keep a larger one waiting for ever.
+  // A flood of small tasks may keep a larger one waiting for ever, unless that is requested.
   const sizes = isFlooded ? [small] : mixed
   const frameworks = habits.map((habit, index) => drawFramework(draw, habit, index, sizes))
   const faults = frameworks

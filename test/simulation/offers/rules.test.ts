@@ -1,7 +1,9 @@
 /** Each rule about competing frameworks notices a bad history, and accepts a good one. */
+
 import { assert, suite } from '../../support/suite.ts'
 import { broken } from '../broken.ts'
 import { usableTogether } from '../offer-rules.ts'
+import { Displacement, Idleness, Promises } from './nomination-rules.ts'
 import { drawOffersPlan, type FrameworkPlan, type OffersPlan, type Size } from './plan.ts'
 import {
   checkIdle,
@@ -156,6 +158,50 @@ test('a lent offer may overlap only with the offers of other frameworks', () => 
       [lent, own],
     ],
   )
+})
+
+const requester: FrameworkPlan = {
+  ...quick,
+  hasNeeds: true,
+  startMs: 5000,
+  sizes: [{ ...size, cpus: 2 }],
+}
+const overtaken: OffersPlan = { ...plan, frameworks: [flood, requester] }
+const large: Waiting = { ...wants(1, requester), size: requester.sizes[0]! }
+
+test('a task that is larger than those of a flood must start only if it is requested', () => {
+  const silent = { ...requester, hasNeeds: false }
+  const rule = () => new Waits({ ...plan, frameworks: [flood, silent] })
+  assert.is(after(600_000, [{ ...large, framework: silent }], tasks(4, flood), rule()), undefined)
+  assert.is(after(600_000, [large], tasks(4, flood), new Waits(overtaken)), 'O1')
+})
+
+test('a requested task must get the room of a flood within four of its tasks and 30 s', () => {
+  assert.is(after(62_000, [large], tasks(4, flood), new Promises(overtaken)), undefined)
+  assert.is(after(63_000, [large], tasks(4, flood), new Promises(overtaken)), 'O12')
+  const beside = [...tasks(1, flood), ...tasks(3, gatherer)]
+  assert.is(after(600_000, [large], beside, new Promises(overtaken)), undefined)
+})
+
+test('no more than one request may stay idle, and nothing for one that older tasks block', () => {
+  const idle = (running: Task[]) => {
+    const rule = new Idleness(overtaken)
+    rule.look([wants(1, flood)], running, [], 0)
+    return broken(() => rule.look([wants(1, flood)], running, [], 6000))
+  }
+  const stayer = { ...quick, startMs: 0, runMs: 600_000 }
+  assert.is(idle(tasks(2, flood)), undefined)
+  assert.is(idle(tasks(1, flood)), 'O13')
+  assert.is(idle(tasks(3, stayer)), 'O13')
+  assert.is(idle(tasks(3, { ...stayer, startMs: 6000 })), undefined)
+})
+
+test('large tasks may keep a flood below its share by one of them', () => {
+  const wide = { ...overtaken, cluster: { ...plan.cluster, agents: [{ ...agent, cpus: 8 }] } }
+  const withFlood = (count: number) =>
+    after(30_000, [wants(1, flood)], tasks(count, flood), new Displacement(wide))
+  assert.is(withFlood(2), undefined)
+  assert.is(withFlood(1), 'O14')
 })
 
 test.run()

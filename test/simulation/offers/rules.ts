@@ -30,10 +30,12 @@ export interface Offered {
 
 export const floodRunMsMax = 8000
 /** The longest wait of a framework that answers at once, while no slow one and no gang waits. */
-const quickMs = 5000
+export const quickMs = 5000
 /** The longest wait otherwise: this, and so many times the thinking of all frameworks. */
 const contestedMs = 30_000
 const attemptsMax = 4
+/** The time in which a requested task must get room that only a flood's tasks use. */
+export const promisedMs = 4 * floodRunMsMax + 30_000
 /** On a full cluster, a gang that has told the master nothing may wait this much longer than others. */
 const silentGangMs = 120_000
 /** Shares may differ by this many tasks, and by more for as long as three tasks of a flood take. */
@@ -81,17 +83,22 @@ export class Waits {
       const lasting = isEntitled ? running.filter((task) => !isFlood(task)) : running
       const { habit, hasNeeds } = each.framework
       const isSilentGang = isFlooded && habit === 'gathering' && !hasNeeds
-      const limitMs = contestedMs + attemptsMax * thinkMs + (isSilentGang ? silentGangMs : 0)
-      if (fits(plan, each, lasting)) expect('O1', each, limitMs)
+      // The master can make room for a task that is larger than a flood's only if it knows its size.
+      const isLarge = isFlooded && each.size.cpus > 1
+      const roomMs = isLarge ? promisedMs : contestedMs
+      const limitMs = roomMs + attemptsMax * thinkMs + (isSilentGang ? silentGangMs : 0)
+      if ((hasNeeds || !isLarge) && fits(plan, each, lasting)) expect('O1', each, limitMs)
       const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
       // Without needs, a framework that declines offers for lack of a GPU or port looks idle.
       const isKnown = hasNeeds || (each.size.gpus === 0 && each.size.port === undefined)
-      const isFirst = isEntitled && isWithinOwnPart(plan, each, running)
+      // For a term, a frozen framework looks like one that thinks, so it has a share too.
+      const isFirst =
+        isWithinShare(plan, each, running, keepsOffers) && isWithinOwnPart(plan, each, running)
       if (isFirst && areAllQuick && isKnown && fits(plan, each, running))
         expect('O2', each, quickMs)
       // It must wait for the tasks of a flood to end, and may think once about offers that others take.
       const gangMs = floodRunMsMax + 2 * thinkMs + quickMs
-      const isRequestedGang = habit === 'gathering' && hasNeeds
+      const isRequestedGang = habit === 'gathering' && hasNeeds && !isLarge
       if (
         isRequestedGang &&
         isEntitled &&
@@ -183,7 +190,12 @@ export class Waste {
     const passedMs = nowMs - this.#lastMs
     this.#lastMs = nowMs
     if (!waiting.some(isFlood) || !waiting.every(({ framework }) => isQuick(framework))) return
-    this.#idleCpuMs += spareCpus(this.#plan, running) * passedMs
+    const withinLimits = sum(waiting.filter(isFlood), ({ framework: { role } }) => {
+      return (
+        2 * (this.#plan.guarantees.get(role) ?? Number.POSITIVE_INFINITY) - cpusOf(role, running)
+      )
+    })
+    this.#idleCpuMs += Math.min(withinLimits, spareCpus(this.#plan, running)) * passedMs
     const total = sum(this.#plan.cluster.agents, ({ cpus }) => cpus)
     if (this.#idleCpuMs <= total * (idlePart * nowMs + idleMs)) return
     const mean = (this.#idleCpuMs / nowMs).toFixed(1)
@@ -219,7 +231,7 @@ function weightOf({ weights }: OffersPlan, role: string): number {
   return weights?.get(role) ?? 1
 }
 
-function isFlood({ framework }: Task | Waiting): boolean {
+export function isFlood({ framework }: Task | Waiting): boolean {
   return framework.habit === 'flooding'
 }
 
@@ -231,32 +243,43 @@ function hasWork({ habit }: FrameworkPlan): boolean {
   return habit !== 'holding' && habit !== 'declining'
 }
 
+function keepsOffers({ habit }: FrameworkPlan): boolean {
+  return habit !== 'declining'
+}
+
 /** A role's guarantee, or its part by weight of the cpus that are not guaranteed. */
-function shareOf(plan: OffersPlan, role: string): number {
-  const roles = new Set(plan.frameworks.filter(hasWork).map((each) => each.role))
+export function shareOf(plan: OffersPlan, role: string, competes = hasWork): number {
+  const roles = new Set(plan.frameworks.filter(competes).map((each) => each.role))
   const part = weightOf(plan, role) / sum([...roles], (each) => weightOf(plan, each))
   return Math.max(part * spareCpus(plan, []), plan.guarantees.get(role) ?? 0)
 }
 
-function isWithinShare(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
+export function isWithinShare(
+  plan: OffersPlan,
+  waiting: Waiting,
+  running: readonly Task[],
+  competes = hasWork,
+): boolean {
   const { framework, size, count } = waiting
-  return cpusOf(framework.role, running) + count * size.cpus <= shareOf(plan, framework.role)
+  return (
+    cpusOf(framework.role, running) + count * size.cpus <= shareOf(plan, framework.role, competes)
+  )
 }
 
 /** The frameworks of one role have equal parts of its share. */
 function isWithinOwnPart(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
   const { framework, size, count } = waiting
   const { role } = framework
-  const siblings = plan.frameworks.filter((each) => each.role === role && hasWork(each))
+  const siblings = plan.frameworks.filter((each) => each.role === role && keepsOffers(each))
   const own = cpusOf(
     role,
     running.filter((task) => task.framework === framework),
   )
-  return own === 0 || own + count * size.cpus <= shareOf(plan, role) / siblings.length
+  return own === 0 || own + count * size.cpus <= shareOf(plan, role, keepsOffers) / siblings.length
 }
 
 /** Whether the agents and the quotas have room for it beside these tasks. */
-function fits(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
+export function fits(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
   const { id, framework, size, count } = waiting
   const tasks = [...running]
   for (let placed = 0; placed < count; placed++) {
@@ -303,7 +326,7 @@ function spareCpus({ cluster, guarantees }: OffersPlan, tasks: readonly Task[]):
   return sum(cluster.agents, ({ cpus }) => cpus) - sum(tasks, ({ size }) => size.cpus) - kept
 }
 
-function cpusOf(role: string, tasks: readonly Task[]): number {
+export function cpusOf(role: string, tasks: readonly Task[]): number {
   return sum(tasks, ({ framework, size }) => (framework.role === role ? size.cpus : 0))
 }
 

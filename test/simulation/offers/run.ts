@@ -1,4 +1,5 @@
 /** One run of frameworks that compete for offers: work, the last jobs, and an idle time. */
+
 import type { Cluster } from '../cluster.ts'
 import { begin } from '../faults.ts'
 import { Violation } from '../history.ts'
@@ -7,6 +8,7 @@ import { runStory } from '../story.ts'
 import { isWhole } from '../views.ts'
 import { taskVariable } from '../workload.ts'
 import { Framework } from './framework.ts'
+import { Displacement, Idleness, Promises } from './nomination-rules.ts'
 import type { OffersPlan } from './plan.ts'
 import {
   checkIdle,
@@ -33,6 +35,7 @@ class OffersRun {
   readonly #cluster: Cluster
   readonly #waits: Waits
   readonly #limits: Limits
+  readonly #idleness: Idleness
   readonly #rules: ReadonlyArray<Pick<Waits, 'look'>>
   #frameworks: readonly Framework[] = []
   readonly #frozen = new Set<string>()
@@ -42,7 +45,15 @@ class OffersRun {
     this.#cluster = cluster
     this.#waits = new Waits(plan)
     this.#limits = new Limits(plan)
-    this.#rules = [new Shares(plan), new MeanShares(plan), new Waste(plan), this.#waits]
+    this.#idleness = new Idleness(plan)
+    this.#rules = [
+      new Promises(plan),
+      new Displacement(plan),
+      new Shares(plan),
+      new MeanShares(plan),
+      new Waste(plan),
+      this.#waits,
+    ]
   }
 
   async phases(): Promise<void> {
@@ -116,6 +127,7 @@ class OffersRun {
       for (const rule of this.#rules) rule.look(waiting, running, clock.monotonic())
       const offered = awake.map((framework) => framework.offered)
       this.#limits.look(offered, running, clock.monotonic())
+      this.#idleness.look(waiting, running, offered, clock.monotonic())
     }
   }
 

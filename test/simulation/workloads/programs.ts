@@ -12,6 +12,8 @@ const startMs = 8000
 /** After it is ready; shorter than `healthy_after`. */
 const crashMs = 3000
 const shutdownMs = 2000
+/** The longest that a task of a job runs. */
+export const elementMsMax = 4000 + 1700 * 3
 
 export interface Instance {
   readonly taskId: string
@@ -132,7 +134,7 @@ export class Programs {
     this.#observers.starting(key, element, earlier)
     this.elements.set(key, [...earlier, element])
     // Tasks end at different times, so that a host is seldom free by chance.
-    const runMs = 4000 + 1700 * ((Number(run) + Number(env.MESETA_INDEX)) % 4)
+    const runMs = elementMsMax - 1700 * (3 - ((Number(run) + Number(env.MESETA_INDEX)) % 4))
     const endMs = this.#clock.monotonic() + runMs
     return {
       runMs,

@@ -1,8 +1,9 @@
 /** Each rule of the scheduler's simulation is shown a bad history. */
+
 import { assert, suite } from '../../support/suite.ts'
 import { checkAlone, checkCurrent } from './data-rules.ts'
 import { checkLeftOut, checkNamesDisk, checkRestored, checkReverted } from './restore-rules.ts'
-import { checkBudget, checkRevertTarget, checkSpread, checkStart } from './rules.ts'
+import { checkBudget, checkOvertaken, checkRevertTarget, checkSpread, checkStart } from './rules.ts'
 
 const test = suite('rules for the scheduler')
 
@@ -106,6 +107,11 @@ test('D4, D5, D6: a failure leaves the former data, and the command tells the tr
   assert.throws(() => checkLeftOut(leftOut, 'a1'), /a1 is dead/)
   checkNamesDisk(['could not restore data:db:0: the disk with /a on a1 ran full'], 'a1')
   assert.throws(() => checkNamesDisk(['could not restore data:db:0: cut off'], 'a1'), /is full/)
+})
+
+test('W6: a large instance may wait for four small tasks and 30 s', () => {
+  checkOvertaken(70_000, 10_000)
+  assert.throws(() => checkOvertaken(71_000, 10_000), /kept a large instance down/)
 })
 
 test.run()

@@ -73,3 +73,9 @@ export function checkSpread(
   const places = hosts.map((name, at) => `${counts[at]} on ${name}`)
   throw new Violation('W5', `${service} has ${places.join(', ')}`)
 }
+
+/** W6: if only small tasks of a job are in its way, an instance waits for at most four of them and 30 s. */
+export function checkOvertaken(waitedMs: number, taskMs: number): void {
+  if (waitedMs > 4 * taskMs + 30_000)
+    throw new Violation('W6', `small tasks have kept a large instance down for ${waitedMs} ms`)
+}

@@ -1,8 +1,10 @@
 /**
  * One run of the scheduler of services and jobs in a simulated cluster: start, chaos, heal, a gang
- * amid endless small work, and services in roles with limits. The rules of the cluster are checked
+ * amid endless small work, services in roles with limits, and a large instance beside an array.
+ * The rules of the cluster are checked
  * as in any other run.
  */
+
 import Value from 'typebox/value'
 import schedulerModule from '../../../actors/scheduler/index.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
@@ -15,15 +17,16 @@ import type { Outcome, RunOptions } from '../outcome.ts'
 import { runStory } from '../story.ts'
 import { watch } from '../watchers.ts'
 import { serviceNames, type WorkPlan } from './plan.ts'
-import { Programs } from './programs.ts'
+import { elementMsMax, Programs } from './programs.ts'
 import {
   checkBudget,
+  checkOvertaken,
   checkRevertTarget,
   checkSpread,
   checkStart,
   type KnownVersion,
 } from './rules.ts'
-import { jobs, User } from './user.ts'
+import { jobs, largeCpus, User } from './user.ts'
 
 /** For anything that must happen without faults. It exceeds the longest back-off. */
 const settledMs = 600_000
@@ -117,6 +120,7 @@ class WorkRun {
     await this.#until('every accepted run finishes', () => this.#unfinishedRun())
     await this.#gangAmidSmallWork()
     await this.#growWithinLimits()
+    await this.#largeServiceAmidSmallWork()
   }
 
   async #chaos(): Promise<void> {
@@ -157,6 +161,30 @@ class WorkRun {
       return 'it waits'
     })
     await this.#until('the small work finishes', () => this.#unfinishedRun())
+  }
+
+  /** W6: an instance with storage grows beside an array, which would take whatever comes free on its host. */
+  async #largeServiceAmidSmallWork(): Promise<void> {
+    const { clock } = this.#cluster
+    const user = this.#user
+    const started = () => this.#programs.instances.filter(({ service }) => service === 'large')
+    await user.deployLarge(0.5)
+    await this.#until(
+      'a service with storage starts',
+      async () => this.#programs.up('large').length === 0 && 'it waits',
+    )
+    await user.flood()
+    await user.pass(lookMs)
+    await user.deployLarge(largeCpus)
+    await this.#until('a large instance starts amid small work', async () => {
+      const [former, grown] = started()
+      if (grown === undefined)
+        checkOvertaken(
+          clock.monotonic() - (former?.endedMs ?? Number.POSITIVE_INFINITY),
+          elementMsMax,
+        )
+      return grown === undefined && 'it waits'
+    })
   }
 
   /** W5: all hosts have room, but a role is offered only one of them at a time. */

@@ -27,6 +27,9 @@ export const jobs = {
   gang: { command: 'compute', count: 3, cpus: 3, retries: 100, together: true, keep: 1000 },
 }
 
+/** What the other services leave of any host, and more than two tasks of an array free. */
+export const largeCpus = 2.5
+
 export class User {
   /** The runs that the scheduler has accepted. */
   readonly submissions: Array<{ job: keyof typeof jobs; token: string; run: number }> = []
@@ -67,6 +70,24 @@ export class User {
     await this.change('APPLY_WORK', {
       work: { service: { [name]: this.documentOf(name, quality) } },
     })
+  }
+
+  async deployLarge(cpus: number): Promise<void> {
+    const large = {
+      command: 'serve',
+      env: { QUALITY: 'good' },
+      cpus,
+      storage: 10,
+      update: { healthy_after: 1 },
+    }
+    await this.change('APPLY_WORK', { work: { service: { large } } })
+  }
+
+  /** Starts an array that keeps the cluster full until the world ends. */
+  async flood(): Promise<void> {
+    const flood = { ...jobs.array, count: 1000, cpus: 0.5 }
+    await this.change('APPLY_WORK', { work: { job: { flood } } })
+    await this.change('START_JOB', { name: 'flood', env: { TOKEN: 'flood' } })
   }
 
   async setLimits(teams: readonly Team[]): Promise<void> {
