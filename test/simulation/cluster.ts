@@ -273,6 +273,9 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
           lease_ms: plan.leaseMs,
           allocation_interval_ms: plan.allocationMs,
           exclusive_offers: plan.exclusiveOffers ?? false,
+          ...(plan.nominationTimeoutMs !== undefined && {
+            nomination_timeout_ms: plan.nominationTimeoutMs,
+          }),
           ...(plan.preemption && {
             preemption: plan.preemption.mode,
             preemption_grace_ms: plan.preemption.graceMs,

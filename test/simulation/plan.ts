@@ -220,6 +220,8 @@ export interface Plan {
   readonly allocationMs: number
   /** Whether the masters never lend an offer, as in Mesos. */
   readonly exclusiveOffers?: boolean
+  /** Absent: the master's default. */
+  readonly nominationTimeoutMs?: number
   /** Absent: it is off. */
   readonly preemption?: {
     readonly mode: 'guarantees' | 'shares'

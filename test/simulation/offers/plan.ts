@@ -98,12 +98,15 @@ export function drawOffersPlan(seed: string): OffersPlan {
 function drawDuel(draw: Random, cluster: Plan): OffersPlan {
   const [rival, habit, traits] = pick(draw, duels)
   const agents = [0, 1, 2].map((index) => drawAgent(draw, index, [4, 6]))
+  const frameworks = [
+    drawFramework(draw, rival, 0, [small]),
+    { ...drawFramework(draw, habit, 1, [small]), ...traits },
+  ]
+  // Lending must serve these frameworks by itself, and a nomination would hide its faults.
+  const lendsOnly = draw.int(2) === 0 && { nominationTimeoutMs: 0 }
   return {
-    cluster: { ...cluster, agents, faults: [], chaosMs: 5 * workMs },
-    frameworks: [
-      drawFramework(draw, rival, 0, [small]),
-      { ...drawFramework(draw, habit, 1, [small]), ...traits },
-    ],
+    cluster: { ...cluster, agents, faults: [], chaosMs: 5 * workMs, ...lendsOnly },
+    frameworks,
     guarantees: new Map(traits.role === limited ? [[limited, 2]] : []),
   }
 }
