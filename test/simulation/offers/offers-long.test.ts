@@ -2,14 +2,15 @@
 import { testSeed } from '../../support/seed.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { renderFailure } from '../report.ts'
-import { drawOffersPlan } from './plan.ts'
+import { drawOffersPlan, fragmentsSeed } from './plan.ts'
 import { runOffers } from './run.ts'
 
 const test = suite('competing frameworks in simulation')
 const slow = { timeoutMs: 120_000 }
 
-for (let index = 0; index < 8; index++) {
-  const seed = `offers:${testSeed + index}`
+const seeds = Array.from({ length: 8 }, (_, index) => `offers:${testSeed + index}`)
+
+for (const seed of [...seeds, fragmentsSeed]) {
   test(`no framework holds up another in the world ${seed}`, slow, async () => {
     const outcome = await runOffers(drawOffersPlan(seed))
     assert.is(outcome.failure, undefined, outcome.failure && renderFailure({ seed }, outcome))

@@ -54,6 +54,8 @@ export interface OffersPlan {
   readonly guarantees: ReadonlyMap<string, number>
   /** By role. Other roles have the weight 1. */
   readonly weights?: ReadonlyMap<string, number>
+  /** O1 also covers tasks that are larger than a flood's, and not requested. */
+  readonly coversSilentGangs?: boolean
 }
 
 const small: Size = { cpus: 1, mem: 128, gpus: 0 }
@@ -86,7 +88,14 @@ const duels: ReadonlyArray<readonly [Habit, Habit, Partial<FrameworkPlan>]> = [
   ['declining', 'working', { hasNeeds: false, thinkMs: 3000, sizes: [withPort] }],
 ]
 
+/**
+ * A kept duel in which a gang without requests needs all of its role's limit. The allocator cannot
+ * promise that such a gang starts, but here it does as long as it exchanges its smallest piece.
+ */
+export const fragmentsSeed = 'offers:fragments'
+
 export function drawOffersPlan(seed: string): OffersPlan {
+  if (seed === fragmentsSeed) return { ...drawOffersPlan('offers:42'), coversSilentGangs: true }
   const plan = drawCrowd(seed)
   const overtaking = stream(seed, 'overtaken')
   if (overtaking.int(7) === 0) return drawOvertaking(overtaking, plan.cluster)

@@ -84,7 +84,7 @@ export class Waits {
       const { habit, hasNeeds } = each.framework
       const isSilentGang = isFlooded && habit === 'gathering' && !hasNeeds
       // The master can make room for a task that is larger than a flood's only if it knows its size.
-      const isLarge = isFlooded && each.size.cpus > 1
+      const isLarge = isFlooded && each.size.cpus > 1 && !plan.coversSilentGangs
       const roomMs = isLarge ? promisedMs : contestedMs
       const limitMs = roomMs + attemptsMax * thinkMs + (isSilentGang ? silentGangMs : 0)
       if ((hasNeeds || !isLarge) && fits(plan, each, lasting)) expect('O1', each, limitMs)
