@@ -149,7 +149,8 @@ function drawOvertaking(draw: Random, cluster: Plan): OffersPlan {
     startMs: 15_000 + draw.int(5000),
     sizes: [{ ...small, cpus: hasStayers ? 4 : 2 + draw.int(3) }],
     jobTasks: kind === 'gang' ? 2 : 1,
-    ...(kind === 'limited' && { role: flood.role }),
+    // The flood must wait while the limit gathers. O2 allows that only beside a framework that thinks.
+    ...(kind === 'limited' && { role: flood.role, thinkMs: pick(draw, [300, 3000]) }),
     ...(kind === 'greedy' && { jobTasks: 100, runMs: chaosMs }),
   }
   // Each needs the same port, so they run on different agents.
