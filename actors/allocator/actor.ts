@@ -130,7 +130,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   },
   REVIVE_OFFERS(state, { framework_id, roles }, cx) {
     frameworks.reviveOffers(state.cluster, framework_id, roles, cx.monotonic())
-    serveWaiting(state, cx)
+    serveWaiting(state, cx, framework_id)
   },
   REQUEST_RESOURCES(state, { framework_id, requests, dry_run, waiting }, cx) {
     const hopeless = unsatisfiable(state.cluster, framework_id, requests)
@@ -141,7 +141,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
       !dry_run &&
       frameworks.requestResources(state.cluster, framework_id, requests, cx.monotonic())
     )
-      serveWaiting(state, cx)
+      serveWaiting(state, cx, framework_id)
     cx.reply({ unsatisfiable: hopeless })
     if (state.awaited === undefined && waits.some(({ priority }) => priority))
       reviewNominations(reviewerOf(state, cx), cx)

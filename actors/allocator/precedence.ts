@@ -48,6 +48,22 @@ export function isWanted(cluster: Cluster, agent: Agent, nowMs: number): boolean
   return cluster.waiting.size > 0 || cluster.lending.slow.size > 0 || isFresh(agent, nowMs)
 }
 
+/**
+ * With exclusive offers, a framework that asks for offers starts a run over all agents, as in Mesos.
+ * Requests say what it needs, so their run can end as soon as they are met.
+ */
+export function needsGeneralRun(
+  { settings, frameworks }: Cluster,
+  asker: string | undefined,
+): boolean {
+  if (!settings.exclusiveOffers) return false
+  const framework = frameworks.get(asker ?? '')
+  if (framework === undefined) return true
+  for (const client of framework.clients.values())
+    if (takesOffers(client) && client.requests === undefined) return true
+  return false
+}
+
 /** Whether the waiting clients have offers for all that they requested. */
 export function isDemandMet(cluster: Cluster): boolean {
   for (const client of cluster.waiting) if (canTakeMore(client)) return false

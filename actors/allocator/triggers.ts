@@ -17,7 +17,7 @@ import { checkNominations, endClaimed, offerRooms } from './nominations/offers.t
 import { planNominationReview, type Reviewer } from './nominations/review.ts'
 import { pauseAfterRun } from './pacing.ts'
 import { offersMax, pauseAfterPortion } from './portions.ts'
-import { advanceRound } from './precedence.ts'
+import { advanceRound, needsGeneralRun } from './precedence.ts'
 import { startReview } from './preemption/review.ts'
 import { grantRooms } from './preemption/rooms.ts'
 import { Run } from './run.ts'
@@ -49,9 +49,12 @@ export function trigger(state: AllocatorState, agents: Iterable<Agent> | 'all', 
   requestRun(state, agents, cx)
 }
 
-/** Requests a run over all agents for the clients that wait. */
-export function serveWaiting(state: AllocatorState, cx: Context): void {
-  state.isGeneral ||= state.cluster.settings.exclusiveOffers
+/**
+ * Requests a run over all agents for the clients that wait.
+ * @param asker the id of the framework that has asked for offers
+ */
+export function serveWaiting(state: AllocatorState, cx: Context, asker?: string): void {
+  state.isGeneral ||= needsGeneralRun(state.cluster, asker)
   requestRun(state, 'all', cx)
 }
 

@@ -1,8 +1,12 @@
 /** The allocator's work for an offer depends neither on the number of agents nor on that of frameworks. */
-import { requestResources, reviveOffers } from '../../../actors/allocator/frameworks.ts'
+import {
+  requestResources,
+  reviveOffers,
+  suppressOffers,
+} from '../../../actors/allocator/frameworks.ts'
 import { MaxTree } from '../../../actors/allocator/max-tree.ts'
 import { drf, type Policy } from '../../../actors/allocator/policies.ts'
-import { advanceRound } from '../../../actors/allocator/precedence.ts'
+import { advanceRound, needsGeneralRun } from '../../../actors/allocator/precedence.ts'
 import { Run } from '../../../actors/allocator/run.ts'
 import { lendShare, recoverShares, useShare } from '../../../actors/allocator/shares.ts'
 import type { Share } from '../../../protocol/allocator.ts'
@@ -31,7 +35,7 @@ function runAll({ cluster, nowMs }: Books, isGeneral: boolean, onAgent = () => {
  * Frameworks that have declined their first offers, on ten agents each. A step is a look at an agent,
  * a role or a framework, or the ranking of one.
  */
-function idleCluster(frameworks: number, hasOwnRoles: boolean) {
+function idleCluster(frameworks: number, hasOwnRoles: boolean, exclusiveOffers = false) {
   const counts = { steps: 0, offers: 0 }
   const counted =
     <Args extends unknown[], Result>(act: (...args: Args) => Result) =>
@@ -40,7 +44,7 @@ function idleCluster(frameworks: number, hasOwnRoles: boolean) {
       return act(...args)
     }
   const policy: Policy = { ...drf, order: 'ranked', rank: counted((share) => share) }
-  const b = books({ policy })
+  const b = books({ policy, exclusiveOffers })
   const { cluster } = b
   const walk = cluster.tree.walk.bind(cluster.tree)
   cluster.tree.walk = (visitor) =>
@@ -144,6 +148,36 @@ for (const [name, stepsPerOffer] of Object.entries(situations)) {
     })
   }
 }
+
+for (const exclusiveOffers of [false, true]) {
+  for (const isFull of [false, true]) {
+    const where = `${isFull ? 'a full' : 'a nearly empty'} cluster${exclusiveOffers ? ' with exclusive offers' : ''}`
+    test(`a request costs the same at ten times the size, on ${where}`, () => {
+      const [small, large] = [10, 100].map((size) => {
+        const { cluster, run, decline, stepsPerOffer } = idleCluster(size, true, exclusiveOffers)
+        const offers = run(true)
+        const scraps = documents('cpus:0.5;mem:512')
+        decline(offers.splice(0, 3))
+        decline(isFull ? offers.map((share) => ({ ...share, resources: scraps })) : offers)
+        for (let i = 1; i < size; i++) suppressOffers(cluster, `f${i}`, [])
+        return stepsPerOffer(() => {
+          requestResources(cluster, 'f0', [{ resources: documents('cpus:4;mem:32'), count: 1 }])
+          const shares = run(needsGeneralRun(cluster, 'f0'))
+          assert.is(shares.length, 1)
+          useShare(cluster, shares[0]!)
+        })
+      })
+      assert.ok(large! <= 1.25 * small! && large! < 20, `${small} steps, then ${large}`)
+    })
+  }
+}
+
+test('with exclusive offers, a framework without requests is offered all agents when it asks', () => {
+  const { cluster, run } = idleCluster(1, false, true)
+  reviveOffers(cluster, 'f0', [])
+  assert.is(needsGeneralRun(cluster, 'f0'), true)
+  assert.is(run(true).length, 10)
+})
 
 test('a run over all agents looks only at those that have free resources', () => {
   const { b, run, decline } = idleCluster(10, false)
