@@ -143,6 +143,26 @@ test('the report and the chart show tasks that did not start, and slow framework
   }
 })
 
+test('the report says which part was saturated, or that the machine was', () => {
+  const { tally, closeAt } = setUp()
+  tally.begin()
+  const figures = closeAt(500)
+  const saturated = (used: Record<string, number>, cores: number) => {
+    const cpu = Object.fromEntries(
+      Object.entries(used).map(([part, each]) => [part, { cores: each }]),
+    )
+    const { warnings } = workloadReport(options({}), { cpus: 10, cpu, ...figures }, cores)
+    return warnings.filter((each) => each.includes('core')).map((each) => each.split(' needed')[0])
+  }
+  assert.equal(saturated({ master: 0.5, agents: 0.3 }, 2), [])
+  assert.equal(saturated({ master: 0.9, agents: 0.3 }, 2), ['The master'])
+  assert.equal(saturated({ master: 0.3, agents: 0.9 }, 2), ['The simulated agents'])
+  assert.equal(saturated({ master: 0.7, agents: 0.5, frameworks: 0.6 }, 2), [
+    'Together, the processes',
+  ])
+  assert.equal(saturated({ master: 0.7, agents: 0.5, frameworks: 0.6 }, 8), [])
+})
+
 test('the load is a percentage or a fraction', () => {
   const loads = ['70%', '70', '.7', '1.5', '2 %'].map((load) => options({ load }).load)
   assert.equal(loads, [0.7, 0.7, 0.7, 1.5, 0.02])

@@ -33,6 +33,8 @@ export interface Workload {
   /** How long tasks may still start after the measurement. */
   readonly grace_ms: number
   readonly seed: number
+  /** Whether the master runs with `--exclusive-offers`. Absent: it does not. */
+  readonly exclusive_offers?: boolean
 }
 
 export interface WorkloadResult extends WorkloadFigures {
@@ -59,11 +61,17 @@ export async function measureWorkload(
   workload: Workload,
   stop: AbortSignal,
 ): Promise<WorkloadResult> {
-  const { agents } = workload
+  const { agents, exclusive_offers: exclusiveOffers } = workload
   const giveUp = () => testbed.fail(stop.reason)
   stop.throwIfAborted()
   stop.addEventListener('abort', giveUp)
-  await startCluster(testbed, { agents, agentCpus, taskMs: 0, httpPort: undefined })
+  await startCluster(testbed, {
+    agents,
+    agentCpus,
+    exclusiveOffers,
+    taskMs: 0,
+    httpPort: undefined,
+  })
   const cpus = clusterCpus(agents)
   const roles = divideLoad(workload.frameworks, workload.roles).map(({ role }) => role)
   let originMs = 0

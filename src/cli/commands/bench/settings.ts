@@ -87,6 +87,7 @@ export const workloadSettings = {
   load: option.text('share of the CPUs that the jobs ask for, up to 400%', 'PERCENT', {
     default: '70%',
   }),
+  exclusive_offers: option.flag('let the master allocate as Mesos does, without lending offers'),
   frameworks: option.integer('number of frameworks that answer offers at once', 20, {
     minimum: 1,
     maximum: 200,

@@ -1,4 +1,5 @@
 /** The result of `meseta bench workload`, as a document and for the terminal. */
+import { availableParallelism } from 'node:os'
 import { figure } from '../../../bench/testbed.ts'
 import { sum } from '../../../bench/workload/jobs.ts'
 import type { Workload, WorkloadResult } from '../../../bench/workload/run.ts'
@@ -22,10 +23,19 @@ const saturatedCores = 0.85
 /** With fewer tasks, one large job decides the 99th percentile. */
 const leastTasks = 5000
 
-export function workloadReport(options: Workload, result: WorkloadResult): WorkloadReport {
+export function workloadReport(
+  options: Workload,
+  result: WorkloadResult,
+  cores = availableParallelism(),
+): WorkloadReport {
   const { roles, tasks, cpu } = result
   const notStarted = sum(roles.map(({ not_started }) => not_started))
   const isSaturated = (part: string) => (cpu[part]?.cores ?? 0) >= saturatedCores
+  const used = sum(
+    Object.values(cpu)
+      .map((part) => part.cores)
+      .filter(Number.isFinite),
+  )
   const warnings = [
     notStarted > 0 &&
       `${several(notStarted, 'task')} did not start. Each counts with its wait so far, so the true waits are longer.`,
@@ -34,12 +44,16 @@ export function workloadReport(options: Workload, result: WorkloadResult): Workl
       'The master needed about a whole core, so it may have limited the rate.',
     isSaturated('frameworks') &&
       "The benchmark's frameworks needed about a whole core, so they caused a part of the waits.",
+    isSaturated('agents') &&
+      'The simulated agents needed about a whole core, so they may have limited the rate.',
+    used >= saturatedCores * cores &&
+      `Together, the processes needed ${rounded(used)} of the machine's ${several(cores, 'core')}, so the machine may have limited the rate.`,
   ].filter((each) => each !== false)
   return { benchmark: 'workload', version, options, ...result, warnings }
 }
 
 export function clusterText({ options, cpus }: WorkloadReport): string {
-  return `${several(options.agents, 'agent')} with ${figure(cpus)} CPUs, load ${percent(options.load)}`
+  return `${several(options.agents, 'agent')} with ${figure(cpus)} CPUs, load ${percent(options.load)}${options.exclusive_offers ? ', exclusive offers' : ''}`
 }
 
 export function frameworksText({ options }: WorkloadReport): string {

@@ -61,6 +61,7 @@ export function workloadOf(options: Values<typeof workloadSettings>): Workload {
         ? usualGraceMs + (slow > 0 ? 3 * think_ms : 0)
         : timeOf('--grace', grace, 's', ['0s', '1h']),
     seed,
+    ...(options.exclusive_offers && { exclusive_offers: true }),
   }
 }
 
