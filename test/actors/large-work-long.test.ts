@@ -90,13 +90,15 @@ for (const [what, before, after] of [
   })
 }
 
-test('a plan does not warn if the successor has room', async () => {
+test('a plan does not warn of a wait if the successor has room, or fits nowhere', async () => {
   const c = await floodedCluster()
   await c.w.apply({ service: { db: service('old', 1, { storage: 10 }) } })
   await c.w.reaches('db', 'running')
-  const work = { service: { db: service('new', 4, { storage: 10 }) } }
-  const { apply_work } = await c.w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } })
-  assert.equal(apply_work.warnings, [])
+  for (const cpus of [4, 5]) {
+    const work = { service: { db: service('new', cpus, { storage: 10 }) } }
+    const { apply_work } = await c.w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } })
+    assert.equal(apply_work.warnings, [])
+  }
   await c.stop()
 })
 
@@ -106,7 +108,7 @@ test('the queue and the service say where room is kept, and what is missing', as
   await c.w.apply({ service: { web: service('web', 3) } })
   await c.w.world.advance(3000)
   const message =
-    'room is being kept for it on a1 (still missing: 1 cpus) until smaller tasks end (preemption would be faster)'
+    'room is being kept for it on a1 (still missing: 1 cpus) until smaller tasks end (preemption would be faster if they are of other roles)'
   const [queued] = (await c.w.call({ type: 'GET_QUEUE' })).get_queue.queue
   for (const { reasons } of [queued, await c.w.service('web')])
     assert.equal(reasons[0], { code: 'HOLDS_RESOURCES', message, host: 'a1' })

@@ -37,7 +37,10 @@ function progressOf(cluster: Cluster, room: Room, missing: Record<string, number
   if (isFull(room)) return 'it is complete, but the gang lacks room on other agents'
   const amounts = Object.entries(missing).map(([name, each]) => `${name}:${formatScalar(each)}`)
   const where = cluster.nominations.limited.has(room) ? ' within the quotas' : ''
-  const advice = cluster.preemption === undefined ? '. Preemption would be faster' : ''
+  const advice =
+    cluster.preemption === undefined
+      ? '. Preemption would be faster if they are of other roles'
+      : ''
   return `it lacks ${amounts.join('; ')}${where} until smaller tasks end${advice}`
 }
 

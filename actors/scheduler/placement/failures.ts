@@ -61,7 +61,11 @@ export function explainWait(
   const quota = explainQuota(state, group, shares)
   const reasons = quota ? [quota] : explainPlacementFailure(state, group.name, sees)
   const kept = explainKeptRoom(state, group)
-  return kept ? [kept, ...reasons] : reasons
+  if (kept === undefined) return reasons
+  // What each agent lacks no longer matters.
+  const shorten = (each: Reason) =>
+    each.code === 'NO_ROOM' ? because('NO_ROOM', 'no agent fits now') : each
+  return [kept, ...reasons.map(shorten)]
 }
 
 function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {

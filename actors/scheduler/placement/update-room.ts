@@ -6,6 +6,7 @@ import {
   AMOUNT_NAMES,
   type Amounts,
   addAmounts,
+  amountsIn,
   excessOf,
   toAmounts,
 } from '../../../src/workloads/fit/amounts.ts'
@@ -49,8 +50,8 @@ export function updateWarnings(
       kind === 'service' && change === 'replace' ? documents.service[name] : undefined
     const lack = document && endsFirst(workload, document) && lackOfRoom(state, workload, document)
     if (!lack) return []
-    const advice = state.master.isPreempting ? '' : '. Make room first, or turn on preemption'
-    const message = `${lack.text}. It stays down until other tasks have ended${advice}`
+    const advice = state.master.isPreempting ? '' : ' Make room first, or preempt other roles.'
+    const message = `${lack.text}. The instance stays down until enough other tasks have ended.${advice}`
     return { code: 'UPDATE_AWAITS_ROOM', message, host: lack.host, kind, name }
   })
 }
@@ -62,6 +63,11 @@ function lackOfRoom(state: PlacementState, workload: Workload, document: Service
   const agents = unusedAgents(state, usesStorage(document) ? storage : main)
   const free = new Map(agents.map((each) => [each.offer.agent_id.value, each.amounts()]))
   const wanted = toAmounts(document)
+  const totals = state.surveyor.last!.agents.map(({ total_resources = [] }) =>
+    amountsIn(total_resources),
+  )
+  // Waiting would not help, and another warning says that it fits nowhere.
+  if (totals.every((total) => excessOf(wanted, total) !== undefined)) return undefined
   const mayMove = !isTied && document.mode !== 'global'
   if (mayMove && [...free.values()].some((each) => !excessOf(wanted, each))) return undefined
   for (const task of workload.members()) {
@@ -72,10 +78,10 @@ function lackOfRoom(state: PlacementState, workload: Workload, document: Service
     const isSafe = ownStorage(former) !== undefined || state.waits.size === 0
     const available = addAmounts({ ...room }, isSafe ? former : {})
     if (excessOf(wanted, available) === undefined) continue
-    const has = isSafe
-      ? 'also with what the old one leaves'
-      : 'and waiting work may take what the old one leaves'
-    const text = `the update ends instance ${task.index} first. Its successor needs ${shortageText(wanted, available)} more than ${task.host} has free, ${has}`
+    const leaves = isSafe
+      ? 'even after the old one'
+      : 'and waiting work may take the room of the old one'
+    const text = `stops instance ${task.index} before its successor starts, which needs ${shortageText(wanted, available)} more than ${task.host} has free, ${leaves}`
     return { text, host: task.host }
   }
   return undefined
