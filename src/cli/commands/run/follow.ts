@@ -62,12 +62,8 @@ export async function follow(run: FollowRun): Promise<number> {
     throw tornDown('run')
   })
   const stop = stopReason(run.timeoutMs, terminal)
-  const explanation = explainWaiting(
-    client,
-    placement,
-    terminal,
-    () => tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
-    () => connected.frameworkId,
+  const explanation = explainWaiting(client, placement, terminal, () =>
+    tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
   )
   try {
     const why = await Promise.race([finished, ended, stop.asked])
