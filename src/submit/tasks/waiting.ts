@@ -2,7 +2,7 @@
  * Reports why the tasks of a `run` cannot be placed: after some seconds, and again whenever the
  * reason changes.
  */
-import { GetAgents } from '../../../protocol/operator/index.ts'
+import { ExplainOffers, GetAgents } from '../../../protocol/operator/index.ts'
 import type { Offer } from '../../../protocol/v1/offer.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
@@ -68,12 +68,14 @@ export interface Explanation {
 /**
  * Checks at intervals while tasks wait and none runs.
  * @param isWaiting called before each check, and before each line
+ * @param frameworkId of the waiting tasks, once it is known
  */
 export function explainWaiting(
   client: ClusterClient,
   placement: PlacementOptions,
   terminal: Terminal,
   isWaiting: () => boolean,
+  frameworkId: () => string | undefined = () => undefined,
 ): Explanation {
   let told = ''
   let pauseMs = lookMs.first
@@ -81,7 +83,7 @@ export function explainWaiting(
   let stopped = false
   const tell = async () => {
     if (!isWaiting()) return
-    const reason = await reasonFor(client, placement)
+    const reason = (await keptRoomOf(client, frameworkId())) ?? (await reasonFor(client, placement))
     if (reason.kind !== told && isWaiting() && !stopped) terminal.note(`waiting: ${reason.text}`)
     told = reason.kind
   }
@@ -104,6 +106,23 @@ interface Reason {
   /** A key for the reason that stays the same while only amounts change. */
   readonly kind: string
   readonly text: string
+}
+
+/** Undefined unless the master keeps room for the framework, and says so to this login. */
+async function keptRoomOf(
+  client: ClusterClient,
+  id: string | undefined,
+): Promise<Reason | undefined> {
+  if (id === undefined) return undefined
+  try {
+    const explain_offers = { framework_id: { value: id }, nominated: true }
+    const { explanations } = (await client.master(ExplainOffers, { explain_offers })).explain_offers
+    const room = explanations.find(({ nomination }) => nomination !== undefined)
+    return room && { kind: 'kept', text: `${room.hostname}: ${room.message}` }
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error
+    return undefined
+  }
 }
 
 async function reasonFor(client: ClusterClient, placement: PlacementOptions): Promise<Reason> {

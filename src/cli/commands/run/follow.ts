@@ -62,8 +62,12 @@ export async function follow(run: FollowRun): Promise<number> {
     throw tornDown('run')
   })
   const stop = stopReason(run.timeoutMs, terminal)
-  const explanation = explainWaiting(client, placement, terminal, () =>
-    tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
+  const explanation = explainWaiting(
+    client,
+    placement,
+    terminal,
+    () => tasks.progress.every(({ state, done }) => done || state === 'WAITING'),
+    () => connected.frameworkId,
   )
   try {
     const why = await Promise.race([finished, ended, stop.asked])
