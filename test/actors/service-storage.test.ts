@@ -148,6 +148,28 @@ test('an instance follows its volume when the agent was marked gone and starts a
   await w.stop()
 })
 
+test('an instance whose data is out of reach holds up no other instance', async () => {
+  const w = await WorkWorld.start({ agents: 3 })
+  await w.apply(db())
+  await w.reaches('db', 'running')
+  const [first, second] = (await homes(w)) as [Home, Home]
+  const runs = (index: number) => async () =>
+    (await w.instances('db')).some((each) => each.index === index && each.state === 'available')
+  for (const home of [first, second]) {
+    await w.crash(home.hostname)
+    await markGone(w, home)
+  }
+  await w.until(async () => (await w.instances('db')).length === 0)
+  await w.boot(second.hostname)
+  await w.world.advance(60_000)
+  if (!w.nodes.get(second.hostname)?.cell('agent')) await w.boot(second.hostname)
+  await w.until(runs(1))
+  await w.call({ type: 'SCALE_SERVICE', scale_service: { name: 'db', count: 3 } })
+  await w.until(runs(2))
+  assert.match((await w.service('db')).reason, `instance 0 waits: its data is on ${first.hostname}`)
+  await w.stop()
+})
+
 test('an unreachable instance makes way when its volume returns with a new agent', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const home = await running(w, { place: { max_per: { host: 1 } } })

@@ -157,7 +157,8 @@ export class Assignment {
       const request = turn.request(pendingTask)
       const known = usable.rejections.size > 0 && usable.rejections.get(kindOf(group, request))
       if (known) {
-        this.#failed(waiter, known, turn.placed === 0)
+        if (!turn.hasFailed) this.#failed(waiter, known, turn.placed === 0)
+        if (turn.passUnplaced()) continue
         return { launches, mayGoOn: false }
       }
       const search = turn.searchFor(usable, request, this.#free)
@@ -179,12 +180,16 @@ export class Assignment {
         const left = this.#isContended
           ? usable.offers.filter((each) => each.placementFailure(request) === undefined)
           : []
-        if (left.length > 0) this.#yield(waiter, left)
-        else {
+        if (left.length > 0) {
+          this.#yield(waiter, left)
+          return { launches, mayGoOn: false }
+        }
+        if (!turn.hasFailed) {
           const reasons = usable.reasonsFor(request)
           usable.rejections.set(kindOf(group, request), reasons)
           this.#failed(waiter, reasons, turn.placed === 0)
         }
+        if (turn.passUnplaced()) continue
         return { launches, mayGoOn: false }
       }
       if (patienceMs > 0 && !request.binding?.used && search.hasRival(best, avoided)) {
@@ -196,7 +201,7 @@ export class Assignment {
       // Its role has declined offers, or was offered only what it asked for.
       if (spreadingOf(waiter, nowMs) !== undefined) this.yielded.add(roleOf(best))
       noteLaunch(waiter, patienceMs, nowMs)
-      this.#state.placementFailures.delete(group.name)
+      if (!turn.hasFailed) this.#state.placementFailures.delete(group.name)
       delete waiter.wait.avoidsHost
       const placed = this.#pools.place(best, request)
       launches.push({ group, pendingTask, placed })
@@ -365,7 +370,8 @@ export class Assignment {
 /** Tasks of one kind fit the same offers. */
 function kindOf({ record, name, place }: TaskGroup, request: PlacementRequest): string {
   const isOwn = usesStorage(request.template) || Object.keys(place.max_per).length > 0
-  return isOwn || request.barred ? `${record} ${name}` : JSON.stringify([shapeOf(request), place])
+  if (!isOwn && !request.barred) return JSON.stringify([shapeOf(request), place])
+  return `${record} ${name} ${request.binding?.used ? request.binding.id : ''}`
 }
 
 /** Hosts and addresses in the order of the tasks: `a,b` and `a:31000,b:31000`. */

@@ -38,8 +38,10 @@ interface Search {
 export class Turn {
   /** Number of its placed tasks. */
   placed = 0
-  /** Number of its retries that wait for another host. The tasks behind them go on. */
+  /** Number of its tasks that wait for another host. The tasks behind them go on. */
   passed = 0
+  /** One of its tasks has found no place. */
+  hasFailed = false
   readonly #state: PlacementState
   readonly #waiter: Waiter
   readonly #firstHosts: FirstHosts
@@ -122,6 +124,22 @@ export class Turn {
     const offers = new OfferSearch(binding?.used ? pool.onAgent(binding.agent_id) : pool, request)
     this.#search = { pool, request, offers, hasRival: free.rivalsOf(request) }
     return this.#search
+  }
+
+  /**
+   * Call this when the next task has found no place. Returns whether a later one may find one: an
+   * instance with data has its own agent, so it neither waits for others nor holds them up.
+   */
+  passUnplaced(): boolean {
+    const { group, isLasting } = this.#waiter
+    this.hasFailed = true
+    if (!isLasting) return false
+    const at = this.placed + this.passed
+    const next = group.pending[at]?.binding?.used
+      ? at + 1
+      : group.pending.findIndex((each, index) => index > at && each.binding?.used)
+    if (next > at) this.passed += next - at
+    return next > at
   }
 
   /** Whether a retry would rather wait than go to one of the agents that it avoids. */
