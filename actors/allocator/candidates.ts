@@ -1,7 +1,7 @@
 /**
  * The agents with free resources. Most agents are on offer or full, so they are filed by their free
- * CPUs, and a run looks only at those that its clients can use. A change is only noted. The next run
- * files the agent again, so the files stay the same during a run.
+ * CPUs and memory, and a run looks only at those that its clients can use. A change is only noted. The
+ * next run files the agent again, so the files stay the same during a run.
  */
 import type { Random } from '../../src/runtime/ports.ts'
 import { type Bundle, EMPTY, type ResourceNames } from './bundle.ts'
@@ -10,15 +10,32 @@ import { covers } from './filters.ts'
 import { MaxTree } from './max-tree.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
 
+/** Thousandths of the CPUs and the memory without which an agent is of no use. */
+export interface Least {
+  readonly cpus: number
+  readonly mem: number
+}
+
+export const ANY: Least = { cpus: 0, mem: 0 }
+
 /** The size of an agent that has nothing free. */
 const NONE = -1
 /** In place of a size: the agent has lent offers. */
 const LENT = -2
-const SIZES = 32
+const GRADES = 32
 
-/** 0 without CPUs, and 1 for less than an eighth. Each further size starts at twice the amount of the last. */
-function sizeOf(cpuMillis: number): number {
-  return cpuMillis === 0 ? 0 : 33 - Math.clz32(Math.min(cpuMillis / 125, 2 ** 29))
+/** 0 for nothing, and 1 for less than an eighth. Each further grade starts at twice the amount of the last. */
+function gradeOf(millis: number): number {
+  return millis === 0 ? 0 : 33 - Math.clz32(Math.min(millis / 125, 2 ** 29))
+}
+
+/** A size is the grades of CPUs and memory in one number. */
+function sizeOf(cpus: number, mem: number): number {
+  return GRADES * gradeOf(cpus) + gradeOf(mem)
+}
+
+function reaches(size: number, least: number): boolean {
+  return size >= least && size % GRADES >= least % GRADES
 }
 
 /**
@@ -35,7 +52,9 @@ export class Candidates {
   // The rest is as of the last update.
   readonly #free: Bundle[] = []
   /** The slots of the agents that have free resources and no lent offers. */
-  readonly #bySize: number[][] = Array.from({ length: SIZES }, () => [])
+  readonly #bySize = new Array<number[] | undefined>(GRADES * GRADES).fill(undefined)
+  /** The sizes that have a list, in ascending order. */
+  readonly #sizes: number[] = []
   /** The list that has the slot, or `NONE` or `LENT`, and the index there. */
   readonly #list: number[] = []
   readonly #index: number[] = []
@@ -99,8 +118,8 @@ export class Candidates {
   /** All agents that have free resources and no lent offers, in random order. */
   shuffled(random: Random): Agent[] {
     const agents: Agent[] = []
-    for (const list of this.#bySize) {
-      for (const slot of list) {
+    for (const size of this.#sizes) {
+      for (const slot of this.#bySize[size]!) {
         const agent = this.#agentsBySlot[slot]
         if (agent !== undefined) agents.push(agent)
       }
@@ -110,11 +129,16 @@ export class Candidates {
   }
 
   /**
-   * The agents without lent offers that may have this many free CPUs, in random order. It is drawn
+   * The agents without lent offers that may have this much free, in random order. It is drawn
    * step by step, because a run for waiting clients usually ends early.
    */
-  *drawn(cpuMillis: number, random: Random): Generator<Agent, void> {
-    const lists = this.#bySize.slice(sizeOf(cpuMillis)).filter((list) => list.length > 0)
+  *drawn({ cpus, mem }: Least, random: Random): Generator<Agent, void> {
+    const least = sizeOf(cpus, mem)
+    const lists: number[][] = []
+    for (const size of this.#sizes) {
+      const list = this.#bySize[size]!
+      if (list.length > 0 && reaches(size, least)) lists.push(list)
+    }
     const undrawn = lists.map((list) => list.length)
     for (let left = undrawn.reduce((sum, count) => sum + count, 0); left > 0; left--) {
       let index = random.int(left)
@@ -129,17 +153,19 @@ export class Candidates {
     }
   }
 
-  /** The agents with lent offers that may have this many free CPUs, from the highest slot down. */
-  *lent(cpuMillis: number): Generator<Agent, void> {
-    for (const slot of this.#lentSizes.atLeast(sizeOf(cpuMillis))) {
+  /** The agents with lent offers that may have this much free, from the highest slot down. */
+  *lent({ cpus, mem }: Least): Generator<Agent, void> {
+    const least = sizeOf(cpus, mem)
+    for (const slot of this.#lentSizes.atLeast(least)) {
       const agent = this.#agentsBySlot[slot]
-      if (agent !== undefined) yield agent
+      if (agent !== undefined && (mem === 0 || reaches(this.#sizeOf(this.#free[slot]!), least)))
+        yield agent
     }
   }
 
-  /** Whether `drawn` and `lent` leave out this agent for its few free CPUs. */
-  isTooSmall({ slot }: Agent, cpuMillis: number): boolean {
-    return this.#sizeOf(this.#free[slot]!) < sizeOf(cpuMillis)
+  /** Whether `drawn` and `lent` leave out this agent because it has too little free. */
+  isTooSmall({ slot }: Agent, { cpus, mem }: Least): boolean {
+    return !reaches(this.#sizeOf(this.#free[slot]!), sizeOf(cpus, mem))
   }
 
   /** The agents with free resources that are not in a lent offer of this slow client. */
@@ -157,7 +183,9 @@ export class Candidates {
   }
 
   #sizeOf(free: Bundle): number {
-    return free === EMPTY ? NONE : sizeOf(free.millis[this.#names.number('cpus')] ?? 0)
+    if (free === EMPTY) return NONE
+    const names = this.#names
+    return sizeOf(free.millis[names.number('cpus')] ?? 0, free.millis[names.number('mem')] ?? 0)
   }
 
   #move(slot: number, size: number): void {
@@ -169,7 +197,16 @@ export class Candidates {
       const last = list.pop()!
       if (last !== slot) this.#place(last, list, this.#index[slot]!)
     }
-    if (size >= 0) this.#place(slot, this.#bySize[size]!, this.#bySize[size]!.length)
+    if (size < 0) return
+    const list = this.#bySize[size] ?? this.#addList(size)
+    this.#place(slot, list, list.length)
+  }
+
+  #addList(size: number): number[] {
+    const list: number[] = []
+    this.#bySize[size] = list
+    this.#sizes.splice(this.#sizes.findLastIndex((other) => other < size) + 1, 0, size)
+    return list
   }
 
   #place(slot: number, list: number[], index: number): void {

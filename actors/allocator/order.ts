@@ -3,8 +3,11 @@
  * with lent offers come last, and always in the same order. Borrowers then fill the same few agents,
  * and most lent offers stay whole.
  */
+
+import { ANY, type Least } from './candidates.ts'
 import type { Cluster } from './cluster.ts'
 import { drawn } from './draw.ts'
+import { availableOf } from './ledger.ts'
 import { type Agent, type Client, isSlow, type Occasion } from './model.ts'
 import { canTakeMore } from './precedence.ts'
 
@@ -25,16 +28,15 @@ export function orderOf(
   if (!isAll) return drawn([...named], random)
   if (!run.isGeneral) return forWaiting(cluster, named)
   // A general run visits them all, and a list is much cheaper than a generator.
-  return [...candidates.shuffled(random), ...candidates.lent(0)].values()
+  return [...candidates.shuffled(random), ...candidates.lent(ANY)].values()
 }
 
 function* forWaiting(cluster: Cluster, named: ReadonlySet<Agent>): Generator<Agent, void> {
   const { candidates } = cluster
-  const cpuMillis = leastCpusOfWaiting(cluster)
-  yield* withCpus(cluster, cpuMillis)
-  if (cpuMillis === 0) return
+  const least = leastOfWaiting(cluster)
+  yield* withAtLeast(cluster, least)
   // Idle clients may have a use for freed resources that are too small for the waiting ones.
-  for (const agent of named) if (candidates.isTooSmall(agent, cpuMillis)) yield agent
+  for (const agent of named) if (candidates.isTooSmall(agent, least)) yield agent
 }
 
 /** For the lent offers of a slow client. */
@@ -48,7 +50,7 @@ export function* lendingOrder(
   if (!isAll) return yield* drawn([...named], random)
   // These stages end after a few agents.
   if (!run.isGeneral || client.requests !== undefined)
-    return yield* withCpus(cluster, leastCpusOf(client))
+    return yield* withAtLeast(cluster, leastOf(client))
   const agents = candidates.unlent(client)
   const lent = agents.filter(({ lenders }) => lenders > 0).sort((a, b) => b.slot - a.slot)
   const others = agents.filter(({ lenders }) => lenders === 0)
@@ -56,31 +58,49 @@ export function* lendingOrder(
   yield* lent
 }
 
-function* withCpus(cluster: Cluster, cpuMillis: number): Generator<Agent, void> {
-  if (cpuMillis === Number.POSITIVE_INFINITY) return
-  yield* cluster.candidates.drawn(cpuMillis, cluster.random)
-  yield* cluster.candidates.lent(cpuMillis)
+function* withAtLeast({ candidates, random }: Cluster, least: Least): Generator<Agent, void> {
+  if (least.cpus === Number.POSITIVE_INFINITY) return
+  yield* candidates.drawn(least, random)
+  yield* candidates.lent(least)
 }
 
-/** Thousandths of the CPUs without which an agent is of no use to any waiting client. */
-function leastCpusOfWaiting({ waiting }: Cluster): number {
-  let least = Number.POSITIVE_INFINITY
+/** What an agent must have free to be of use to any waiting client. */
+function leastOfWaiting({ waiting }: Cluster): Least {
+  let cpus = Number.POSITIVE_INFINITY
+  let mem = Number.POSITIVE_INFINITY
   for (const client of waiting) {
+    if (!canTakeMore(client)) continue
+    const own = leastOf(client)
     // A protected offer has CPUs.
-    if (canTakeMore(client))
-      least = Math.min(least, Math.max(leastCpusOf(client), Number(isSlow(client))))
-    if (least === 0) break
+    cpus = Math.min(cpus, Math.max(own.cpus, Number(isSlow(client))))
+    mem = Math.min(mem, own.mem)
+    if (cpus + mem === 0) break
   }
-  return least
+  return { cpus, mem }
 }
 
-/** Thousandths of the CPUs of the smallest task that the client still needs offers for. */
-function leastCpusOf({ requests }: Client): number {
-  if (requests === undefined) return 0
-  let least = Number.POSITIVE_INFINITY
+/** The smallest amounts among the tasks that the client still needs offers for. */
+function leastOf({ requests }: Client): Least {
+  if (requests === undefined) return ANY
+  let cpus = Number.POSITIVE_INFINITY
+  let mem = Number.POSITIVE_INFINITY
   for (const [index, { amounts }] of requests.needs.entries()) {
-    if (requests.left[index]! > 0)
-      least = Math.min(least, amounts.find(({ name }) => name === 'cpus')?.millis ?? 0)
+    if (requests.left[index]! <= 0) continue
+    cpus = Math.min(cpus, amounts.find(({ name }) => name === 'cpus')?.millis ?? 0)
+    mem = Math.min(mem, amounts.find(({ name }) => name === 'mem')?.millis ?? 0)
   }
-  return least
+  return { cpus, mem }
+}
+
+/**
+ * The agents that a slow client has mostly in lent offers. The rest of them is not worth a protected
+ * offer, so it must be lent before other clients are offered it.
+ */
+export function mostlyLent(cluster: Cluster, client: Client): Iterator<Agent> {
+  const cpus = cluster.names.number('cpus')
+  const isMostlyLent = (agent: Agent) => {
+    const lent = client.lent.get(agent)?.millis[cpus] ?? 0
+    return lent > 0 && 2 * lent >= (availableOf(cluster, agent).millis[cpus] ?? 0)
+  }
+  return cluster.candidates.unlent(client).filter(isMostlyLent).values()
 }

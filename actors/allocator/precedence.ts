@@ -171,13 +171,15 @@ export function updateWaiting({ waiting, tree }: Cluster, client: Client): void 
 
 /**
  * Called before each periodic run. A new round starts when every client has had an offer, or when
- * the last interval found nothing for the remaining ones.
+ * the last interval found nothing for the remaining ones. A client that has declined only offers
+ * without CPUs since its last launch waits again.
  */
 export function advanceRound(cluster: Cluster): void {
   let hasUnserved = false
   let hasProgress = false
   for (const client of cluster.clients) {
     if (client === undefined || isSlow(client) || !takesOffers(client)) continue
+    if (client.mayWantMore) allowDeclines(cluster, client, 1)
     if (client.servedRun < cluster.roundRun) hasUnserved = true
     else if (client.servedRun >= cluster.periodicRun) hasProgress = true
   }

@@ -11,7 +11,7 @@ import { makeLentOffer } from './lending/lent-offers.ts'
 import { hasRoom, noteProtectedOffer, replacesLent } from './lending/protected-offers.ts'
 import { exclusiveMsOf } from './lending/standing.ts'
 import { type Agent, type Client, isSlow, type Occasion, takesOffers, wantsMore } from './model.ts'
-import { type Coverage, lendingOrder, orderOf } from './order.ts'
+import { type Coverage, lendingOrder, mostlyLent, orderOf } from './order.ts'
 import { isDemandMet, noteOffer } from './precedence.ts'
 import { changeOffers } from './preemption/offers.ts'
 import { unclaimed } from './preemption/rooms.ts'
@@ -97,8 +97,13 @@ export class Run implements Occasion {
         serve: (agent: Agent) => this.#offerLent(agent, client),
         isComplete: () => !wantsMore(client),
       }
-      if (hasRoom(client)) stages.push(stage)
-      else stages.unshift(stage)
+      if (!hasRoom(client)) {
+        stages.unshift(stage)
+        continue
+      }
+      stages.push(stage)
+      if (this.isGeneral && coverage.isAll && client.lent.size > 0)
+        stages.unshift({ ...stage, agents: mostlyLent(cluster, client) })
     }
     return stages
   }

@@ -149,16 +149,22 @@ for (const [name, stepsPerOffer] of Object.entries(situations)) {
   }
 }
 
+const leftOnAgents = {
+  'a nearly empty cluster': 'cpus:4;mem:1024',
+  'a cluster without free CPUs': 'cpus:0.5;mem:512',
+  'a cluster without free memory': 'cpus:4;mem:8',
+}
+
 for (const exclusiveOffers of [false, true]) {
-  for (const isFull of [false, true]) {
-    const where = `${isFull ? 'a full' : 'a nearly empty'} cluster${exclusiveOffers ? ' with exclusive offers' : ''}`
+  for (const [name, left] of Object.entries(leftOnAgents)) {
+    const where = `${name}${exclusiveOffers ? ' with exclusive offers' : ''}`
     test(`a request costs the same at ten times the size, on ${where}`, () => {
       const [small, large] = [10, 100].map((size) => {
         const { cluster, run, decline, stepsPerOffer } = idleCluster(size, true, exclusiveOffers)
         const offers = run(true)
-        const scraps = documents('cpus:0.5;mem:512')
+        const resources = documents(left)
         decline(offers.splice(0, 3))
-        decline(isFull ? offers.map((share) => ({ ...share, resources: scraps })) : offers)
+        decline(offers.map((share) => ({ ...share, resources })))
         for (let i = 1; i < size; i++) suppressOffers(cluster, `f${i}`, [])
         return stepsPerOffer(() => {
           requestResources(cluster, 'f0', [{ resources: documents('cpus:4;mem:32'), count: 1 }])
@@ -200,6 +206,40 @@ test('a slow framework is lent an agent again when its offer has ended, or more 
   assert.equal(told(runAll(b, true)), ['slow a cpus:4 mem:1024'])
   b.recover([{ ...second, resources: half }])
   assert.equal(told(runAll(b, true)), ['slow b cpus:2 mem:512'])
+})
+
+test('the rest of an agent that is mostly lent is lent too, although others keep declining it', () => {
+  const b = books()
+  b.framework('slow')
+  b.agent('a', 'cpus:4;mem:1024')
+  const [offer] = b.run() as [Share]
+  lendShare(b.cluster, { ...offer, resources: documents('cpus:3;mem:512') }, 0)
+  b.recover([{ ...offer, resources: documents('cpus:1;mem:512') }])
+  b.framework('declining')
+  b.cluster.frameworks.get('slow').clients.get('*').account.allowance = 2000
+  assert.equal(told(runAll(b, true)), ['slow a cpus:1 mem:512', 'declining a cpus:4 mem:1024'])
+})
+
+test('a framework that has launched, and then declined only scraps, comes before idle ones', () => {
+  const b = books()
+  const answer = (shares: Share[], more = {}) =>
+    recoverShares(b.cluster, { shares, used: false, answer_ms: 1, ...more }, b.nowMs)
+  b.framework('busy')
+  for (const id of ['a', 'b']) b.agent(id, 'cpus:1;mem:1024')
+  const tasks = b.run().map((offer) => ({ ...offer, resources: documents('cpus:1') }))
+  for (const task of tasks) {
+    useShare(b.cluster, task)
+    answer([{ ...task, resources: documents('mem:1024') }], { launched: true })
+  }
+  for (let i = 0; i < 3; i++) b.framework(`idle${i}`)
+  for (let i = 0; i < 40; i++, b.nowMs += 1000) answer(runAll(b, true))
+  for (let i = 0; i < 4; i++, b.nowMs += 1000) {
+    b.agent('new', 'cpus:1;mem:1024')
+    const offers = runAll(b, true)
+    assert.ok(told(offers).includes('busy new cpus:1 mem:1024'), told(offers).join())
+    b.removeAgent('new')
+    answer(offers)
+  }
 })
 
 test('skipping changes no offer', () => {
