@@ -10,6 +10,8 @@ export interface Server {
 export class Cluster {
   servers: Host[] = []
   agents: Host[] = []
+  /** Hosts that were declared lost, and can be reached again. */
+  returned: Host[] = []
   #tokens = { server: '', agent: '' }
   readonly #hosts: Hosts
   readonly #settings: string

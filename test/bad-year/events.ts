@@ -1,6 +1,7 @@
 /** What happens in a bad year. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../support/hosts/index.ts'
+import { lostHostReturns, reinstalledHost } from './lost-hosts.ts'
 import { changedAddress, frozenDisk, hangs, readOnlyDisk } from './silent-faults.ts'
 import { soon, type Year } from './year.ts'
 
@@ -48,6 +49,8 @@ export const events = {
   },
   keys: replaceKeys,
   move: moveDatabase,
+  'lost-host': lostHostReturns,
+  reinstall: reinstalledHost,
   replace: async (year) => replaceServer(year, await year.leader()),
   grow: growAndShrink,
   addresses: newAddresses,

@@ -45,6 +45,14 @@ place = { max_per = { host = 1 } }
 update = { healthy_after = "1s" }
 `
 
+/** How their command lines begin. */
+const services = {
+  database: { command: '/usr/lib/postgresql', count: 1 },
+  web: { command: '/opt/node -e', count: 2 },
+}
+type Service = keyof typeof services
+const anyService = `${services.database.command}|${services.web.command}`
+
 /** The job has no retries, so any second start is a fault. */
 const lab = (client: Host) => `
 [job.tick]
@@ -108,11 +116,31 @@ export class Workloads {
 
   /** Rejects with what is missing, unless each service has exactly its instances. */
   async checkServices(): Promise<void> {
-    type Service = Record<'name' | 'count' | 'running' | 'available', unknown>
-    for (const service of await this.#cluster.json<Service[]>('service ls')) {
+    type Row = Record<'name' | 'count' | 'running' | 'available', unknown>
+    for (const service of await this.#cluster.json<Row[]>('service ls')) {
       if (service.available === service.count && service.running === service.count) continue
       throw new Error(JSON.stringify(service))
     }
+  }
+
+  /** A host for each process of a service, also if the cluster has given that host up. */
+  async hostsOf(service: Service): Promise<Host[]> {
+    const lists = [...this.#cluster.agents, ...this.#cluster.returned].map(async (host) => {
+      const table = await host.run('ps -eww -o pid,ppid,args')
+      return serversIn(table, services[service].command).map(() => host)
+    })
+    return (await Promise.all(lists)).flat()
+  }
+
+  /** A sentence for each service that has more processes than instances. */
+  async surplus(): Promise<string[]> {
+    const found: string[] = []
+    for (const service of Object.keys(services) as Service[]) {
+      const hosts = (await this.hostsOf(service)).map(({ name }) => name)
+      if (hosts.length > services[service].count)
+        found.push(`${service} runs ${hosts.length} times, on ${hosts.join(', ')}`)
+    }
+    return found
   }
 
   /** The servers of both services, as their hosts see them. */
@@ -136,8 +164,8 @@ export class Workloads {
 }
 
 /** Without their children: a new one of PostgreSQL has the server's command line until it sets its title. */
-function serversIn(table: string): string[] {
-  const found = [...table.matchAll(/^ *(\d+) +(\d+) (?:\/opt\/node -e|\/usr\/lib\/postgresql)/gm)]
+function serversIn(table: string, command = anyService): string[] {
+  const found = [...table.matchAll(new RegExp(`^ *(\\d+) +(\\d+) (?:${command})`, 'gm'))]
   const pids = found.map(([, pid]) => pid)
   return found.filter(([, , parent]) => !pids.includes(parent)).map(([, pid = '']) => pid)
 }

@@ -38,6 +38,8 @@ interface Event {
 /** A cluster that has not recovered by then needs a hand. */
 const timeoutMs = 180_000
 const wrongStatusMs = 30_000
+/** A task that was replaced ends by then, once its host reaches a server. */
+const secondCopyMs = 30_000
 /** A client that reaches a majority works again by then, and so do servers after a cut. */
 const pauseSecondsMax = 15
 /** By then a fault must be repaired, or named by the status. */
@@ -129,6 +131,7 @@ export class Year {
     await happen()
     await this.#notePauses(name, from, isPartial ? undefined : host)
     await this.recovered()
+    for (const surplus of await this.surplusTasks()) this.violate(surplus)
     const to = performance.now()
 
     await this.truth.is('healthy')
@@ -212,6 +215,23 @@ export class Year {
 
   databaseHost(): Promise<Host> {
     return soon('the host of the database', () => this.#workloads.databaseHost())
+  }
+
+  /** A host that runs the site, but not the database. */
+  async webHost(): Promise<Host> {
+    const database = await this.databaseHost()
+    const hosts = await this.#workloads.hostsOf('web')
+    return hosts.find((host) => host !== database)!
+  }
+
+  /** No task runs twice once its host can be reached. Resolves with those that still do after the time for that. */
+  async surplusTasks(): Promise<string[]> {
+    const endMs = performance.now() + secondCopyMs
+    for (;;) {
+      const surplus = await this.#workloads.surplus()
+      if (surplus.length === 0 || performance.now() > endMs) return surplus
+      await sleep(1000)
+    }
   }
 
   roleOf(host: Host): 'server' | 'agent' | 'proxy' {
