@@ -25,9 +25,13 @@ export function fairCpusIn(cluster: Cluster): FairCpus {
     const byWeight = (ofClient === 1 ? 0.5 : ofRole) * totalCpus(cluster)
     const limit = quota?.limits[cpus] ?? Number.POSITIVE_INFINITY
     const ofQuota = Math.min(limit, Math.max(byWeight, quota?.guarantees[cpus] ?? 0))
-    // A fraction of a CPU would be too small for most tasks.
-    return 1000 * Math.max(1, Math.ceil(Math.round((ofQuota * ofClient) / ofRole) / 1000))
+    return Math.round((ofQuota * ofClient) / ofRole)
   }
+}
+
+/** A fraction of a CPU would be too small for most tasks. */
+export function roundUp(cpus: number): number {
+  return 1000 * Math.max(1, Math.ceil(cpus / 1000))
 }
 
 /** Must be called when the client's standing or its fair share may have changed. */
@@ -38,7 +42,7 @@ export function updateAllowance(
   nowMs: number,
 ): void {
   const account = accountOf(client)
-  account.fairCpus = fairCpusOf(client)
+  account.fairCpus = roundUp(fairCpusOf(client))
   account.allowance = takesOffers(client) ? allowanceOf(cluster, client, nowMs) : 0
 }
 

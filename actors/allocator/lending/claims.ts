@@ -12,7 +12,7 @@ import { type Agent, type Client, isSlow, type Requests, wantsMore } from '../mo
 import { admits } from '../need.ts'
 import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
-import type { FairCpus } from './allowance.ts'
+import { type FairCpus, roundUp } from './allowance.ts'
 import { hasRoom } from './protected-offers.ts'
 import type { Acquisition } from './state.ts'
 
@@ -92,13 +92,13 @@ function claimsOf(
 ): Claimable[] {
   const { tree, names } = cluster
   const cpus = names.number('cpus')
-  // The fair share is rounded up, so a client within one CPU of it has enough.
+  // A client has enough if one more CPU would exceed its fair share.
   const { held } = tree.amounts(waiter.leaf, cpus)
-  if (held > 0 && held + 1000 >= fairCpus) return []
+  if (held > 0 && held + 1000 > fairCpus) return []
   // A client without requests may need little, so it can only double what it has.
   const wanted = waiter.requests ? requestedCpus(waiter.requests) : held
   // The last claim may have lacked another resource than CPUs.
-  let lacking = Math.max(1000, Math.min(fairCpus - held, wanted)) * 2 ** waiter.claims
+  let lacking = Math.max(1000, Math.min(roundUp(fairCpus) - held, wanted)) * 2 ** waiter.claims
   const claims: Claimable[] = []
   for (const offers of stale) {
     const { holder, millis } = offers
