@@ -161,8 +161,25 @@ export class Quotas {
   /** How much more of a resource a role may have, within its limit and beside other guarantees. */
   room(quota: Quota | undefined, name: number): number {
     if (this.required(name) === 0) return withinLimit(quota, name)
-    const owed = Math.max(0, (quota?.guarantees[name] ?? 0) - (quota?.consumed[name] ?? 0))
-    return Math.min(withinLimit(quota, name), owed + Math.max(0, this.surplus(name)))
+    return Math.min(withinLimit(quota, name), owed(quota, name) + Math.max(0, this.surplus(name)))
+  }
+
+  /** The same, once roles have freed these amounts. What a role frees within its guarantee is kept for it. */
+  roomAfter(
+    quota: Quota | undefined,
+    name: number,
+    freed: ReadonlyMap<Quota | undefined, number>,
+  ): number {
+    let required = this.required(name)
+    let free = this.#free[name] ?? 0
+    for (const [other, amount] of freed) {
+      required += owed(other, name, amount) - owed(other, name)
+      free += amount
+    }
+    const own = freed.get(quota) ?? 0
+    const limit = withinLimit(quota, name) + own
+    if (required === 0) return limit
+    return Math.min(limit, owed(quota, name, own) + Math.max(0, free - required))
   }
 
   /** The amount that unmet guarantees still require. */
@@ -185,6 +202,12 @@ export class Quotas {
     this.#free = free
     this.#required = required
   }
+}
+
+/** How much of its guarantee a role lacks, once it has freed this amount. */
+function owed(quota: Quota | undefined, name: number, freed = 0): number {
+  const guarantee = quota?.guarantees[name] ?? 0
+  return Math.max(0, guarantee - Math.max(0, (quota?.consumed[name] ?? 0) - freed))
 }
 
 /** Whether an unmet guarantee needs any of these amounts. */

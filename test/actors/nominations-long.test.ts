@@ -74,6 +74,18 @@ test('the pieces of a limit gather, and the role stays within it', async () => {
   await c.stop()
 })
 
+test('nothing stays idle for a gang that would need the guarantee of the tasks in its way', async () => {
+  const c = await floodedCluster()
+  await c.quota('prod', 'cpus:6')
+  await c.flood({}, 'prod')
+  await c.framework('large', { cpus: 1, mem: 64, count: 7, together: true })
+  for (let look = 0; look < 20; look++) {
+    await c.w.world.advance(1000)
+    assert.not.ok((await c.why('large')).some(({ nomination }) => nomination))
+  }
+  await c.stop()
+})
+
 test('nothing stays idle for a task that fits nowhere, or only in place of older tasks and services', async () => {
   const c = await floodedCluster()
   await c.framework('older', { cpus: 1, mem: 64, count: 2, publish: [port(31_000)] })

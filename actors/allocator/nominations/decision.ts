@@ -99,10 +99,7 @@ export function nominate(
   const made: Nomination[] = []
   while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs)) {
     const chosen = places.splice(0, overtaking.tasks)
-    const when = chosen.reduce(
-      (latest, place) => Math.max(latest, place.when),
-      overtaking.quotaFor(chosen, outranked()),
-    )
+    const when = overtaking.whenReady(chosen, outranked())
     // If it fits now, it only has to wait for an offer.
     if (when === When.NOW || when === When.NEVER) break
     if (!overtaking.isGuaranteed && wouldPassRivals(cluster, demand, chosen)) break

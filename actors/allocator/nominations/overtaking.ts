@@ -8,7 +8,7 @@ import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { remainderOf } from '../ledger.ts'
 import type { Agent, Client, Demand } from '../model.ts'
-import { withinLimit } from '../quota.ts'
+import type { Quota } from '../quota.ts'
 import { ANSWER_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
 import { lackOf, placesIn, usableFor } from './part.ts'
@@ -78,12 +78,13 @@ export class Overtaking {
   }
 
   /**
-   * When the quotas will have room for tasks in these places.
+   * When these places will be free, and the quotas will have room for tasks in them.
    * @param yielding nominations that give up what they keep
    */
-  quotaFor(places: readonly Place[], yielding: readonly Nomination[]): number {
+  whenReady(places: readonly Place[], yielding: readonly Nomination[]): number {
     const { quotas, names, nominations } = this.#cluster
-    if (quotas.size === 0) return When.NOW
+    const freeWhen = places.reduce((latest, { when }) => Math.max(latest, when), When.NOW as number)
+    if (quotas.size === 0) return freeWhen
     const { client, need } = this.#demand
     const kept = yielding.flatMap(({ demand, rooms }) =>
       rooms.map((room) => ({ when: When.TAKEOVER, client: demand.client, plain: room.kept.plain })),
@@ -100,16 +101,15 @@ export class Overtaking {
         for (const total of totals)
           wanted -= (total.millis[number] ?? 0) - (total.plain[number] ?? 0)
         for (const room of earlier) wanted += (room.tasks - room.places) * millis
-        let ownRoom = withinLimit(client.quota, number)
-        let room = quotas.room(client.quota, number)
+        const freed = new Map<Quota | undefined, number>()
         for (const each of refunds) {
-          if (each.when > when) continue
-          room += each.plain[number] ?? 0
-          if (each.client.quota === client.quota) ownRoom += each.plain[number] ?? 0
+          const { quota } = each.client
+          if (each.when <= when)
+            freed.set(quota, (freed.get(quota) ?? 0) + (each.plain[number] ?? 0))
         }
-        return wanted <= Math.min(ownRoom, room)
+        return wanted <= quotas.roomAfter(client.quota, number, freed)
       })
-    return Object.values(When).find(hasRoom) ?? When.NEVER
+    return Object.values(When).find((when) => when >= freeWhen && hasRoom(when)) ?? When.NEVER
   }
 
   #examine(agent: Agent, all: readonly Occupant[]): void {

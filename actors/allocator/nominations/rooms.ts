@@ -197,13 +197,20 @@ function moveTo(
       if (there !== undefined && !hasPlaceForMore(cluster, there)) return
       const from = nomination.rooms.findLast(lacksPlace)
       if (from === undefined) break
+      const [{ progressMs }, places] = [nomination, placesOf(nomination)]
       if (--from.tasks === 0) removeRoom(cluster, from, nowMs)
       const to = there ?? addRoom(cluster, nomination, agent, 0)
       to.tasks++
       if (from.tasks > 0) fill(cluster, from, nowMs)
       fill(cluster, to, nowMs)
+      // A move that the quotas make useless must not put off the lapse.
+      if (placesOf(nomination) <= places) nomination.progressMs = progressMs
     } while (hasPlace())
   }
+}
+
+function placesOf({ rooms }: Nomination): number {
+  return rooms.reduce((sum, { places }) => sum + places, 0)
 }
 
 function hasPlaceForMore(cluster: Cluster, room: Room): boolean {
