@@ -51,6 +51,7 @@ function newDemand(
     isNew: true,
     refusals: 0,
     pausedUntilMs: 0,
+    declinedMs: Number.NEGATIVE_INFINITY,
     obstacle: undefined,
   }
 }

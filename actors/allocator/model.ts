@@ -332,6 +332,8 @@ export interface Demand {
   refusals: number
   /** Monotonic ms until which no room is made for them. */
   pausedUntilMs: number
+  /** When the framework last declined an offer that was made for these tasks. */
+  declinedMs: number
   /** Why the last review preempted nothing for them. */
   obstacle: string | undefined
 }

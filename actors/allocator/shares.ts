@@ -14,7 +14,7 @@ import { addLent, removeLent } from './lending/lent.ts'
 import { hasNewOffer, noteProtectedDecline } from './lending/protected-offers.ts'
 import { noteAccept, noteAnswer, noteLent } from './lending/standing.ts'
 import type { Agent, Client } from './model.ts'
-import { noteRoomAnswer, noteRoomUse } from './nominations/offers.ts'
+import { notePartDeclined, noteRoomAnswer, noteRoomUse } from './nominations/offers.ts'
 import { keepFreed } from './nominations/rooms.ts'
 import {
   awaitsAnswer,
@@ -108,7 +108,10 @@ export function recoverShares(
       if (isPartial) agent.hasUnoffered = true
       if (isAnswer) noteUnused(client, share.resources)
       if (isAnswer && !launched && !isPartial) noteDecline(cluster, client, agent, nowMs)
-      if (isAnswer && !launched && !share.lent && client.requests) notePartBack(agent)
+      if (isAnswer && !launched && !share.lent && client.requests) {
+        notePartBack(agent)
+        notePartDeclined(cluster, client, agent, share.resources, { nowMs, refusedMs: durationMs })
+      }
       // Rescinded offers wait for the next run, because the master usually has a use for them.
       const isDue = used ? !awaitsAnswer(agent) : isAnswer && !isPartial
       if (isDue && isWanted(cluster, agent, nowMs)) wanted.push(agent)

@@ -78,6 +78,8 @@ export const PAUSE_MS_MAX = 250
 export const GRANT_MS = 30_000
 /** How long declined room is offered again. Frameworks may wait a little for a better offer. */
 export const KEEP_MS = 12_000
+/** The same for a nomination of one task, if the framework's offers are cut to its requests. */
+export const KEEP_PART_MS = 3000
 /** The pause after a framework did not use its room. It doubles with each repetition. */
 export const UNUSED_PAUSE_MS = 60_000
 export const UNUSED_PAUSE_MS_MAX = 3_600_000

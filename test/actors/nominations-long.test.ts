@@ -112,6 +112,17 @@ test('false requests of one role idle one task at most, and then nothing for a m
   await c.stop()
 })
 
+test('no room is kept for a framework that declines the room it is offered elsewhere', async () => {
+  const c = await floodedCluster()
+  await c.framework('liar', { cpus: 2, mem: 64 }, { declines: true })
+  await c.flood({ notOn: { host: 'a3' } })
+  for (let look = 0; look < 30; look++) {
+    await c.w.world.advance(1000)
+    assert.not.ok((await c.why('liar')).some(({ nomination }) => nomination))
+  }
+  await c.stop()
+})
+
 test('the explanations say where room is kept, what it lacks, and for whom', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.flood()

@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster.ts'
 import { waitingTasks } from '../demands.ts'
 import type { Agent, Demand } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
-import { LAPSE_MS, NOMINATED_PART } from '../tuning.ts'
+import { KEEP_MS, LAPSE_MS, NOMINATED_PART } from '../tuning.ts'
 import type { Census } from './census.ts'
 import { hasClaim } from './offers.ts'
 import {
@@ -22,6 +22,7 @@ export function mayNominate(cluster: Cluster, demand: Demand, nowMs: number): bo
   const nominated = (byDemand.get(demand)?.length ?? 0) * tasksPerNomination(demand)
   if (waitingTasks(demand) === 0 || nominated >= demand.countAtPriority) return false
   if (nowMs < demand.pausedUntilMs || hasClaim(cluster, demand)) return false
+  if (nowMs < demand.declinedMs + KEEP_MS) return false
   for (const other of byDemand.keys()) if (isSameRequest(demand, other)) return false
   const others = [...all].filter((each) => !mayReplace(cluster, demand, each))
   return isWithinBound(cluster, demand, others)

@@ -16,7 +16,7 @@ import { refusedUntil } from '../filters.ts'
 import { availableOf } from '../ledger.ts'
 import type { Agent, Client, Demand } from '../model.ts'
 import { admits } from '../need.ts'
-import { GRANT_MS, KEEP_MS } from '../tuning.ts'
+import { GRANT_MS, KEEP_MS, KEEP_PART_MS } from '../tuning.ts'
 import { endNomination, fill, isSuitable, setKept } from './rooms.ts'
 import { isFull, isOnOffer, type Nomination, type Room, tasksOf } from './state.ts'
 
@@ -67,9 +67,11 @@ export function hasClaim({ preemption }: Cluster, { client }: Demand): boolean {
   return false
 }
 
-function isUnused({ offeredMs, rooms }: Nomination, nowMs: number): boolean {
+/** A gang, and a framework that compares whole offers, may have good reasons to decline at first. */
+function isUnused({ offeredMs, rooms, demand }: Nomination, nowMs: number): boolean {
+  const keepMs = demand.together || !demand.client.requests ? KEEP_MS : KEEP_PART_MS
   return (
-    offeredMs !== undefined && nowMs - offeredMs >= (rooms.every(isOnOffer) ? GRANT_MS : KEEP_MS)
+    offeredMs !== undefined && nowMs - offeredMs >= (rooms.every(isOnOffer) ? GRANT_MS : keepMs)
   )
 }
 
@@ -130,9 +132,7 @@ export function noteRoomUse(
 ): void {
   const rooms = cluster.nominations.rooms.get(agent)
   for (const demand of cluster.demands.get(client)?.values() ?? []) {
-    const { need } = demand
-    if (need.amounts.some(({ name, millis }) => millisOf(resources, name) < millis)) continue
-    if (!admits(need, agent)) continue
+    if (!fits(demand, agent, resources)) continue
     const own = rooms?.find((room) => room.nomination.demand === demand && isOnOffer(room))
     if (own === undefined) {
       restartWait(demand, nowMs)
@@ -145,6 +145,33 @@ export function noteRoomUse(
     for (const { nomination } of rooms!) nomination.isDisplaced = true
   }
   noteRoomAnswer(cluster, client, agent, resources)
+}
+
+/**
+ * The client has declined a part that was cut for its requests, so the tasks that fit it do not wait for
+ * room. A long filter says only that this agent is of no use.
+ */
+export function notePartDeclined(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+  { nowMs, refusedMs }: { readonly nowMs: number; readonly refusedMs: number },
+): void {
+  if (refusedMs > KEEP_MS) return
+  for (const demand of cluster.demands.get(client)?.values() ?? []) {
+    if (demand.together || !fits(demand, agent, resources)) continue
+    demand.declinedMs = nowMs
+    for (const each of cluster.nominations.byDemand.get(demand) ?? [])
+      if (each.offeredMs === undefined) endNomination(cluster, each, nowMs)
+  }
+}
+
+function fits({ need }: Demand, agent: Agent, resources: readonly Resource[]): boolean {
+  return (
+    need.amounts.every(({ name, millis }) => millisOf(resources, name) >= millis) &&
+    admits(need, agent)
+  )
 }
 
 /** Offered resources are no longer on offer. A room is kept again if its tasks have not been launched. */
