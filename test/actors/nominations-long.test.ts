@@ -106,9 +106,8 @@ test('false requests of one role idle one task at most, and then nothing for a m
   await c.flood()
   await c.framework('liar', { ...large, count: 3 }, { role: 'team/a', declines: true })
   await c.framework('twin', { ...large, count: 3 }, { role: 'team/b', declines: true })
-  assert.ok((await c.meanFlood(60_000)) > 7.8)
-  await c.w.world.advance(5000)
-  assert.ok((await c.meanFlood(15_000)) > 11.5)
+  assert.ok((await c.meanFlood(45_000)) > 7.8)
+  assert.ok((await c.meanFlood(20_000)) > 11.5)
   await c.stop()
 })
 
