@@ -1,5 +1,5 @@
 /** What one walk of a file's syntax finds out about the files and modules that it uses. It does not look at the disk. */
-import { dirname } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { Constants } from './constants.ts'
 import { type Call, isCall, isFunction, type Node, type Syntax, textOf } from './syntax.ts'
 
@@ -8,8 +8,8 @@ export type Timing = 'always' | 'deferred' | 'optional'
 
 export interface CodeFacts {
   /** Constant paths from the place of the file. `text`: it is only a part of a longer text. */
-  readonly paths: Array<{ path: string; use: 'open' | 'load' | 'text'; timing: Timing }>
-  /** Constant specifiers for a function from `createRequire`. */
+  readonly paths: Array<{ path: string; use: 'open' | 'load' | 'resolve' | 'text'; timing: Timing }>
+  /** Constant specifiers that the bundler does not see: for a function from `createRequire`, or in a variable. */
   readonly requires: Array<{ specifier: string; timing: Timing }>
   /** Texts that may be the relative path of a file or folder. */
   readonly names: Set<string>
@@ -113,7 +113,7 @@ class Walk {
     const creation = this.#creationOf(loader)
     if (creation !== undefined) this.#load(first, 'created', creation)
     else if (this.#syntax.isGlobal(loader, 'require')) {
-      if (isResolve) this.facts.resolvesRelativePath ||= textOf(first)?.startsWith('.') === true
+      if (isResolve) this.#resolve(first)
       else this.#load(first, 'require')
     }
     if (name === 'Worker' && this.#beginsWithOwnFile(first))
@@ -149,8 +149,24 @@ class Walk {
         const timing = startsHere ? this.#timingOf(branch) : 'optional'
         if (!startsHere && constant.text.startsWith('.')) this.facts.computed.add('other')
         else this.facts.requires.push({ specifier: constant.text, timing })
+      } else if (constant !== undefined && !beginsWithText(branch)) {
+        if (constant.text.startsWith('.')) this.#relative(branch, constant.text, 'load')
+        else this.facts.requires.push({ specifier: constant.text, timing: 'optional' })
       }
     }
+  }
+
+  /** The file must be on the disk, even if a bundle has its code. */
+  #resolve(specifier: Node): void {
+    const text = textOf(specifier)
+    if (!text?.startsWith('.')) return
+    this.facts.resolvesRelativePath = true
+    this.#relative(specifier, text, 'resolve')
+  }
+
+  #relative(node: Node, text: string, use: 'load' | 'resolve'): void {
+    const path = resolve(dirname(this.#file), text)
+    this.facts.paths.push({ path, use, timing: this.#timingOf(node) })
   }
 
   /** The call of `createRequire` whose result it is. */

@@ -144,7 +144,8 @@ function withNew(known: readonly Reference[], walked: readonly Reference[]): Ref
 /** Code that goes on without a file runs today, and must not restart for it. */
 function pathsIn({ paths }: CodeFacts, file: string): Reference[] {
   return paths.flatMap(({ path: given, use, timing }) => {
-    const path = (use === 'load' && fileOf(relative(dirname(file), given), file, false)) || given
+    const isSpecifier = use === 'load' || use === 'resolve'
+    const path = (isSpecifier && fileOf(relative(dirname(file), given), file, false)) || given
     if (path === file || !isFile(path) || !isInProjectOf(file, path)) return []
     if (use === 'text' || timing === 'optional') return uncertain('name', path)
     return certain(use === 'load' ? 'module' : 'data', path)

@@ -69,6 +69,18 @@ test('a load that the code may do without, or that cannot be followed, gets a wa
   }
 })
 
+test('a file is sent if a variable in a function names it, or if the code asks for its path', async () => {
+  for (const code of [
+    `(async () => { const name = 'DOT/vat.cjs'; console.log((await import(name)).vat) })()`,
+    `(() => { const name = 'DOT/vat.cjs'; console.log(require(name).vat) })()`,
+    `require.resolve('DOT/vat.cjs'); console.log(require('DOT/vat.cjs').vat)`,
+  ]) {
+    const { run, said } = await pack('main.ts', { 'main.ts': code, 'vat.cjs': 'exports.vat = 19' })
+    assert.is(run(), '19', code)
+    assert.not.match(said, 'warning', code)
+  }
+})
+
 test('a file is sent for each spelling of a constant path, with and without a bundle', async () => {
   for (const bundled of ['', `import 'rates'\n`])
     for (const path of [
