@@ -112,6 +112,10 @@ test('the queue and the service say where room is kept, and what is missing', as
   const [queued] = (await c.w.call({ type: 'GET_QUEUE' })).get_queue.queue
   for (const { reasons } of [queued, await c.w.service('web')])
     assert.equal(reasons[0], { code: 'HOLDS_RESOURCES', message, host: 'a1' })
+  await c.submit('batch/small', { command: 'sleep 1e6' })
+  await c.w.world.advance(3000)
+  const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
+  assert.match(JSON.stringify(queue), 'a1: lacks cpus (some resources are kept for a larger task)')
   await c.stop()
 })
 

@@ -61,11 +61,12 @@ export function explainWait(
   const quota = explainQuota(state, group, shares)
   const reasons = quota ? [quota] : explainPlacementFailure(state, group.name, sees)
   const kept = explainKeptRoom(state, group)
-  if (kept === undefined) return reasons
+  const reword = (text: (message: string) => string) =>
+    reasons.map((each) => (each.code === 'NO_ROOM' ? because('NO_ROOM', text(each.message)) : each))
   // What each agent lacks no longer matters.
-  const shorten = (each: Reason) =>
-    each.code === 'NO_ROOM' ? because('NO_ROOM', 'no agent fits now') : each
-  return [kept, ...reasons.map(shorten)]
+  if (kept !== undefined) return [kept, ...reword(() => 'no agent fits now')]
+  if (!state.keptRooms.areAny) return reasons
+  return reword((message) => `${message} (some resources are kept for a larger task)`)
 }
 
 function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {

@@ -48,6 +48,11 @@ export class KeptRooms {
     )
   }
 
+  /** Whether room is kept for any of the scheduler's tasks. */
+  get areAny(): boolean {
+    return this.#found.length > 0 && this.#cx.monotonic() - this.#readMs <= OUTDATED_MS
+  }
+
   /**
    * Undefined unless room is kept for tasks like those of the group.
    * @param agentId the only agent that its next task can use, if there is one
@@ -56,7 +61,7 @@ export class KeptRooms {
     group: TaskGroup,
     { role, agentId, isPreempting }: { role: string; agentId?: string; isPreempting: boolean },
   ): Reason | undefined {
-    if (this.#cx.monotonic() - this.#readMs > OUTDATED_MS) return undefined
+    if (!this.areAny) return undefined
     // The request has the disk of new volumes too.
     const wanted = { ...toAmounts(launchAmounts(nextTemplateOf(group))), disk: 0 }
     const rooms = this.#found.filter(({ role: own, agent_id, nomination }) => {
