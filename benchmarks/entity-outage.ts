@@ -4,7 +4,7 @@
  *
  *     idle     the provider answers
  *     queued   it fails after a second, and `runningMax` is 20
- *     pausing  it fails at once, without a limit
+ *     pausing  it fails at once, without a limit. This part has a fifth of the orders, since each makes ten attempts
  *
  * node build/benchmarks/entity-outage.js [--quick] [--json] [--only PART] [--entities N]
  */
@@ -76,29 +76,39 @@ async function runNode({ charge, limits }: (typeof parts)[keyof typeof parts]): 
   }
 }
 
+/** By phase. */
+function measure(part: string, orders: number): Array<[string, Memory]> {
+  const path = mkdtempSync(join(tmpdir(), 'meseta-outage-'))
+  const own = [`--node=${part}`, `--folder=${path}`, `--entities=${orders}`]
+  const command = ['--expose-gc', ...process.execArgv, ...process.argv.slice(1), ...own]
+  try {
+    return Object.entries({ created: ['--creates'], restarted: [] }).map(([phase, more]) => [
+      phase,
+      JSON.parse(String(execFileSync(process.execPath, [...command, ...more]))),
+    ])
+  } finally {
+    rmSync(path, { recursive: true, force: true })
+  }
+}
+
 function compare(): void {
   const figures: Record<string, Record<string, number>> = {}
-  for (const part of Object.keys(parts).filter((name) => [only ?? name, 'idle'].includes(name))) {
-    const path = mkdtempSync(join(tmpdir(), 'meseta-outage-'))
-    const own = [`--node=${part}`, `--folder=${path}`, ...process.argv.slice(2)]
-    try {
-      for (const [phase, more] of Object.entries({ created: ['--creates'], restarted: [] })) {
-        const args = ['--expose-gc', ...process.execArgv, process.argv[1]!, ...own, ...more]
-        const memory: Memory = JSON.parse(String(execFileSync(process.execPath, args)))
-        const idle = figures[`idle, ${phase}`] ?? memory
-        const values = {
-          ...memory,
-          live_ratio: memory.live_mb / idle.live_mb!,
-          resident_ratio: memory.resident_mb / idle.resident_mb!,
-        }
-        figures[`${part}, ${phase}`] = values
-        const texts = Object.entries(values).map(
-          ([unit, value]) => `${unit} ${+value.toPrecision(3)}`,
-        )
-        if (!json) process.stdout.write(`${part}, ${phase}: ${texts.join(', ')}\n`)
+  for (const [part, orders] of Object.entries({ queued: count, pausing: Math.ceil(count / 5) })) {
+    if (part !== (only ?? part)) continue
+    const reference = new Map(measure('idle', orders))
+    for (const [phase, memory] of measure(part, orders)) {
+      const idle = reference.get(phase)!
+      const values = {
+        orders,
+        ...memory,
+        live_ratio: memory.live_mb / idle.live_mb,
+        resident_ratio: memory.resident_mb / idle.resident_mb,
       }
-    } finally {
-      rmSync(path, { recursive: true, force: true })
+      figures[`${part}, ${phase}`] = values
+      const texts = Object.entries(values).map(
+        ([unit, value]) => `${unit} ${+value.toPrecision(3)}`,
+      )
+      if (!json) process.stdout.write(`${part}, ${phase}: ${texts.join(', ')}\n`)
     }
   }
   if (json) process.stdout.write(`${JSON.stringify(figures, null, 2)}\n`)
