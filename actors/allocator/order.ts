@@ -52,6 +52,9 @@ export function* lendingOrder(
   if (!run.isGeneral || client.requests !== undefined)
     return yield* withAtLeast(cluster, leastOf(client))
   const agents = candidates.unlent(client)
+  // The first agents use up a limit, and may always be the wrong ones for its tasks.
+  const cpuLimit = client.quota?.limits[cluster.names.number('cpus')] ?? Number.POSITIVE_INFINITY
+  if (Number.isFinite(cpuLimit)) return yield* drawn(agents, random)
   const lent = agents.filter(({ lenders }) => lenders > 0).sort((a, b) => b.slot - a.slot)
   const others = agents.filter(({ lenders }) => lenders === 0)
   yield* drawn(others, random)
