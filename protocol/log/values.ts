@@ -80,7 +80,11 @@ export type Ballot = Static<typeof Ballot>
 export const version = Type.Optional(Type.Integer({ minimum: -1 }))
 
 export const Reject = Type.Object({ type: Type.Literal('REJECT'), promised: Uint64 })
-export const Ignored = Type.Object({ type: Type.Literal('IGNORED') })
+export const Ignored = Type.Object({
+  type: Type.Literal('IGNORED'),
+  /** The replica has learned a position of the write, so it will never accept it. */
+  learned: Type.Optional(Type.Boolean()),
+})
 
 /**
  * A period in which a replica gives promises only to `holder`. The replica measures it from the

@@ -1,5 +1,6 @@
 import { recordKey } from '../../actors/log/replica/records.ts'
 import {
+  Chosen,
   Demoted,
   Elect,
   PromiseRequest,
@@ -50,6 +51,23 @@ test('concurrent appends keep their order and return their positions', async () 
   )
   await c.w.advance(5_000)
   for (const name of c.names) assert.equal(await contents(c, name), items)
+  await c.w.stop()
+})
+
+test('a writer whose next position a rival has filled ends its term at once', async () => {
+  const c = await cluster(3)
+  const probe = await c.probe('a')
+  const epoch = await elect(c, probe, 'a')
+  const proposal = epoch + 1
+  for (const name of c.names) {
+    const entries = [{ position: 1, body: { type: 'NOP' } }]
+    await probe.ask(pid('log', name), WriteRequest, { proposal, entries })
+    probe.send(pid('log', name), Chosen, { proposal, from: 1, to: 1 })
+  }
+  await c.w.advance(100)
+  assert.match((await append(probe, 'a', epoch, 'late')).error.message, 'another node has filled')
+  await append(probe, 'a', await elect(c, probe, 'a'), 'next')
+  assert.equal(await contents(c, 'a'), ['next'])
   await c.w.stop()
 })
 

@@ -157,7 +157,7 @@ export function write(
     // A learned position accepts nothing. A replaced writer is told so, to keep it from retrying endlessly.
     if (position < replica.begin || replica.learned.has(position)) {
       const { promised } = replica
-      return proposal < promised ? { type: 'REJECT', promised } : { type: 'IGNORED' }
+      return proposal < promised ? { type: 'REJECT', promised } : { type: 'IGNORED', learned: true }
     }
     const promised = replica.open.get(position)?.promised ?? replica.promised
     if (proposal < promised) return { type: 'REJECT', promised }

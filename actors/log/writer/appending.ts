@@ -74,12 +74,18 @@ export function send(state: WriterState, cx: Context, batch: coordinators.Batch)
     if (open() && !batch.chosen) stepDown(state, cx, 'no quorum of replicas answered in time')
   })
   const accepted: string[] = []
+  const learned = new Set<string>()
   const write = (node: string) => {
     const options = { timeoutMs: timing.requestMs }
     cx.ask(replicaOf(args, node), WriteRequest, request, options, (outcome) => {
       const vote = voteOf(outcome)
       if (vote.type === 'ACCEPT') heard(state, cx, node, vote, { end: batch.last })
       if (!open()) return
+      if (vote.type === 'IGNORED' && vote.learned && !batch.chosen) {
+        // A rival has filled the position, without raising the promise for the whole log.
+        if (learned.add(node).size > ensemble.replicas.length - ensemble.quorum)
+          return stepDown(state, cx, 'another node has filled one of its positions')
+      }
       if (vote.type === 'FAILED' || vote.type === 'IGNORED') {
         // The replica may vote again before the batch times out. Writing twice does no harm.
         const delayMs = randomDuration(timing.writeRetryMs, cx.random)

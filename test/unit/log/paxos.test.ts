@@ -101,7 +101,7 @@ test('a learned truncation moves the beginning, and answers for earlier position
   replicas.learn(replica, { position: 4, body: { type: 'TRUNCATE', to: 3 } })
   assert.is(replica.begin, 3)
   assert.equal(promised(replica, 1, 2), { ...accept, begin: 3 })
-  assert.equal(write(replica, 9, 2, X), { type: 'IGNORED' })
+  assert.equal(write(replica, 9, 2, X), { type: 'IGNORED', learned: true })
 })
 
 test('a filled position gets the body of the highest proposal in a quorum', () => {
