@@ -1,7 +1,7 @@
 /**
  * The agents that a stage of a run visits, and their order. It is random, but among all agents, those
  * with lent offers come last, and always in the same order. Borrowers then fill the same few agents,
- * and most lent offers stay whole.
+ * and most lent offers stay whole. Only the lent offers of a role with a limit have no such order.
  */
 
 import { ANY, type Least } from './candidates.ts'
