@@ -8,7 +8,6 @@ import type { MasterState } from '../../actors/master/books/state.ts'
 import { decode, encode, unpack } from '../../protocol/codec.ts'
 import type { Event } from '../../protocol/scheduler.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
-import { coalesce } from '../../src/resources/ranges.ts'
 import { Violation } from './history.ts'
 
 export class WholeOffers {
@@ -44,17 +43,9 @@ export class WholeOffers {
       // The SDK reads a time in nanoseconds as the nearest number.
       const read = decode(made)
       const expected = read.ok ? read.value.value : read.error
-      if (isDeepStrictEqual(withSortedRanges(offer), expected)) continue
+      if (isDeepStrictEqual(offer, expected)) continue
       const [seen, whole] = [offer, expected].map((each) => JSON.stringify(each))
       throw new Violation('A9', `a framework sees ${seen} instead of ${whole}`)
     }
   }
-}
-
-/** The order of ranges has no meaning. The master's books have them in ascending order. */
-function withSortedRanges(offer: Offer): Offer {
-  const resources = (offer.resources ?? []).map((each) =>
-    each.ranges?.range ? { ...each, ranges: { range: [...coalesce(each.ranges.range)] } } : each,
-  )
-  return { ...offer, resources }
 }
