@@ -25,7 +25,11 @@ export async function awaitDrained(
     const found = get_agents.agents.find((agent) => idOf(agent) === id)
     if (found !== undefined && found.drain_info?.state !== 'DRAINING') return
     // This list has a draining agent in every state. A master before 0.4.0 omits the ids of unreachable ones.
-    const { agents } = await readAgents(client.master)
+    const { agents } = await readAgents(client.master).catch((error) => {
+      // For a registered agent, it serves only a warning.
+      if (found === undefined || !(error instanceof CommandError)) throw error
+      return { agents: [] }
+    })
     const { state } =
       agents.find((agent) => agent.id === id) ??
       agents.find((agent) => agent.id === '' && found === undefined) ??
