@@ -49,11 +49,19 @@ export class Database {
       sample: async (_, taskId) => {
         const server = this.#answering(taskId)
         if (server !== undefined)
-          return sampleOf(server.files.map((file) => file.split('.')[0] ?? ''))
-        return this.#plan.isSilent && this.running.has(taskId) ? sampleOf([]) : undefined
+          return this.#dumpOf(server.files.map((file) => file.split('.')[0] ?? ''))
+        return this.#plan.isSilent && this.running.has(taskId) ? this.#dumpOf([]) : undefined
       },
       hasLostQuorum: async () => false,
     }
+  }
+
+  #dumpOf(rows: readonly string[]): Sample {
+    const { dump } = this.#plan
+    const sample = sampleOf(rows)
+    if (dump === undefined) return sample
+    const header = dump === 'dated' ? this.#world.clock.now() : 'header'
+    return { ...sample, digest: `${header} ${sample.digest}`, bytes: 10_240 }
   }
 
   #install(host: string): void {

@@ -37,6 +37,8 @@ const cases: ReadonlyArray<readonly [string, Partial<RestorePlan>, RegExp]> = [
     /beginning again.*restored data:db:0/s,
   ],
   ['a server that never answers is not restored', { hangs: true }, /its server was not ready/],
+  ['nor is one whose dump has the time', { hangs: true, dump: 'dated' }, /was not ready/],
+  ['a dump that keeps its size shows a load', { check: 'too much', dump: 'padded' }, loadsOnce],
   ['a load that fills the disk and exits with 0 is reverted', { fault: 'full disk' }, namesDisk],
   [
     'so is one whose server takes all room, while its agent restarts',

@@ -21,6 +21,8 @@ export interface RestorePlan {
   readonly failures: number
   /** Its client exits with 0 whatever happens. */
   readonly isSilent: boolean
+  /** Its dump always has one size, and never equals the backup. `dated`: it also has the time. */
+  readonly dump?: 'padded' | 'dated'
   /** The operator waits until it has started. */
   readonly isSettled: boolean
   readonly fault: (typeof faults)[number]

@@ -1,6 +1,7 @@
 /** One attempt at a job: the work of each state of the machine (machine.ts), which decides their order. */
 import { type FullDisk, fullDisksText } from '../../../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { sleepUnless } from '../../../base/time.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { readAgents } from '../../../health/facts.ts'
 import { listInstances } from '../../../submit/client.ts'
@@ -154,9 +155,20 @@ export class Attempt {
   async judge(load: Load, mayBeginAgain: boolean): Promise<boolean> {
     const { step, before, failure } = load
     const samples = { before, after: await this.#sample(load), saved: step.contents.savedSample() }
-    const isWorking = showsLoad(samples, mayBeginAgain)
+    const isWorking =
+      showsLoad(samples, mayBeginAgain) || (await this.#hasChangedForGood(load, samples.after))
     if (isWorking && failure !== undefined) throw failure
     return isWorking
+  }
+
+  /** Archives and files of pages can keep their size. Unlike a dump with the time in it, they change only once. */
+  async #hasChangedForGood(load: Load, after: Sample | undefined): Promise<boolean> {
+    const { before, failure } = load
+    if (failure || !before || !after || after.digest === before.digest) return false
+    const { signal, clock } = this.#restorer
+    await sleepUnless(signal, clock, SAMPLE_EVERY_MS)
+    signal.throwIfAborted()
+    return (await this.#sample(load))?.digest === after.digest
   }
 
   /**
