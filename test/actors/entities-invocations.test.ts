@@ -165,9 +165,7 @@ for (const limits of [{}, { runningMax: 5 }])
     const e = await entityWorld([type], { activeBytes: 1 })
     await e.ask('x', Call)
     await e.w.until(() => starts.length === 7, 100_000)
-    await e.w.advance(3_000)
-    await e.restart()
-    await e.w.advance(3_000)
+    await e.w.advance(6_000)
     assert.equal([await inMemory(e), starts.length], [0, 7])
     await e.w.advance(250_000)
     assert.is(starts.length, 9)
@@ -178,6 +176,28 @@ for (const limits of [{}, { runningMax: 5 }])
     await e.w.run(e.repairs.retry(await e.stuck()))
     await e.w.advance(100)
     assert.is(starts.length, 10)
+    await e.w.stop()
+  })
+
+for (const [limits, count, resumed] of [
+  [{}, 1, 1],
+  [{ runningMax: 5 }, 103, 100],
+] as const)
+  test(`a restart ends ${resumed} of ${count} pauses, and keeps the counts`, async () => {
+    let calls = 0
+    const call = () => Promise.reject(new Error(`down ${++calls}`))
+    const type = caller(call, { invokes: { call: { ...limits, attemptsMax: 9 } } })
+    const e = await entityWorld([type], { activeBytes: 1 })
+    // The longest pauses, so that none ends by itself meanwhile.
+    e.w.ports('a').random.next = () => 0
+    for (let id = 0; id < count; id++) await e.ask(`e${id}`, Call)
+    await e.w.advance(40_000)
+    assert.is(calls, 6 * count)
+    await e.restart()
+    await e.w.advance(10_000)
+    assert.equal([calls, await inMemory(e)], [6 * count + resumed, 0])
+    await e.w.advance(250_000)
+    assert.is(calls, 9 * count)
     await e.w.stop()
   })
 

@@ -22,12 +22,12 @@ import { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import { ticketOf } from '../store/queue.ts'
 import { type Attempt, sum } from '../store/receipts.ts'
-import { dueName, ENTITY_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
+import { dueName, ENTITY_PREFIX, type FailingRun, messageIdOf, nameOf } from '../store/record.ts'
 import { isExpired } from '../store/state-index.ts'
 import type { Commit, Loaded, Storage } from '../store/storage.ts'
 import { writeRecord } from '../store/writing.ts'
 import type { Command } from '../xstate/exchange.ts'
-import { keepFailing } from './attempts.ts'
+import { endPauses, keepFailing } from './attempts.ts'
 import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import type { Deliveries } from './deliveries.ts'
 import { Erasure } from './erasure.ts'
@@ -95,6 +95,8 @@ export class Activation {
   #needsWrite = false
   /** The tickets for which it was loaded, until its next commit shows whether they are current. */
   #calls: string[] | undefined
+  /** The failures whose pauses end with its next commit. */
+  #resumed: readonly FailingRun[] | undefined
   /** What it has set a timer for. */
   #armed: 'timer' | 'pause' | undefined
   #isDropped = false
@@ -161,6 +163,12 @@ export class Activation {
   call(ticket: string): void {
     this.#calls = [...(this.#calls ?? []), ticket]
     if (this.#instance !== undefined) this.#open()
+  }
+
+  /** Starts these invocations again before their pauses are over. */
+  resume(failures: readonly FailingRun[]): void {
+    this.#resumed = failures
+    this.rewrite()
   }
 
   /** Writes the record, and with it the index of its states and its timers. */
@@ -411,6 +419,8 @@ export class Activation {
     this.#change = undefined
     this.#isCommitting = true
     change.expected.push({ name: variable, version: this.#version })
+    if (this.#resumed) endPauses(instance.record, this.#resumed)
+    this.#resumed = undefined
     if (instance.problem !== undefined) this.#needsWrite = change.isWrite = false
     change.isWrite ||= this.#needsWrite
     if (instance.problem === undefined)

@@ -29,6 +29,16 @@ export function keepFailing(record: EntityRecord, latest?: FailingRun): void {
   if (record.failing.length === 0) delete record.failing
 }
 
+/** Ends the pauses after these failures, but none after a later one. The counts stay. */
+export function endPauses(record: EntityRecord, failures: readonly FailingRun[]): void {
+  if (record.failing === undefined) return
+  record.failing = record.failing.map((each) => {
+    const { again_ms, ...unpaused } = each
+    const isEnded = failures.some((one) => one.run === each.run && one.again_ms === again_ms)
+    return isEnded ? unpaused : each
+  })
+}
+
 /** The invocations that a node must run. */
 export function wantedRuns(record: EntityRecord): readonly string[] {
   return record.failing ? record.running.filter((run) => !isGivenUp(record, run)) : record.running

@@ -78,6 +78,7 @@ class EntityHost implements Swept {
   readonly answers: AnswerBudget
   readonly placement: Placement
   readonly caller: Caller
+  readonly startedMs: number
   readonly slots: Slots
   readonly crashes: Crashes
   readonly troubles: Troubles
@@ -111,6 +112,7 @@ class EntityHost implements Swept {
     this.types = args.types
     this.state = pid('state', cx.node)
     this.storage = new Storage(cx, this.state)
+    this.startedMs = cx.now()
     this.slots = new Slots(this, args.types.values())
     this.answers = new AnswerBudget(cx)
     this.placement = new Placement(cx, () => {

@@ -1,7 +1,7 @@
 /**
  * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
  * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states, `keysMs`
- * or `after`, and removes old answers from idle entities.
+ * or `after`, removes old answers from idle entities, and ends the pauses of promises after a restart.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../../protocol/state.ts'
@@ -15,11 +15,13 @@ import {
   ENTITY_PREFIX,
   type EntityRecord,
   emptyRecord,
+  type FailingRun,
   nameOf,
 } from '../store/record.ts'
 import { isIndexOutdated } from '../store/state-index.ts'
 import { type Loaded, stateOptions } from '../store/storage.ts'
 import { amendment } from '../store/writing.ts'
+import { HORIZON_MS } from './activation.ts'
 import { troublesOf } from './inspection.ts'
 import { openEntity } from './opening.ts'
 import { isUpdatedSinceUpgrade, retimed } from './retiming.ts'
@@ -37,13 +39,20 @@ const FULL_RETRY_MS = 600_000
 const IDLE_SHARE = 1 / 4
 const AGAIN_SHARE = 1 / 6
 const AGAIN_MS_MAX = 20 * 86_400_000
+/** A restart may bring the fix for a promise, so it ends the pauses of this many entities. In an outage, all would be too many. */
+const RESUMED_MAX = 100
 
-type Host = Swept & { readonly rollout: Rollout; readonly args: { readonly purgeMs: number } }
+type Host = Swept & {
+  readonly startedMs: number
+  readonly rollout: Rollout
+  readonly args: { readonly purgeMs: number }
+}
 type Found = readonly [EntityAddress, Loaded]
 
 export class RecordSweep {
   readonly #host: Host
   readonly #sweep: Sweep
+  #resumedCount = 0
   #isRechecking = false
   #willRetry = false
   #isPlanned = false
@@ -133,7 +142,11 @@ export class RecordSweep {
     const { instance, deliveries } = openEntity(address, loaded, host, () => {})
     const { type, record, problem, receipts } = instance
     const isBusy = active?.isBusy
-    if (isIndexOutdated(instance)) host.activate(address).rewrite()
+    const pausing = problem ? [] : this.#pausesToEnd(stored)
+    if (pausing.length > 0) {
+      this.#resumedCount++
+      host.activate(address).resume(pausing)
+    } else if (isIndexOutdated(instance)) host.activate(address).rewrite()
     else if (receipts.isDueTooLate && !problem) host.activate(address).wake()
     else {
       const mayRetime = !problem && (stored.format !== undefined || updated.has(type))
@@ -146,6 +159,15 @@ export class RecordSweep {
     if (isBusy) return
     host.troubles.note(instance.name, troublesOf(instance, deliveries))
     if (active?.version !== loaded.version) active?.wake()
+  }
+
+  #pausesToEnd({ failing = [] }: EntityRecord): FailingRun[] {
+    if (this.#resumedCount >= RESUMED_MAX) return []
+    const { cx, startedMs } = this.#host
+    const soonMs = cx.now() + HORIZON_MS
+    return failing.filter(
+      ({ failed_ms, again_ms = 0 }) => failed_ms <= startedMs && again_ms > soonMs,
+    )
   }
 
   #withoutOldAnswers(address: EntityAddress, record: EntityRecord, type: Hosted): EntityRecord {
