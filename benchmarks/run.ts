@@ -19,6 +19,7 @@ import { REPEATS } from './support/sharing/workload.ts'
 const benchmarks = [
   'offers',
   'launch',
+  'saturation',
   'failover',
   'answers',
   'scale',
@@ -52,19 +53,23 @@ const benchmarks = [
 const onRequest = 'sharing'
 /** The options that are passed on: the name of the value, if there is one, and the benchmarks that have them. */
 const ownOptions: Readonly<Record<string, { value?: string; names: readonly string[] }>> = {
-  agents: { value: 'N', names: ['offers', 'gateway', 'sdk', 'sizes', 'scale', 'memory', 'pages'] },
+  agents: {
+    value: 'N',
+    names: ['offers', 'gateway', 'sdk', 'sizes', 'scale', 'memory', 'pages', 'saturation'],
+  },
   busy: { value: 'N', names: ['failover'] },
   changed: { value: 'PERCENT', names: ['sdk'] },
-  chart: { value: 'FILE', names: ['gateway', 'sharing'] },
+  chart: { value: 'FILE', names: ['gateway', 'sharing', 'saturation'] },
   exclusive: { names: ['offers'] },
   frameworks: { value: 'N', names: ['offers'] },
   'in-flight': { value: 'N', names: ['log'] },
   'interval-ms': { value: 'N', names: ['offers'] },
+  loads: { value: 'PERCENTS', names: ['saturation'] },
   mesos: { value: 'PROGRAM', names: ['gateway'] },
   only: { value: 'PART', names: ['entities', 'entity-reads', 'entity-outage'] },
   part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
   profile: { value: 'DIR', names: ['offers', 'launch', 'gateway', 'proxy', 'arrays', 'entities'] },
-  repeats: { value: 'N', names: ['gateway', 'sharing'] },
+  repeats: { value: 'N', names: ['gateway', 'sharing', 'saturation'] },
   small: { names: ['sharing'] },
   transport: { value: 'LIST', names: ['gateway'] },
 }
@@ -174,7 +179,9 @@ async function runOne(name: string): Promise<Outcome> {
   })
   let late = false
   const fullMs =
-    name === onRequest ? limitMs.repeat * (Number(flags.repeats) || REPEATS) : limitMs.full
+    name === onRequest
+      ? limitMs.repeat * (Number(flags.repeats) || REPEATS)
+      : limitMs.full * (Number(flags.repeats) || 1)
   const disarm = fairTimeout(flags.quick ? limitMs.quick : fullMs, () => {
     late = true
     child.kill('SIGKILL')

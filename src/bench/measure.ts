@@ -1,4 +1,5 @@
 /** Measures a load that is running: its rate, its latencies, and the CPU time of each part. */
+import { cpus } from 'node:os'
 import { createHistogram, type Histogram } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BareLoad, receiveFlood } from './bare-nats.ts'
@@ -136,6 +137,16 @@ export async function cpuMsOf({ hosts }: Testbed, own?: string): Promise<CpuTime
   for (const { part, cpuMs } of usages.flat()) times.set(part, (times.get(part) ?? 0) + cpuMs)
   if (own !== undefined) times.set(own, ownUsage().cpuMs)
   return times
+}
+
+/** Of all cores of this machine, since its boot. */
+export function machineTimes(): { readonly busyMs: number; readonly allMs: number } {
+  let [busyMs, idleMs] = [0, 0]
+  for (const { times } of cpus()) {
+    busyMs += times.user + times.nice + times.sys + times.irq
+    idleMs += times.idle
+  }
+  return { busyMs, allMs: busyMs + idleMs }
 }
 
 export function cpuBetween(

@@ -7,7 +7,7 @@ import { defaultCluster } from '../../../protocol/subjects.ts'
 import { stream } from '../../adapters/memory/seeded-random.ts'
 import { type Connected, connectScheduler } from '../../framework/connect.ts'
 import { BenchError } from '../failure.ts'
-import { type Cpu, cpuBetween, cpuMsOf } from '../measure.ts'
+import { type Cpu, cpuBetween, cpuMsOf, machineTimes } from '../measure.ts'
 import { figure, reach, startCluster, type Testbed } from '../testbed.ts'
 import { Backlog } from './backlog.ts'
 import { type Behaviour, frozen, idle, reviving, slow, wanting } from './behaviours.ts'
@@ -42,6 +42,8 @@ export interface WorkloadResult extends WorkloadFigures {
   readonly cpus: number
   /** `microseconds_each` is for each task that started. */
   readonly cpu: Readonly<Record<string, Cpu>>
+  /** The share of the time in which this machine's cores were busy, with any program. */
+  readonly machine_utilisation?: number
 }
 
 interface Member {
@@ -197,13 +199,16 @@ async function observe(
   await pass('warming up', warm_up_ms)
   stop.throwIfAborted()
   const before = await cpuMsOf(testbed, 'frameworks')
+  const machine = machineTimes()
   tally.begin()
   await pass('measuring', duration_ms)
   tally.end()
+  const { busyMs, allMs } = machineTimes()
+  const machine_utilisation = (busyMs - machine.busyMs) / Math.max(1, allMs - machine.allMs)
   const after = await cpuMsOf(testbed, 'frameworks')
   // Jobs keep arriving, or the last tasks would find an emptier cluster than the others did.
   await pass('waiting for the last tasks', grace_ms, () => tally.tasksAwaited === 0)
   const figures = tally.close()
   const cpu = cpuBetween(before, after, figures.seconds, figures.counts.tasks_started)
-  return { ...figures, cpu }
+  return { ...figures, cpu, machine_utilisation }
 }

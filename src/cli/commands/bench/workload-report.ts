@@ -7,6 +7,7 @@ import { type Counts, slowRole } from '../../../bench/workload/tally.ts'
 import type { WaitFigures } from '../../../bench/workload/waits.ts'
 import { renderTable } from '../../../terminal/listing.ts'
 import { version } from '../../../version.ts'
+import { bottlenecks } from './bottlenecks.ts'
 import { percent, several } from './names.ts'
 import { rounded, type Screen } from './report.ts'
 
@@ -18,8 +19,6 @@ export interface WorkloadReport extends WorkloadResult {
   readonly warnings: readonly string[]
 }
 
-/** A process that uses this share of a core has hardly any time left. */
-const saturatedCores = 0.85
 /** With fewer tasks, one large job decides the 99th percentile. */
 const leastTasks = 5000
 
@@ -28,26 +27,13 @@ export function workloadReport(
   result: WorkloadResult,
   cores = availableParallelism(),
 ): WorkloadReport {
-  const { roles, tasks, cpu } = result
+  const { roles, tasks } = result
   const notStarted = sum(roles.map(({ not_started }) => not_started))
-  const isSaturated = (part: string) => (cpu[part]?.cores ?? 0) >= saturatedCores
-  const used = sum(
-    Object.values(cpu)
-      .map((part) => part.cores)
-      .filter(Number.isFinite),
-  )
   const warnings = [
     notStarted > 0 &&
       `${several(notStarted, 'task')} did not start. Each counts with its wait so far, so the true waits are longer.`,
     tasks < leastTasks && 'There were too few tasks for a steady P99. Use a longer --duration.',
-    isSaturated('master') &&
-      'The master needed about a whole core, so it may have limited the rate.',
-    isSaturated('frameworks') &&
-      "The benchmark's frameworks needed about a whole core, so they caused a part of the waits.",
-    isSaturated('agents') &&
-      'The simulated agents needed about a whole core, so they may have limited the rate.',
-    used >= saturatedCores * cores &&
-      `Together, the processes needed ${rounded(used)} of the machine's ${several(cores, 'core')}, so the machine may have limited the rate.`,
+    ...bottlenecks(options, result, cores),
   ].filter((each) => each !== false)
   return { benchmark: 'workload', version, options, ...result, warnings }
 }
