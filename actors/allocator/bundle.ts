@@ -27,7 +27,6 @@ export const Trait = {
 } as const
 
 export interface Bundle {
-  /** Deeply frozen, so that messages carry it without a copy. */
   readonly resources: Resources
   /** Thousandths of each scalar, indexed by the number of its name. Missing entries are 0. */
   readonly millis: Float64Array
@@ -54,6 +53,10 @@ export class ResourceNames {
     return this.#numbers.size
   }
 
+  has(name: string): boolean {
+    return this.#numbers.has(name)
+  }
+
   /** The number of the name. -1 for names beyond `NAMES_MAX`, which are offered but not counted. */
   number(name: string): number {
     const known = this.#numbers.get(name)
@@ -72,7 +75,7 @@ export const EMPTY: Bundle = Object.freeze({
   traits: 0,
 })
 
-/** The bundle of a collection. Freezes the collection. */
+/** The bundle of a collection. */
 export function bundleOf(collection: Resources, names: ResourceNames): Bundle {
   if (collection.length === 0) return EMPTY
   let traits = 0
@@ -92,7 +95,7 @@ export function bundleOf(collection: Resources, names: ResourceNames): Bundle {
     millis[number]! += amount
     if (plain !== millis && isPlain(resource)) plain[number]! += amount
   }
-  return { resources: deepFreeze(collection), millis, plain, traits }
+  return { resources: collection, millis, plain, traits }
 }
 
 /** Whether quotas apply to it: a scalar that is neither reserved nor revocable. */

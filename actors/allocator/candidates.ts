@@ -1,6 +1,6 @@
 /**
  * The agents with free resources. Most agents are on offer or full, so they are filed by their free
- * CPUs and memory, and a run looks only at those that its clients can use. A change is only noted. The
+ * CPUs, memory and GPUs, and a run looks only at those that its clients can use. A change is only noted. The
  * next run files the agent again, so the files stay the same during a run.
  */
 import type { Random } from '../../src/runtime/ports.ts'
@@ -10,13 +10,14 @@ import { covers } from './filters.ts'
 import { MaxTree } from './max-tree.ts'
 import { type Agent, type Client, isSlow } from './model.ts'
 
-/** Thousandths of the CPUs and the memory without which an agent is of no use. */
+/** Thousandths of the resources without which an agent is of no use. */
 export interface Least {
   readonly cpus: number
   readonly mem: number
+  readonly gpus: number
 }
 
-export const ANY: Least = { cpus: 0, mem: 0 }
+export const ANY: Least = { cpus: 0, mem: 0, gpus: 0 }
 
 /** The size of an agent that has nothing free. */
 const NONE = -1
@@ -29,13 +30,16 @@ function gradeOf(millis: number): number {
   return millis === 0 ? 0 : 33 - Math.clz32(Math.min(millis / 125, 2 ** 29))
 }
 
-/** A size is the grades of CPUs and memory in one number. */
-function sizeOf(cpus: number, mem: number): number {
-  return GRADES * gradeOf(cpus) + gradeOf(mem)
+const GRADE_MASK = GRADES - 1
+
+/** A size is the grades of GPUs, CPUs and memory in one number. */
+function sizeOf({ gpus, cpus, mem }: Least): number {
+  return (gradeOf(gpus) * GRADES + gradeOf(cpus)) * GRADES + gradeOf(mem)
 }
 
 function reaches(size: number, least: number): boolean {
-  return size >= least && size % GRADES >= least % GRADES
+  const reachesIn = (mask: number) => (size & mask) >= (least & mask)
+  return size >= least && reachesIn(GRADES * GRADE_MASK) && reachesIn(GRADE_MASK)
 }
 
 /**
@@ -52,7 +56,7 @@ export class Candidates {
   // The rest is as of the last update.
   readonly #free: Bundle[] = []
   /** The slots of the agents that have free resources and no lent offers. */
-  readonly #bySize = new Array<number[] | undefined>(GRADES * GRADES).fill(undefined)
+  readonly #bySize = new Map<number, number[]>()
   /** The sizes that have a list, in ascending order. */
   readonly #sizes: number[] = []
   /** The list that has the slot, or `NONE` or `LENT`, and the index there. */
@@ -119,7 +123,7 @@ export class Candidates {
   shuffled(random: Random): Agent[] {
     const agents: Agent[] = []
     for (const size of this.#sizes) {
-      for (const slot of this.#bySize[size]!) {
+      for (const slot of this.#bySize.get(size)!) {
         const agent = this.#agentsBySlot[slot]
         if (agent !== undefined) agents.push(agent)
       }
@@ -132,11 +136,11 @@ export class Candidates {
    * The agents without lent offers that may have this much free, in random order. It is drawn
    * step by step, because a run for waiting clients usually ends early.
    */
-  *drawn({ cpus, mem }: Least, random: Random): Generator<Agent, void> {
-    const least = sizeOf(cpus, mem)
+  *drawn(amounts: Least, random: Random): Generator<Agent, void> {
+    const least = sizeOf(amounts)
     const lists: number[][] = []
     for (const size of this.#sizes) {
-      const list = this.#bySize[size]!
+      const list = this.#bySize.get(size)!
       if (list.length > 0 && reaches(size, least)) lists.push(list)
     }
     const undrawn = lists.map((list) => list.length)
@@ -154,18 +158,18 @@ export class Candidates {
   }
 
   /** The agents with lent offers that may have this much free, from the highest slot down. */
-  *lent({ cpus, mem }: Least): Generator<Agent, void> {
-    const least = sizeOf(cpus, mem)
+  *lent(amounts: Least): Generator<Agent, void> {
+    const least = sizeOf(amounts)
     for (const slot of this.#lentSizes.atLeast(least)) {
       const agent = this.#agentsBySlot[slot]
-      if (agent !== undefined && (mem === 0 || reaches(this.#sizeOf(this.#free[slot]!), least)))
+      if (agent !== undefined && (least === 0 || reaches(this.#sizeOf(this.#free[slot]!), least)))
         yield agent
     }
   }
 
   /** Whether `drawn` and `lent` leave out this agent because it has too little free. */
-  isTooSmall({ slot }: Agent, { cpus, mem }: Least): boolean {
-    return !reaches(this.#sizeOf(this.#free[slot]!), sizeOf(cpus, mem))
+  isTooSmall({ slot }: Agent, amounts: Least): boolean {
+    return !reaches(this.#sizeOf(this.#free[slot]!), sizeOf(amounts))
   }
 
   /** The agents with free resources that are not in a lent offer of this slow client. */
@@ -184,8 +188,10 @@ export class Candidates {
 
   #sizeOf(free: Bundle): number {
     if (free === EMPTY) return NONE
-    const names = this.#names
-    return sizeOf(free.millis[names.number('cpus')] ?? 0, free.millis[names.number('mem')] ?? 0)
+    const amountOf = (name: string) => free.millis[this.#names.number(name)] ?? 0
+    // Numbering a name lengthens the vectors of a cluster that has no such resource.
+    const gpus = this.#names.has('gpus') ? amountOf('gpus') : 0
+    return sizeOf({ cpus: amountOf('cpus'), mem: amountOf('mem'), gpus })
   }
 
   #move(slot: number, size: number): void {
@@ -193,18 +199,18 @@ export class Candidates {
     if (before === size) return
     this.#list[slot] = size
     if (before >= 0) {
-      const list = this.#bySize[before]!
+      const list = this.#bySize.get(before)!
       const last = list.pop()!
       if (last !== slot) this.#place(last, list, this.#index[slot]!)
     }
     if (size < 0) return
-    const list = this.#bySize[size] ?? this.#addList(size)
+    const list = this.#bySize.get(size) ?? this.#addList(size)
     this.#place(slot, list, list.length)
   }
 
   #addList(size: number): number[] {
     const list: number[] = []
-    this.#bySize[size] = list
+    this.#bySize.set(size, list)
     this.#sizes.splice(this.#sizes.findLastIndex((other) => other < size) + 1, 0, size)
     return list
   }

@@ -71,15 +71,17 @@ function* withAtLeast({ candidates, random }: Cluster, least: Least): Generator<
 function leastOfWaiting({ waiting }: Cluster): Least {
   let cpus = Number.POSITIVE_INFINITY
   let mem = Number.POSITIVE_INFINITY
+  let gpus = Number.POSITIVE_INFINITY
   for (const client of waiting) {
     if (!canTakeMore(client)) continue
     const own = leastOf(client)
     // A protected offer has CPUs.
     cpus = Math.min(cpus, Math.max(own.cpus, Number(isSlow(client))))
     mem = Math.min(mem, own.mem)
-    if (cpus + mem === 0) break
+    gpus = Math.min(gpus, own.gpus)
+    if (cpus + mem + gpus === 0) break
   }
-  return { cpus, mem }
+  return { cpus, mem, gpus }
 }
 
 /** The smallest amounts among the tasks that the client still needs offers for. */
@@ -87,12 +89,14 @@ function leastOf({ requests }: Client): Least {
   if (requests === undefined) return ANY
   let cpus = Number.POSITIVE_INFINITY
   let mem = Number.POSITIVE_INFINITY
+  let gpus = Number.POSITIVE_INFINITY
   for (const [index, { amounts }] of requests.needs.entries()) {
     if (requests.left[index]! <= 0) continue
     cpus = Math.min(cpus, amounts.find(({ name }) => name === 'cpus')?.millis ?? 0)
     mem = Math.min(mem, amounts.find(({ name }) => name === 'mem')?.millis ?? 0)
+    gpus = Math.min(gpus, amounts.find(({ name }) => name === 'gpus')?.millis ?? 0)
   }
-  return { cpus, mem }
+  return { cpus, mem, gpus }
 }
 
 /**

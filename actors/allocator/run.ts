@@ -4,6 +4,7 @@
  */
 import type { Share } from '../../protocol/allocator.ts'
 import { add, filter, isShared, none, type Resources, subtract } from '../../src/resources/index.ts'
+import { deepFreeze } from '../../src/runtime/index.ts'
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
 import { type Cluster, setAvailable } from './cluster.ts'
 import { availableOf, enter } from './ledger.ts'
@@ -221,6 +222,6 @@ function shareOf(agent: Agent, client: Client, bundle: Bundle): Share {
     agent_id: agent.id,
     agent_slot: agent.slot,
     // Frozen, so messages carry it without a copy.
-    resources: bundle.resources as Resources & Share['resources'],
+    resources: deepFreeze(bundle.resources) as Resources & Share['resources'],
   }
 }

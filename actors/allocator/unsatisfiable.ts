@@ -3,7 +3,7 @@ import type { Request, UnsatisfiableRequest } from '../../protocol/v1/framework.
 import { formatScalar } from '../../src/resources/index.ts'
 import type { Cluster } from './cluster.ts'
 import { suits, usableBy } from './eligibility.ts'
-import type { Amount, Client, Need } from './model.ts'
+import type { Agent, Amount, Client, Need } from './model.ts'
 import { admits, needOf, stockOf, tasksIn } from './need.ts'
 
 /** Compares requests with the totals of agents, regardless of current use. */
@@ -23,6 +23,28 @@ export function unsatisfiable(
   })
 }
 
+const EXAMPLES_MAX = 8
+const examplesByClient = new WeakMap<Client, Agent[]>()
+
+/** Agents that had room for the client's last requests. If such agents are rare, they save a search of all. */
+function examplesOf(client: Client): Agent[] {
+  if (!examplesByClient.has(client)) examplesByClient.set(client, [])
+  return examplesByClient.get(client)!
+}
+
+function fitsAlone({ names }: Cluster, client: Client, need: Need, agent: Agent): boolean {
+  if (
+    agent.gone ||
+    !admits(need, agent) ||
+    !suits(agent, client) ||
+    client.admits?.(agent) === false
+  )
+    return false
+  return (
+    tasksIn(stockOf(usableBy(client, agent.total, names), names), need, need.atOnce) >= need.atOnce
+  )
+}
+
 function obstacleTo(
   cluster: Cluster,
   client: Client,
@@ -31,6 +53,9 @@ function obstacleTo(
 ): string | undefined {
   const { names, agents } = cluster
   const enough = need.atOnce
+  const examples = examplesOf(client)
+  if (examples.some((agent) => fitsAlone(cluster, client, need, agent)))
+    return limitOf(client, need, enough)
   const largest = new Float64Array(names.size)
   let places = 0
   let admitted = 0
@@ -42,7 +67,10 @@ function obstacleTo(
     suited++
     const stock = stockOf(usableBy(client, agent.total, names), names)
     places += tasksIn(stock, need, enough)
-    if (places >= enough) return limitOf(client, need, enough)
+    if (places >= enough) {
+      if (!examples.includes(agent) && examples.unshift(agent) > EXAMPLES_MAX) examples.pop()
+      return limitOf(client, need, enough)
+    }
     for (const { number, revocable } of need.amounts) {
       const has = (stock.own[number] ?? 0) + (revocable ? (stock.lent[number] ?? 0) : 0)
       largest[number] = Math.max(largest[number]!, has)

@@ -9,6 +9,7 @@ import { drf, type Policy } from '../../../actors/allocator/policies.ts'
 import { advanceRound, needsGeneralRun } from '../../../actors/allocator/precedence.ts'
 import { Run } from '../../../actors/allocator/run.ts'
 import { lendShare, recoverShares, useShare } from '../../../actors/allocator/shares.ts'
+import { unsatisfiable } from '../../../actors/allocator/unsatisfiable.ts'
 import type { Share } from '../../../protocol/allocator.ts'
 import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 import { type Books, books, documents, told } from '../../support/allocation.ts'
@@ -177,6 +178,33 @@ for (const exclusiveOffers of [false, true]) {
     })
   }
 }
+
+for (const exclusiveOffers of [false, true]) {
+  const mode = exclusiveOffers ? 'exclusive' : 'lent'
+  test(`a request for a GPU looks only at the agents that have one, with ${mode} offers`, () => {
+    const b = books({ exclusiveOffers, filterGpuResources: false })
+    b.framework('f')
+    for (let i = 0; i < 100; i++) b.agent(`a${i}`, `cpus:4;mem:1024${i === 99 ? ';gpus:1' : ''}`)
+    requestResources(b.cluster, 'f', [{ resources: documents('cpus:1;gpus:1'), count: 2 }])
+    let looks = 0
+    assert.equal(told(runAll(b, false, () => looks++)), ['f a99 cpus:1 gpus:1'])
+    assert.is(looks, 1)
+  })
+}
+
+test('a request that only a rare agent can satisfy needs no second search, until that agent leaves', () => {
+  const b = books()
+  b.framework('f')
+  for (let i = 0; i < 100; i++) b.agent(`a${i}`, `cpus:${i === 99 ? 64 : 4};mem:1024`)
+  const check = () => unsatisfiable(b.cluster, 'f', [{ resources: documents('cpus:32') }])
+  assert.equal(check(), [])
+  const seen = new Set()
+  b.cluster.frameworks.get('f').clients.get('*').admits = ({ id }) => Boolean(seen.add(id))
+  assert.equal(check(), [])
+  assert.equal([...seen], ['a99'])
+  b.removeAgent('a99')
+  assert.match(check()[0].reason, 'no agent has more than cpus:4')
+})
 
 test('with exclusive offers, a framework without requests is offered all agents when it asks', () => {
   const { cluster, run } = idleCluster(1, false, true)
