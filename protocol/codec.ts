@@ -74,6 +74,8 @@ const mark = [0xef, 0xbb, 0xbf]
  * space. An empty payload counts as MessagePack.
  */
 export function formatOf(bytes: Uint8Array): Decoded['format'] {
+  // MessagePack's small maps, which are nearly all messages.
+  if (bytes[0]! >> 4 === 0x8) return 'msgpack'
   let position = mark.every((byte, index) => bytes[index] === byte) ? mark.length : 0
   while (whiteSpace.includes(bytes[position])) position++
   return bytes[position] === openingBrace ? 'json' : 'msgpack'

@@ -13,10 +13,11 @@ import { bytesEncoding, saturatesAt } from './schema.ts'
 type Normaliser = (value: unknown) => unknown
 
 /** The keywords of JSON Schema that documents use, which the mapping needs. */
-interface Shape {
+export interface Shape {
   readonly type?: string
   readonly contentEncoding?: string
   readonly [saturatesAt]?: number
+  readonly const?: unknown
   readonly enum?: readonly unknown[]
   readonly items?: Shape
   readonly required?: readonly string[]

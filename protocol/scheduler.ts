@@ -303,7 +303,8 @@ export const validateCall = validator(schedulerCalls, { noun: 'call', rule: call
 /** Bytes of the UUID in an acknowledgement. */
 const uuidBytes = 16
 
-function callProblem(call: Call): string | undefined {
+/** What is wrong with a call that has passed the check of its schema. */
+export function callProblem(call: Call): string | undefined {
   if (call.framework_id) {
     const problem = frameworkIdProblem(call.framework_id.value)
     if (problem) return `framework_id.value: ${problem}`

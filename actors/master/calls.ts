@@ -7,7 +7,8 @@ import { personOf } from '../../protocol/audit.ts'
 import { answerFormat, decode, decodeLimits, type Format } from '../../protocol/codec.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { type Call, validateCall } from '../../protocol/scheduler.ts'
+import { type Call, callProblem, schedulerCalls, validateCall } from '../../protocol/scheduler.ts'
+import { schemaReader } from '../../protocol/schema-reader.ts'
 import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
@@ -36,11 +37,13 @@ import { acknowledge } from './tasks/statuses.ts'
 
 const callCounter = counterNames((type) => `master/calls/${type}`)
 
+const readUsualCall = schemaReader(schedulerCalls, callProblem)
+
 const REFUSAL_BYTES_MAX = 64 * 1024
 const MALFORMED_EVERY_MS = 5000
 const limits = Object.freeze({ ...decodeLimits, bytesMax: sizeLimits.message })
 
-export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
+export function serveCall(state: MasterState, raw: RawCall, cx: Context): undefined {
   const format = answerFormat(raw.data, raw.reply)
   const answer: Answer = (outcome) => {
     if (!outcome.ok) {
@@ -54,13 +57,18 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): void {
     const body = outcome.ok ? outcome.value : refusalReply(outcome.error)
     cx.publish(raw.reply, encodeAnswer(body, format, cx), { lane: laneOf(state.subjects, raw) })
   }
+  const isOfOperator = raw.subject === state.subjects.masterCall
+  const usual = isOfOperator ? undefined : readUsualCall(raw.data)
+  if (usual !== undefined) return serveFramework(state, raw, usual, usual, format, answer, cx)
   const decoded = decode(raw.data, limits)
-  if (!decoded.ok) answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
-  else if (raw.subject === state.subjects.masterCall) {
-    const { value } = decoded.value
+  if (!decoded.ok) return answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
+  const { value } = decoded.value
+  if (isOfOperator) {
     const caller = raw.caller ?? forPrincipalOf(value)
-    handleOperatorCall(state, value, caller, raw.caller_tags, format, answer, cx)
-  } else serveFramework(state, raw, decoded.value.value, format, answer, cx)
+    return void handleOperatorCall(state, value, caller, raw.caller_tags, format, answer, cx)
+  }
+  const call = validateCall(value)
+  return call.ok ? serveFramework(state, raw, call.value, value, format, answer, cx) : answer(call)
 }
 
 /** The sender of a published call gets no answer, so only the log tells why nothing happened. */
@@ -80,28 +88,28 @@ function refusalReply(refusal: Failure): ErrorReply {
   return fits(reply) ? reply : abridged(reply, fits)
 }
 
+/** @param value the call as it was sent, with the fields that only a gateway or the command adds */
 function serveFramework(
   state: MasterState,
   { subject, caller }: RawCall,
+  call: Call,
   value: unknown,
   format: Format,
   tell: Answer,
   cx: Context,
 ): undefined {
-  const call = validateCall(value)
-  if (!call.ok) return tell(call)
-  count(state, callCounter(call.value.type))
-  const problem = subjectProblem(state, subject, call.value)
+  count(state, callCounter(call.type))
+  const problem = subjectProblem(state, subject, call)
   if (problem !== undefined) return tell(err(failure('INVALID_MESSAGE', { problem })))
   const speaker = caller === undefined ? forPrincipalOf(value) : undefined
   const person = personOf(caller ?? speaker, value)
-  const answer = auditedForFramework(state, call.value, person, tell, cx)
+  const answer = auditedForFramework(state, call, person, tell, cx)
   const refusalFor = (framework: Framework) =>
-    validatePrincipal(state, framework, call.value, { caller, speaker }, cx)
-  if (call.value.type === 'SUBSCRIBE') {
-    const again = call.value.framework_id === undefined ? '' : 're'
+    validatePrincipal(state, framework, call, { caller, speaker }, cx)
+  if (call.type === 'SUBSCRIBE') {
+    const again = call.framework_id === undefined ? '' : 're'
     count(state, `master/messages_${again}register_framework`)
-    const subscription = withPrincipal(state, call.value, caller ?? speaker, cx)
+    const subscription = withPrincipal(state, call, caller ?? speaker, cx)
     if (!subscription.ok) return answer(subscription)
     const { framework_info: info } = subscription.value.subscribe
     const id = info.id?.value ?? ''
@@ -115,11 +123,11 @@ function serveFramework(
     if (subscribed.ok && (caller ?? speaker) === undefined) reserveSchedulerId(state, info, cx)
     return answer(subscribed)
   }
-  const framework = frameworkOf(state, call.value)
+  const framework = frameworkOf(state, call)
   if (!framework.ok) return answer(framework)
   const principalError = refusalFor(framework.value)
   if (principalError !== undefined) return answer(err(principalError))
-  serveInOrder(state, framework.value, call.value, answer, cx)
+  serveInOrder(state, framework.value, call, answer, cx)
 }
 
 /**
@@ -152,11 +160,12 @@ function serveInOrder(
 
 /** The broker allows a client to publish only on the subject of its own framework. */
 function subjectProblem(
-  { subjects }: MasterState,
+  { subjects, frameworks }: MasterState,
   subject: string,
   call: Call,
 ): string | undefined {
-  if (subject === subjects.frameworkCall(call.framework_id?.value || newSubject)) return undefined
+  const id = call.framework_id?.value || newSubject
+  if (subject === (frameworks.get(id)?.callSubject ?? subjects.frameworkCall(id))) return undefined
   return `${call.type}.framework_id: does not match the framework in the subject`
 }
 

@@ -110,6 +110,7 @@ const loneSurrogate = /\p{Surrogate}/u
  * @example idProblem('../etc') // 'must not contain "/", "\\" or control characters'
  */
 export function idProblem(id: string): string | undefined {
+  if (isPlainId(id)) return undefined
   if (id === '') return 'must not be empty'
   // A UTF-16 unit takes at most 3 bytes, so short ids need not be measured.
   if (3 * id.length > idBytesMax && Buffer.byteLength(id) > idBytesMax)
@@ -121,8 +122,16 @@ export function idProblem(id: string): string | undefined {
   return undefined
 }
 
+const plainId = /^[\w-]+$/
+
+/** Most ids pass this one test, and need no other. */
+function isPlainId(id: string): boolean {
+  return id.length <= idBytesMax && plainId.test(id)
+}
+
 /** Like `idProblem`, for the id of a framework, which people also type in subjects. */
 export function frameworkIdProblem(id: string): string | undefined {
+  if (isPlainId(id) && id !== newFramework) return undefined
   const problem = idProblem(id)
   if (problem) return problem
   if (id === newFramework) return `must not be "${newFramework}", which stands for no id`

@@ -182,7 +182,8 @@ const STATUSES_MAX = 100
 export function withStatus(statuses: readonly TaskStatus[], status: TaskStatus): TaskStatus[] {
   const last = statuses.at(-1)
   if (last?.state !== status.state) {
-    return [...(statuses.length < STATUSES_MAX ? statuses : statuses.toSpliced(-2, 1)), status]
+    // A spread would leave room for 16 more in the list of each task.
+    return (statuses.length < STATUSES_MAX ? statuses : statuses.toSpliced(-2, 1)).concat([status])
   }
   const first_timestamp = enteredAt(last)
   const isLater = first_timestamp !== undefined && first_timestamp !== status.timestamp

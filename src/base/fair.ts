@@ -66,6 +66,8 @@ export class FairMap<Key, Value> implements Iterable<[Key, Value]> {
   readonly #max: number
   readonly #values = new Map<Key, Value>()
   readonly #keysByOwner = new Map<string, Set<Key>>()
+  /** Where the last entry was dropped. A new iterator would first pass the gaps of all dropped keys. */
+  #cursor: { readonly of: Set<Key>; readonly keys: Iterator<Key> } | undefined
 
   constructor(max: number) {
     this.#max = max
@@ -114,14 +116,19 @@ export class FairMap<Key, Value> implements Iterable<[Key, Value]> {
       if (keys.size > (largest?.size ?? 0)) largest = keys
     // Of equal owners, the one that adds gives way, unless it would lose its only entry.
     if (own.size === largest!.size && own.size > 1) largest = own
-    const oldest = largest!.values().next().value as Key
+    const cursor =
+      this.#cursor?.of === largest ? this.#cursor! : { of: largest!, keys: largest!.values() }
+    const oldest = cursor.keys.next().value as Key
     const dropped = this.#values.get(oldest)
     this.delete(oldest)
+    this.#cursor = cursor
     return dropped
   }
 
   delete(key: Key): void {
     if (!this.#values.delete(key)) return
+    // An iterator that rests keeps all former tables of its set in memory.
+    this.#cursor = undefined
     for (const [owner, keys] of this.#keysByOwner) {
       if (!keys.delete(key)) continue
       if (keys.size === 0) this.#keysByOwner.delete(owner)

@@ -2,15 +2,18 @@
  * The calls of a framework: Mesos' scheduler calls as methods. Use them inside or outside callbacks; they are
  * sent in order. They have no answers: callbacks report the results.
  */
-import { decode, encode } from '../../protocol/codec.ts'
+
+import { decode } from '../../protocol/codec.ts'
 import { shortenIds } from '../../protocol/compact-offers.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
 import { type Call, type RequestReply, validateCall } from '../../protocol/scheduler.ts'
+import { seriesEncoder } from '../../protocol/series/index.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { extended } from '../base/extended.ts'
 import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
@@ -30,6 +33,8 @@ const REQUEST_TIMEOUT_MS = 5000
 const RENEW_GANG_MS = 5000
 /** Number of offers in one call, at about 60 bytes each of a broker's 1 MiB. */
 const DECLINE_MAX = 5000
+
+const encodeCall = seriesEncoder()
 
 export { CallError }
 
@@ -110,7 +115,7 @@ export class Driver {
       this.#tasks.launched(task_id.value, agent_id.value, this.#cx.monotonic())
     const offer_ids = offers.map(({ id }) => id)
     const accept = { offer_ids, operations: [...operations], ...(filters && { filters }) }
-    const call = { ...this.#call('ACCEPT'), accept }
+    const call = this.#call('ACCEPT', { accept })
     if (validateCall(call).ok) {
       this.call(call)
       return
@@ -139,7 +144,7 @@ export class Driver {
     for (let at = 0; at < offers.length; at += DECLINE_MAX) {
       const ids = offers.slice(at, at + DECLINE_MAX).map(({ id }) => id)
       const decline = { ...shortenIds(ids, this.offerIdPrefix), ...(filters && { filters }) }
-      this.call({ ...this.#call('DECLINE'), decline })
+      this.call(this.#call('DECLINE', { decline }))
     }
   }
 
@@ -147,14 +152,14 @@ export class Driver {
   acceptInverse(offers: readonly InverseOffer[], filters?: Filters): void {
     if (offers.length === 0) return
     const answer = { inverse_offer_ids: offers.map(({ id }) => id), ...(filters && { filters }) }
-    this.call({ ...this.#call('ACCEPT_INVERSE_OFFERS'), accept_inverse_offers: answer })
+    this.call(this.#call('ACCEPT_INVERSE_OFFERS', { accept_inverse_offers: answer }))
   }
 
   /** Refuses to give them back. The framework is asked again after `filters.refuse_seconds`. */
   declineInverse(offers: readonly InverseOffer[], filters?: Filters): void {
     if (offers.length === 0) return
     const answer = { inverse_offer_ids: offers.map(({ id }) => id), ...(filters && { filters }) }
-    this.call({ ...this.#call('DECLINE_INVERSE_OFFERS'), decline_inverse_offers: answer })
+    this.call(this.#call('DECLINE_INVERSE_OFFERS', { decline_inverse_offers: answer }))
   }
 
   /**
@@ -186,13 +191,13 @@ export class Driver {
   #suppressIdle(): void {
     const roles = this.idleRoles ?? []
     if (roles.length === 0 || this.streamId === undefined) return
-    this.call({ ...this.#call('SUPPRESS'), suppress: { roles } })
+    this.call(this.#call('SUPPRESS', { suppress: { roles } }))
   }
 
   #reviveFor(needs: readonly Need[]): void {
     const roles = this.#rolesOf(needs)
     if (roles.length === 0 || this.streamId === undefined) return
-    this.call({ ...this.#call('REVIVE'), revive: { roles } })
+    this.call(this.#call('REVIVE', { revive: { roles } }))
   }
 
   #rolesOf(needs: readonly Need[]): string[] {
@@ -228,12 +233,12 @@ export class Driver {
 
   /** Resumes offers for these roles (all, if none is named), and clears all filters. */
   revive(roles: readonly string[] = []): void {
-    this.#callForRoles(roles, { ...this.#call('REVIVE'), revive: { roles: [...roles] } })
+    this.#callForRoles(roles, this.#call('REVIVE', { revive: { roles: [...roles] } }))
   }
 
   /** Stops offers for these roles (all, if none is named) until `revive` or `want`. */
   suppress(roles: readonly string[] = []): void {
-    this.#callForRoles(roles, { ...this.#call('SUPPRESS'), suppress: { roles: [...roles] } })
+    this.#callForRoles(roles, this.#call('SUPPRESS', { suppress: { roles: [...roles] } }))
   }
 
   /** Only the master can refuse another role, because UPDATE_FRAMEWORK may have added it. */
@@ -255,28 +260,28 @@ export class Driver {
       ...(agentId !== undefined && { agent_id: { value: agentId } }),
       ...(killPolicy && { kill_policy: killPolicy }),
     }
-    this.call({ ...this.#call('KILL'), kill })
+    this.call(this.#call('KILL', { kill }))
   }
 
   /** Requests the state of all tasks of this framework that the master knows. */
   reconcile(): void {
-    this.call({ ...this.#call('RECONCILE'), reconcile: { tasks: [] } })
+    this.call(this.#call('RECONCILE', { reconcile: { tasks: [] } }))
   }
 
   /** Requests the status of all operations of this framework with an id that the master knows. */
   reconcileOperations(): void {
     const reconcile_operations = { operations: [] }
-    this.call({ ...this.#call('RECONCILE_OPERATIONS'), reconcile_operations })
+    this.call(this.#call('RECONCILE_OPERATIONS', { reconcile_operations }))
   }
 
   message(to: { agentId: string; executorId: string }, data: Uint8Array): void {
     const message = { agent_id: { value: to.agentId }, executor_id: { value: to.executorId }, data }
-    this.call({ ...this.#call('MESSAGE'), message })
+    this.call(this.#call('MESSAGE', { message }))
   }
 
   shutdownExecutor(of: { agentId: string; executorId: string }): void {
     const shutdown = { agent_id: { value: of.agentId }, executor_id: { value: of.executorId } }
-    this.call({ ...this.#call('SHUTDOWN'), shutdown })
+    this.call(this.#call('SHUTDOWN', { shutdown }))
   }
 
   /** Begins the subscription of a scheduler with the option `deferred`. */
@@ -299,7 +304,7 @@ export class Driver {
   /** The scheduler calls this itself. */
   acknowledge({ uuid, agent_id, task_id }: TaskStatus): void {
     if (uuid === undefined || agent_id === undefined) return
-    this.call({ ...this.#call('ACKNOWLEDGE'), acknowledge: { uuid, agent_id, task_id } })
+    this.call(this.#call('ACKNOWLEDGE', { acknowledge: { uuid, agent_id, task_id } }))
   }
 
   /** The scheduler calls this itself. */
@@ -310,7 +315,7 @@ export class Driver {
       operation_id,
       ...(agent_id && { agent_id }),
     }
-    this.call({ ...this.#call('ACKNOWLEDGE_OPERATION_STATUS'), acknowledge_operation_status })
+    this.call(this.#call('ACKNOWLEDGE_OPERATION_STATUS', { acknowledge_operation_status }))
   }
 
   /** The last needs, for the next subscription. */
@@ -333,7 +338,7 @@ export class Driver {
       requests: needs.map(documentOf),
       ...(dryRun ? { dry_run: true } : this.#wantsWholeOffers && { dry_run: true, waiting: true }),
     }
-    this.#ask({ ...this.#call('REQUEST'), request }, (reply) => {
+    this.#ask(this.#call('REQUEST', { request }), (reply) => {
       if (dryRun || needs === this.#needs) this.#reportUnsatisfiable(needs, reply as RequestReply)
     })
     if (!dryRun && needs.some(({ together }) => together)) this.inTurn(() => this.#renewGang(needs))
@@ -344,7 +349,7 @@ export class Driver {
     this.#cx.after('renew gang', RENEW_GANG_MS, () => {
       if (needs !== this.#needs || this.streamId === undefined) return
       const request = { requests: needs.map(documentOf), dry_run: true, waiting: true }
-      this.asTurn(() => this.call({ ...this.#call('REQUEST'), request }))
+      this.asTurn(() => this.call(this.#call('REQUEST', { request })))
       this.#renewGang(needs)
     })
   }
@@ -382,11 +387,12 @@ export class Driver {
   }
 
   #encode(call: Call): Uint8Array {
-    return encode({ ...call, ...(this.streamId !== undefined && { stream_id: this.streamId }) })
+    const { streamId: stream_id } = this
+    return encodeCall(stream_id === undefined ? call : extended(call, { stream_id }))
   }
 
-  #call<const Type extends Call['type']>(type: Type) {
-    return { type, framework_id: { value: this.frameworkId } }
+  #call<const Type extends Call['type'], Body extends object>(type: Type, body: Body) {
+    return { type, framework_id: { value: this.frameworkId }, ...body }
   }
 
   /** Runs a function in a turn of the actor: directly if called within one, else as a new turn. */

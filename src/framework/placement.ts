@@ -4,6 +4,7 @@ import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { defined } from '../base/defined.ts'
+import { extended } from '../base/extended.ts'
 import { inRanges, toMillis } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
 
@@ -133,7 +134,7 @@ export class Room {
 
   #chosen({ publish: ports = [] }: Request): (number | undefined)[] {
     if (ports.length === 0) return []
-    const chosen = new Set(ports.flatMap(({ host }) => host ?? []))
+    const chosen = new Set(ports.map(({ host }) => host))
     return ports.map(({ host }) => {
       if (host !== undefined) return this.#portsWith(host) && host
       const port = this.#freePort(chosen)
@@ -147,10 +148,11 @@ export class Room {
     return this.#ports.find(({ ranges }) => inRanges(ranges?.range ?? [], port))
   }
 
-  #freePort(chosen: ReadonlySet<number>): number | undefined {
-    for (const { begin, end } of this.#ports.flatMap(({ ranges }) => ranges?.range ?? []))
-      for (let port = begin; port <= end; port++)
-        if (!chosen.has(port) && !this.#takenPorts.has(port)) return port
+  #freePort(chosen: ReadonlySet<number | undefined>): number | undefined {
+    for (const { ranges } of this.#ports)
+      for (const { begin, end } of ranges?.range ?? [])
+        for (let port = begin; port <= end; port++)
+          if (!chosen.has(port) && !this.#takenPorts.has(port)) return port
     return undefined
   }
 
@@ -193,7 +195,7 @@ export class Room {
 
   #allocated(resource: Resource): Resource {
     if (this.#role === undefined) return resource
-    return { ...resource, allocation_info: { role: this.#role } }
+    return extended(resource, { allocation_info: { role: this.#role } })
   }
 }
 

@@ -26,6 +26,8 @@ export interface SchedulerState {
   /** The parts of compact offers that the current subscription has been sent. */
   offerCache?: WholeOffers | undefined
   heartbeatMs: number
+  /** Monotonic time of the master's last event. */
+  heardMs: number
   /** Counts SUBSCRIBE and TEARDOWN calls. An answer to an earlier one is void. */
   attempt: number
   /** Number of failed calls since the last success. */

@@ -9,8 +9,10 @@
 import { assign, setup } from 'xstate'
 import { decode, encode } from '../../protocol/codec.ts'
 import { advice, type ErrorReply } from '../../protocol/errors.ts'
+import { ok, type Result } from '../../protocol/result.ts'
 import type { Call, Event, SubscribeReply } from '../../protocol/scheduler.ts'
-import { validateEvent } from '../../protocol/scheduler.ts'
+import { schedulerEvents, validateEvent } from '../../protocol/scheduler.ts'
+import { schemaReader } from '../../protocol/schema-reader.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { backoff } from '../base/time.ts'
@@ -31,7 +33,7 @@ import { isMultiRole } from './login.ts'
 import { OldTasks } from './old-tasks.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 import { takeStatus } from './statuses.ts'
-import { RECONCILE_FIRST_MS, startUpkeep, watchHeartbeat } from './upkeep.ts'
+import { RECONCILE_FIRST_MS, startUpkeep } from './upkeep.ts'
 
 export type { SchedulerCallbacks, SchedulerOptions }
 
@@ -224,6 +226,7 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
     early: [],
     begunStream: undefined,
     heartbeatMs: 15_000,
+    heardMs: 0,
     attempt: 0,
     failures: 0,
     reconcileMs: RECONCILE_FIRST_MS,
@@ -349,9 +352,17 @@ function retryLater(state: SchedulerState, cx: Context): void {
   )
 }
 
-function receive(state: SchedulerState, data: Uint8Array, cx: Context): void {
+const readUsualEvent = schemaReader(schedulerEvents)
+
+function readEvent(data: Uint8Array): Result<Event, unknown> {
+  const usual = readUsualEvent(data)
+  if (usual !== undefined) return ok(usual)
   const decoded = decode(data)
-  const event = decoded.ok ? validateEvent(decoded.value.value) : decoded
+  return decoded.ok ? validateEvent(decoded.value.value) : decoded
+}
+
+function receive(state: SchedulerState, data: Uint8Array, cx: Context): void {
+  const event = readEvent(data)
   if (!event.ok) {
     cx.log('warn', 'dropped a malformed event', { reason: event.error })
     return
@@ -367,6 +378,6 @@ function take(state: SchedulerState, event: Event, cx: Context): void {
   const { epoch = state.epoch, stream_id } = event
   if (driver.ended || epoch < state.epoch || stream_id !== driver.streamId) return
   state.epoch = epoch
-  watchHeartbeat(state, cx)
+  state.heardMs = cx.monotonic()
   driver.asTurn(() => handle(state, event, cx))
 }

@@ -50,9 +50,18 @@ export function repeatQuestions(state: SchedulerState, cx: Context): void {
 }
 
 export function watchHeartbeat(state: SchedulerState, cx: Context): void {
-  cx.after('heartbeat', HEARTBEATS_MISSED * state.heartbeatMs, () =>
-    cx.raise({ type: 'LOST', reason: 'the master is silent' }),
-  )
+  state.heardMs = cx.monotonic()
+  awaitSilence(state, cx)
+}
+
+/** Events only note their time, which is much cheaper than setting the timer again. */
+function awaitSilence(state: SchedulerState, cx: Context): void {
+  const { heardMs, heartbeatMs } = state
+  const leftMs = heardMs + HEARTBEATS_MISSED * heartbeatMs - cx.monotonic()
+  cx.after('heartbeat', Math.max(0, leftMs), () => {
+    if (state.heardMs > heardMs) awaitSilence(state, cx)
+    else cx.raise({ type: 'LOST', reason: 'the master is silent' })
+  })
 }
 
 /** Repeats its questions with growing pauses until all are answered. */

@@ -97,15 +97,12 @@ export function subtract(left: Resources, right: Resources): Resources {
  */
 export function contains(outer: Resources, inner: Resources): boolean {
   let taken: Set<number> | undefined
-  for (const resource of inner) {
+  for (let index = 0; index < inner.length; index++) {
+    const resource = inner[index]!
     const atomic = isIndivisible(resource)
-    const at = outer.findIndex(
-      (element, index) =>
-        isSubtractable(element, resource) &&
-        containsValue(element, resource) &&
-        !(atomic && taken?.has(index)),
-    )
-    if (at === -1) return false
+    let at = 0
+    while (at < outer.length && !(holds(outer[at]!, resource) && !(atomic && taken?.has(at)))) at++
+    if (at === outer.length) return false
     if (atomic) {
       taken ??= new Set()
       taken.add(at)
@@ -114,11 +111,15 @@ export function contains(outer: Resources, inner: Resources): boolean {
   return true
 }
 
+function holds(element: Resource, part: Resource): boolean {
+  return isSubtractable(element, part) && containsValue(element, part)
+}
+
 /** Whether both have the same contents, in any order. */
 export function equals(left: Resources, right: Resources): boolean {
   return (
     left === right ||
-    (left.length === right.length && contains(left, right) && contains(right, left))
+    (left.length === right.length && contains(right, left) && contains(left, right))
   )
 }
 
@@ -158,14 +159,16 @@ export function distinct(collection: Resources): readonly Resource[] {
 
 function addTo(elements: Resource[], resource: Resource): void {
   if (isEmptyValue(resource)) return
-  const at = elements.findIndex((element) => isAddable(element, resource))
-  if (at === -1) elements.push(resource)
+  let at = 0
+  while (at < elements.length && !isAddable(elements[at]!, resource)) at++
+  if (at === elements.length) elements.push(resource)
   else elements[at] = addValues(elements[at]!, resource)
 }
 
 function takeFrom(elements: Resource[], resource: Resource): void {
-  const at = elements.findIndex((element) => isSubtractable(element, resource))
-  if (at === -1) return
+  let at = 0
+  while (at < elements.length && !isSubtractable(elements[at]!, resource)) at++
+  if (at === elements.length) return
   const rest = subtractValues(elements[at]!, resource)
   if (rest === undefined) elements.splice(at, 1)
   else elements[at] = rest

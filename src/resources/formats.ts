@@ -5,8 +5,10 @@
  * `reservations` only where there is one. Incoming documents are converted after validation, and
  * outgoing ones are written in the format that their reader understands.
  */
+
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
 import { extended } from '../base/extended.ts'
+import { omit } from '../base/omit.ts'
 
 /**
  * `post` for frameworks with RESERVATION_REFINEMENT, `pre` for those without, `endpoint` for
@@ -18,6 +20,8 @@ export type ResourceFormat = 'pre' | 'post' | 'endpoint'
 export function upgrade(resource: Resource): Resource {
   const isPost = resource.role === undefined && resource.reservation === undefined
   if (isPost && resource.reservations?.length !== 0) return resource
+  if (resource.role === '*' && !resource.reservation && !resource.reservations)
+    return omit(resource, 'role')
   const { role, reservation, reservations: stack = [], ...rest } = resource
   if (stack.length > 0) return { ...rest, reservations: stack }
   if (role === undefined || role === '*') return rest
@@ -28,7 +32,8 @@ export function upgrade(resource: Resource): Resource {
 /** One canonical resource in the given format; undefined if the format cannot express it. */
 export function downgrade(resource: Resource, format: ResourceFormat): Resource | undefined {
   if (format === 'post') return resource
-  const { reservations, ...rest } = resource
+  const { reservations } = resource
+  const rest = omit(resource, 'reservations')
   const [bottom, ...refinements] = reservations ?? []
   if (reservations === undefined || bottom === undefined) return extended(rest, { role: '*' })
   const kept = format === 'endpoint' ? { reservations } : {}

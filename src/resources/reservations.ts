@@ -1,4 +1,5 @@
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
+import { omit } from '../base/omit.ts'
 import { type Resources, transform } from './collection.ts'
 import { upgrade } from './formats.ts'
 import { validateResource } from './validation.ts'
@@ -38,8 +39,7 @@ export function withoutTop(resource: Resource): Resource {
 
 export function withoutAllocation(resource: Resource): Resource {
   if (resource.allocation_info === undefined) return resource
-  const { allocation_info: _, ...rest } = resource
-  return rest
+  return omit(resource, 'allocation_info')
 }
 
 /** The resource with `stack` as its reservations; the property is absent when there are none. */

@@ -111,17 +111,24 @@ export function quantityMillis(resource: Resource): number {
 }
 
 export function withScalar(resource: Resource, value: number): Resource {
-  // Most have no other fields. Copying a frozen object with a spread takes ten times as long.
-  let fields = 0
-  for (const _ in resource) fields++
   const { name, type, scalar } = resource
-  const isBare = fields === 3 && scalar !== undefined
-  return isBare ? { name, type, scalar: { value } } : { ...resource, scalar: { value } }
+  return scalar && isBare(resource)
+    ? { name, type, scalar: { value } }
+    : { ...resource, scalar: { value } }
 }
 
 function withRanges(resource: Resource, range: RangeList): Resource {
+  const { name, type } = resource
   // Wire types are mutable lists, but ours never change, so sharing them is safe.
-  return { ...resource, ranges: { range: range as ValueRange[] } }
+  const ranges = { range: range as ValueRange[] }
+  return resource.ranges && isBare(resource) ? { name, type, ranges } : { ...resource, ranges }
+}
+
+/** Most have only a name, a type and a value. Copying a frozen object with a spread takes ten times as long. */
+function isBare(resource: Resource): boolean {
+  let fields = 0
+  for (const _ in resource) fields++
+  return fields === 3
 }
 
 function withItems(resource: Resource, item: ItemList): Resource {

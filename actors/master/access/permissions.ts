@@ -39,6 +39,8 @@ export function permissionsForTask(
   task: Pick<TaskInfo, 'command' | 'container' | 'executor'>,
 ): Permission[] {
   const { command, container, executor } = task
+  if (container === undefined && executor === undefined)
+    return [['run_tasks', command?.user || info.user]]
   const commands = [command, executor?.command].filter((each) => each !== undefined)
   const users = commands.length > 0 ? commands.map(({ user }) => user) : [undefined]
   return [

@@ -5,8 +5,8 @@
 
 import { encode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import { jsonBytes } from '../../../protocol/json-bytes.ts'
 import type { Event } from '../../../protocol/scheduler.ts'
+import { seriesEncoder } from '../../../protocol/series/index.ts'
 import { abridged, excessText } from '../../../protocol/sizes.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'
 import type { OperationStatus, TaskStatus } from '../../../protocol/v1/index.ts'
@@ -15,6 +15,8 @@ import type { Context } from '../../../src/runtime/index.ts'
 import { count, counterNames } from './counters.ts'
 import { type Framework, isActive, type MasterState } from './state.ts'
 
+const encodeEvent = seriesEncoder()
+const encodeClusterEvent = seriesEncoder()
 const sentCounter = counterNames((type) => `master/events_sent/${type}`)
 
 /**
@@ -30,7 +32,7 @@ export function sendEvent(
 ): void {
   if (framework.phase !== 'connected' && framework.phase !== 'subscribing') return
   const whole = extended(event, { epoch: state.epoch, stream_id: framework.streamId })
-  let data = encode(whole, framework.format)
+  let data = encodeEvent(whole, framework.format)
   if (data.length > cx.maxPayload) {
     const fields = { framework: framework.id, bytes: data.length, limit: cx.maxPayload }
     cx.log('warn', `the event ${event.type} is too large for the broker`, fields)
@@ -39,7 +41,7 @@ export function sendEvent(
     const fits = (shorter: Event) => encode(shorter, framework.format).length <= cx.maxPayload
     data = encode(abridged<Event>(withNotice(whole, data.length, cx), fits), framework.format)
   }
-  cx.publish(state.subjects.frameworkEvent(framework.id), data, { reply })
+  cx.publish(framework.eventSubject, data, { reply })
   count(state, sentCounter(event.type))
 }
 
@@ -94,10 +96,12 @@ export function announce(
 ): void {
   const { epoch } = state
   const whole = extended(event, { epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 })
-  const fits = (shorter: object) => jsonBytes(shorter).length <= cx.maxPayload
-  let data = jsonBytes(whole)
+  let data = encodeClusterEvent(whole, 'json')
   // Without it, subscribers would find a gap in the sequence.
-  if (data.length > cx.maxPayload) data = jsonBytes(abridged(whole, fits))
+  if (data.length > cx.maxPayload) {
+    const fits = (shorter: object) => encode(shorter, 'json').length <= cx.maxPayload
+    data = encode(abridged(whole, fits), 'json')
+  }
   cx.publish(state.subjects.event(kind, id), data)
 }
 

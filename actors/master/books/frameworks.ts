@@ -41,6 +41,8 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
   const id = info.id?.value || newFrameworkId(state)
   const framework: OpenFramework = {
     id,
+    callSubject: state.subjects.frameworkCall(id),
+    eventSubject: state.subjects.frameworkEvent(id),
     ...described(id, info),
     suppressedRoles: [],
     constraints: undefined,

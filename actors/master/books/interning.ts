@@ -5,6 +5,7 @@
 import { LRUCache } from 'lru-cache'
 import type { RegisterAgent } from '../../../protocol/agent.ts'
 import type { Payload } from '../../../protocol/message.ts'
+import type { Resource } from '../../../protocol/v1/index.ts'
 import { deepFreeze } from '../../../src/runtime/index.ts'
 
 /**
@@ -21,11 +22,25 @@ export class Interned {
 
   /** Equal documents mostly come in a row, and comparing two is cheaper than making a key. */
   #last: object | undefined
+  #lastResources: Resource[] = []
 
   /** An equal document from the cache, or else this one. Frozen. */
   of<T extends object>(document: T): T {
     if (!isSame(document, this.#last)) this.#last = this.#lookUp(document)
     return this.#last as T
+  }
+
+  /**
+   * The same for the resources of a task. Tasks of one kind differ in their ports, so a list with
+   * ranges is not kept, and only shares its elements.
+   */
+  resources(list: Resource[]): Resource[] {
+    const last = this.#lastResources
+    if (list === last) return list
+    this.#lastResources = list.some(({ ranges }) => ranges !== undefined)
+      ? list.map((each, at) => (isSame(each, last[at]) ? last[at]! : this.of(each)))
+      : this.of(list)
+    return this.#lastResources
   }
 
   #lookUp(document: object): object {
@@ -42,8 +57,7 @@ function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true
   if (typeof left !== 'object' || typeof right !== 'object' || !left || !right) return false
   if (Array.isArray(left) !== Array.isArray(right)) return false
-  if (Array.isArray(left) && Array.isArray(right))
-    return left.length === right.length && left.every((item, at) => isSame(item, right[at]))
+  if (Array.isArray(left)) return isSameList(left, right as unknown[])
   let fields = 0
   for (const name in left) {
     const field: unknown = left[name as never]
@@ -52,6 +66,12 @@ function isSame(left: unknown, right: unknown): boolean {
   }
   for (const _ in right) fields--
   return fields === 0
+}
+
+function isSameList(left: readonly unknown[], right: readonly unknown[]): boolean {
+  if (left.length !== right.length) return false
+  for (let at = 0; at < left.length; at++) if (!isSame(left[at], right[at])) return false
+  return true
 }
 
 /** Number of results that `oncePerDocument` keeps: more than the kinds of tasks that run at a time. */
@@ -66,10 +86,11 @@ export function oncePerDocument<Document extends object, Result extends object>(
 ): (document: Document) => Result {
   const results = new LRUCache<Document, Result>({ max: RESULTS_MAX })
   return (document) => {
+    if (!Object.isFrozen(document)) return compute(document)
     let result = results.get(document)
     if (result === undefined) {
       result = compute(document)
-      if (Object.isFrozen(document)) results.set(document, result)
+      results.set(document, result)
     }
     return result
   }

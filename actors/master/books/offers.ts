@@ -16,10 +16,10 @@ import type { OfferId, Resource } from '../../../protocol/v1/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import {
   type Conversion,
-  merge,
   none,
   type Resources,
   settleAccept,
+  sum,
 } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'
@@ -36,7 +36,7 @@ export function addOffers(state: MasterState, batch: OfferBatch, cx: Context): v
 
 /** The sum of these offers. */
 export function resourcesOf(offers: readonly Offer[]): Resources {
-  return merge(offers.flatMap(({ share }) => share.resources))
+  return sum(offers.map(({ share }) => share.resources as Resources & Resource[]))
 }
 
 /** Ends the named offers. Ignores offers that have ended or belong to other frameworks. */

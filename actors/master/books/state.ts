@@ -203,6 +203,8 @@ type FrameworkPhase = 'subscribing' | 'connected' | 'disconnected' | 'recovered'
 
 export interface Framework {
   readonly id: string
+  readonly callSubject: string
+  readonly eventSubject: string
   /** With its id. */
   readonly info: FrameworkInfo
   readonly capabilities: ReadonlySet<FrameworkCapabilityType>

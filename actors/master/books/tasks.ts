@@ -15,6 +15,7 @@ import {
 } from '../../../protocol/v1/index.ts'
 import { withStatus } from '../../../protocol/v1/status.ts'
 import { invariant } from '../../../src/base/invariant.ts'
+import { omit } from '../../../src/base/omit.ts'
 import { withReservations } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { allocatedRole } from '../../../src/security/acl/index.ts'
@@ -52,7 +53,7 @@ function shareDocuments(
   task.agent_id = agent.info.id ?? task.agent_id
   // An agent reports a task in the form in which a master of 0.4.0 sent it.
   const { resources } = withReservations(task)
-  if (resources !== undefined) task.resources = interned.of(resources)
+  if (resources !== undefined) task.resources = interned.resources(resources)
 }
 
 const endCounter = counterNames((state) => `master/${state.replace('task_', 'tasks_')}`)
@@ -117,7 +118,7 @@ export function reportTask(
   forwarded: boolean,
   cx: Context,
 ): void {
-  const { data: _, ...kept } = status
+  const kept = status.data === undefined ? { ...status } : omit(status, 'data')
   kept.task_id = task.task_id
   kept.agent_id = task.agent_id
   enterStatus(state, task, kept, isTerminal(task.state) ? task.state : latest, cx)

@@ -37,7 +37,7 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
   for (const info of launch?.task_infos ?? []) {
     const task = normaliseTask(info, context)
     // Tasks with equal resources then share one check.
-    task.resources = acceptance.state.interned.of(task.resources ?? [])
+    task.resources = acceptance.state.interned.resources(task.resources ?? [])
     const verdict =
       id === undefined
         ? validateTask(task, context, availableTo(acceptance))

@@ -131,8 +131,7 @@ function publishOffers(state: MasterState, batch: OfferBatch, cx: Context): void
   const data = compact ? encodeCompactOffers(state, framework, compact) : encodeWhole(state, batch)
   if (data.length <= Math.min(cx.maxPayload, shares.length > 1 ? EVENT_BYTES_MAX : Infinity)) {
     addOffers(state, batch, cx)
-    const subject = state.subjects.frameworkEvent(framework.id)
-    cx.publish(subject, data, { reply: silenceSubject(state, framework) })
+    cx.publish(framework.eventSubject, data, { reply: silenceSubject(state, framework) })
     count(state, 'master/events_sent/offers')
     if (!compact && isWatched(state, cx))
       cx.publish(state.subjects.offers(framework.id), data.slice())

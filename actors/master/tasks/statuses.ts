@@ -31,7 +31,10 @@ export function updateStatus(
     repeatAcknowledgement(state, framework, agent, reported.task_id.value, cx)
     return
   }
-  const status = extended(reported, { agent_id: { value: agent.id } })
+  const status =
+    reported.agent_id?.value === agent.id
+      ? reported
+      : extended(reported, { agent_id: { value: agent.id } })
   const forwarded = sendStatus(state, framework, status, cx)
   const task = framework.tasks.get(status.task_id.value)
   count(state, task === undefined ? 'master/invalid_status_updates' : 'master/valid_status_updates')
@@ -99,5 +102,6 @@ export function repeatAcknowledgement(
 }
 
 function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index])
+  for (let at = 0; at < left.length; at++) if (left[at] !== right[at]) return false
+  return left.length === right.length
 }

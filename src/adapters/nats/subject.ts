@@ -12,6 +12,8 @@ export const subjectBytesMax = 1_024
 
 const token = '[^\\s\\x00-\\x1f\\x7f.*>]+'
 const literalPattern = new RegExp(`^${token}(?:\\.${token})*$`)
+/** Most subjects match this one, which is faster. */
+const plainPattern = /^[\w-]+(?:\.[\w-]+)*$/
 const wildcardPattern = new RegExp(`^(?:(?:${token}|\\*)\\.)*(?:${token}|\\*|>)$`)
 
 /**
@@ -32,7 +34,7 @@ export function checkPublication(
 }
 
 function checkSubject(subject: string): void {
-  if (!literalPattern.test(subject)) {
+  if (!plainPattern.test(subject) && !literalPattern.test(subject)) {
     throw invalid(subject, 'must be tokens joined by dots, without white space and wildcards')
   }
   checkLength(subject)

@@ -2,15 +2,15 @@
  * Reads the MessagePack of frames, and restores exactly what `value-writer.ts` was given. The bytes may come from
  * anybody, so depths and lengths are checked before they are used.
  */
+
+import { recentText } from '../../../protocol/recent-texts.ts'
 import { DEPTH_MAX, setField } from '../actor/copy.ts'
 import { FRAME_VALUES_MAX } from './value-writer.ts'
 
 /** A frame and an envelope enclose each body. */
 const FRAME_DEPTH_MAX = DEPTH_MAX + 2
-/** Recent keys, by a hash of their bytes. V8 knows these strings already, and need not look them up. */
-const recentKeys = new Array<string>(4096).fill('')
-/** An array for each length up to which ASCII is copied faster than Node's decoder is called. */
-const units = Array.from({ length: 32 }, (_, length) => new Array<number>(length).fill(0))
+/** V8 keeps an array of up to this size in its heap. */
+const SMALL_BYTES = 64
 
 /**
  * The value that fills `bytes`. It shares no memory with them.
@@ -22,11 +22,14 @@ export function readValue(bytes: Uint8Array): unknown {
 
 class Reader {
   readonly #bytes: Buffer
+  readonly #view: DataView
   #at = 0
   #values = 0
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    const { buffer, byteOffset, length } = bytes
+    this.#bytes = Buffer.from(buffer, byteOffset, length)
+    this.#view = new DataView(buffer, byteOffset, length)
   }
 
   read(): unknown {
@@ -52,7 +55,7 @@ class Reader {
     if (type === 0xc2 || type === 0xc3) return type === 0xc3
     if (type >= 0xc4 && type <= 0xc6) return this.#binary(this.#unsigned(1 << (type - 0xc4)))
     if (type === 0xca) return bytes.readFloatBE(this.#take(4))
-    if (type === 0xcb) return bytes.readDoubleBE(this.#take(8))
+    if (type === 0xcb) return this.#view.getFloat64(this.#take(8))
     if (type >= 0xcc && type <= 0xce) return this.#unsigned(1 << (type - 0xcc))
     if (type === 0xcf) return bytes.readBigUInt64BE(this.#take(8))
     if (type >= 0xd0 && type <= 0xd2) return this.#signed(1 << (type - 0xd0))
@@ -78,38 +81,26 @@ class Reader {
   }
 
   #key(depth: number): string {
-    const bytes = this.#bytes
-    const length = (bytes[this.#at] ?? 0) - 0xa0
-    if (length < 0 || length >= 32) {
-      const key = this.#value(depth)
-      if (typeof key !== 'string') throw new Error('a map key is not a string')
-      return key
-    }
-    const start = this.#take(1 + length) + 1
-    const end = start + length
-    let hash = length
-    for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0
-    const slot = hash & (recentKeys.length - 1)
-    if (!isAscii(recentKeys[slot]!, bytes, start, end)) recentKeys[slot] = decode(bytes, start, end)
-    return recentKeys[slot]!
+    const key = this.#value(depth)
+    if (typeof key !== 'string') throw new Error('a map key is not a string')
+    return key
   }
 
   #string(length: number): string {
     const bytes = this.#bytes
     const start = this.#take(length)
-    const codes = units[length]
-    if (codes === undefined) return decode(bytes, start, start + length)
-    let bits = 0
-    for (let i = 0; i < length; i++) {
-      codes[i] = bytes[start + i]!
-      bits |= codes[i]!
-    }
-    return bits < 0x80 ? String.fromCharCode(...codes) : decode(bytes, start, start + length)
+    return (
+      recentText(this.#view, bytes.length, start, length) ?? decode(bytes, start, start + length)
+    )
   }
 
   #binary(length: number): Uint8Array {
-    const { buffer, byteOffset } = this.#bytes
-    return new Uint8Array(buffer, byteOffset + this.#take(length), length).slice()
+    const bytes = this.#bytes
+    const start = this.#take(length)
+    if (length > SMALL_BYTES) return new Uint8Array(bytes.subarray(start, start + length))
+    const copy = new Uint8Array(length)
+    for (let i = 0; i < length; i++) copy[i] = bytes[start + i]!
+    return copy
   }
 
   #unsigned(size: number): number {
@@ -140,16 +131,6 @@ class Reader {
   #cutOff(): Error {
     return new Error(`it is cut off after ${this.#bytes.length} bytes`)
   }
-}
-
-/** Whether the bytes are this text in ASCII. */
-function isAscii(text: string, bytes: Buffer, start: number, end: number): boolean {
-  if (text.length !== end - start) return false
-  for (let at = start; at < end; at++) {
-    const byte = bytes[at]!
-    if (byte > 0x7f || byte !== text.charCodeAt(at - start)) return false
-  }
-  return true
 }
 
 /** UTF-8 in which lone surrogates may stand for themselves (WTF-8). */

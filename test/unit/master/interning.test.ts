@@ -18,6 +18,20 @@ test('equal documents become one frozen document; others stay unchanged', () => 
   assert.equal(interned.of(cpus(3)), cpus(3))
 })
 
+test('tasks that differ in their ports share their other resources', () => {
+  const interned = new Interned()
+  const port = (begin) => ({
+    name: 'ports',
+    type: 'RANGES',
+    ranges: { range: [{ begin, end: begin }] },
+  })
+  const given = () => [[...cpus(1), port(80)], cpus(2), [...cpus(1), port(81)], cpus(2)]
+  const lists = given().map((list) => interned.resources(list))
+  assert.equal(lists, given())
+  assert.is(lists[2][0], lists[0][0])
+  assert.is(lists[3], lists[1])
+})
+
 test('reports of identical machines share equal parts, and nothing else', () => {
   const interned = new Interned()
   const [a, b, c] = [report('a', 2), report('b', 2), report('c', 4)].map((each) =>
