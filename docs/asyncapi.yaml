@@ -3930,6 +3930,8 @@ components:
                 enum:
                   - "guarantees"
                   - "shares"
+              preemption_optional:
+                type: "boolean"
     frameworkEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -13693,6 +13695,8 @@ components:
         priority:
           type: "integer"
           minimum: 0
+        never_preempts:
+          type: "boolean"
     RequestReply:
       type: "object"
       properties:

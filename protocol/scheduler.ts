@@ -371,6 +371,8 @@ export const SubscribedEvent = event('SUBSCRIBED', 'The framework is subscribed.
     master_info: Type.Optional(MasterInfo),
     /** Meseta only. What the master preempts for; absent if it does not. */
     preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
+    /** Meseta only, with `preemption`. The master obeys `never_preempts` in a request. */
+    preemption_optional: Type.Optional(Type.Boolean()),
   }),
 })
 

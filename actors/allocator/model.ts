@@ -340,6 +340,8 @@ export interface Demand {
 
 /** Tasks of one kind that a framework wants to launch. */
 export interface Need {
+  /** Whether tasks of other roles may be killed for these. */
+  readonly mayPreempt: boolean
   /** The request without its count. Needs of the same kind want the same tasks. */
   readonly kind: string
   /**

@@ -19,8 +19,9 @@ export function needOf(request: Request, names: ResourceNames): Need {
   const { count, together = false, agent_id, attribute_constraints = [], resources = [] } = request
   const amounts: Amount[] = []
   const unique: Resource[] = []
+  const mayPreempt = request.never_preempts !== true
   let ports = 0
-  let kind = `${together} ${request.role} ${agent_id?.value}`
+  let kind = `${together} ${mayPreempt} ${request.role} ${agent_id?.value}`
   for (const resource of resources) {
     if (resource.type !== 'SCALAR' || resource.disk !== undefined) {
       unique.push(resource)
@@ -37,6 +38,7 @@ export function needOf(request: Request, names: ResourceNames): Need {
     kind += JSON.stringify([unique, attribute_constraints])
   return {
     kind,
+    mayPreempt,
     count: together || count === undefined ? Number.POSITIVE_INFINITY : count,
     atOnce: together ? (count ?? 1) : 1,
     amounts,

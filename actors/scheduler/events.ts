@@ -30,7 +30,8 @@ const TEAMS_AGAIN_MS = 5000
 /** @param state exists once the scheduler's actor has started */
 export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
-    subscribed: ({ masterInfo, preempts }) => onMaster(state(), masterInfo, preempts),
+    subscribed: ({ masterInfo, preempts, preemptionOptional }) =>
+      onMaster(state(), masterInfo, preempts, preemptionOptional),
     disconnected() {
       updateMaster(state(), { subscribedMs: undefined })
     },
@@ -59,9 +60,10 @@ function onMaster(
   state: SchedulerState,
   info: MasterInfo | undefined,
   isPreempting?: boolean,
+  isPreemptionOptional?: boolean,
 ): void {
   const region = info?.domain?.fault_domain?.region.name
-  updateMaster(state, { subscribedMs: state.cx.now(), isPreempting, region })
+  updateMaster(state, { subscribedMs: state.cx.now(), isPreempting, isPreemptionOptional, region })
   state.logins.isMasterReady = !/^0\.[0-3]\./.test(info?.version ?? '0.0.0')
   // It may have been cut off while another scheduler started.
   state.exclusive.check()

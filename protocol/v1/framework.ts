@@ -126,6 +126,8 @@ const request = Type.Object({
    * room is kept for them without the usual delay. Default 0.
    */
   priority: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** Room may be kept for the tasks, but no task is killed for them. */
+  never_preempts: Type.Optional(Type.Boolean()),
 })
 export interface Request extends Static<typeof request> {}
 export const Request = named<Request>('Request', request)

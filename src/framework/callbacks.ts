@@ -16,6 +16,8 @@ export interface SchedulerCallbacks {
       masterInfo?: MasterInfo | undefined
       /** Whether the master ends tasks for roles that wait. */
       preempts?: boolean
+      /** Whether such a master obeys `neverPreempts` in a need. */
+      preemptionOptional?: boolean
     },
     driver: Driver,
   ): void

@@ -29,7 +29,11 @@ export function handle(state: SchedulerState, event: Event, cx: Context): void {
       if (seconds !== undefined && seconds > 0) state.heartbeatMs = seconds * 1000
       watchHeartbeat(state, cx)
       const preempts = event.subscribed.preemption !== undefined
-      callbacks.subscribed?.({ frameworkId: state.frameworkId, masterInfo, preempts }, driver)
+      const optional = defined({ preemptionOptional: event.subscribed.preemption_optional })
+      callbacks.subscribed?.(
+        { frameworkId: state.frameworkId, masterInfo, preempts, ...optional },
+        driver,
+      )
       break
     }
     case 'HEARTBEAT':

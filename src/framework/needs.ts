@@ -21,10 +21,13 @@ export interface Need extends Request {
   readonly agentId?: string
   /** They are useful only if all run at the same time. */
   readonly together?: boolean
+  // Programs often pass their own jobs as needs, so these names must not be common ones.
   /** Room for a gang is kept for at most this many of its tasks on one agent. */
-  readonly maxPerAgent?: number
+  readonly roomPerAgent?: number
   /** They may take room that is kept for needs with a lower priority. Default 0. */
-  readonly priority?: number
+  readonly roomPriority?: number
+  /** The master may keep room for them, but kills no task for them. */
+  readonly neverPreempts?: boolean
   /** Default: each role of the framework. */
   readonly role?: string
 }
@@ -59,8 +62,8 @@ export interface Demand {
 export function demandOf(need: Need): Demand {
   const { cpus, mem, disk = 0, gpus = 0, ports = 0, volumes = [], publish = [] } = need
   const { revocable = false, on = {}, notOn = {}, agentId, together, role } = need
-  const { maxPerAgent, priority } = need
-  const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable, maxPerAgent, priority]
+  const room = [need.roomPerAgent, need.roomPriority, need.neverPreempts]
+  const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable, room]
   const ids = volumes.map(({ id }) => id)
   return {
     kind: JSON.stringify([amounts, hostPortsOf(need), ids, on, notOn, agentId, together, role]),
@@ -81,7 +84,8 @@ export function sameDemands(these: readonly Demand[], those: readonly Demand[]):
 }
 
 export function documentOf(need: Need): Document {
-  const { count, on = {}, notOn = {}, agentId, together, maxPerAgent, priority, role } = need
+  const { count, on = {}, notOn = {}, agentId, together, role } = need
+  const { roomPerAgent, roomPriority, neverPreempts } = need
   const constraints = [
     ...Object.entries(on).map(([name, regex]) => constraintOf(name, { text_matches: { regex } })),
     ...Object.entries(notOn).flatMap(([name, patterns]) =>
@@ -94,8 +98,9 @@ export function documentOf(need: Need): Document {
     ...(constraints.length > 0 && { attribute_constraints: constraints }),
     ...(agentId !== undefined && { agent_id: { value: agentId } }),
     ...(together !== undefined && { together }),
-    ...(maxPerAgent !== undefined && { max_per_agent: maxPerAgent }),
-    ...(priority !== undefined && { priority }),
+    ...(roomPerAgent !== undefined && { max_per_agent: roomPerAgent }),
+    ...(roomPriority !== undefined && { priority: roomPriority }),
+    ...(neverPreempts && { never_preempts: true }),
     ...(role !== undefined && { role }),
   }
 }

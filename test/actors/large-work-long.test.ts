@@ -57,6 +57,41 @@ test('a service gets room only on agents that it can use', async () => {
   await c.stop()
 })
 
+const preempting = {
+  attributes: (index) => `zone:z${index}`,
+  master: { preemption: 'shares', preemption_grace_ms: 1000 },
+}
+const inZone = { place: { on: { zone: 'z2' } } }
+
+test('nothing is preempted for work in a zone, unlike for other work', async () => {
+  const c = await floodedCluster(preempting)
+  await c.framework('endless', { cpus: 1, mem: 64, count: 12 })
+  await c.starts('endless', 5000, 12)
+  await c.w.apply({ service: { web: service('web', 2, inZone) } })
+  await c.w.world.advance(30_000)
+  assert.is(c.running('endless').length, 12)
+  await c.w.apply({ service: { anywhere: service('anywhere', 1) } })
+  await c.starts('anywhere', 30_000)
+  await c.stop()
+})
+
+test('a master that preempts keeps room for work that causes no preemption', async () => {
+  const c = await floodedCluster(preempting)
+  await c.flood()
+  await c.w.apply({ service: { 'shop/web': service('web', 3, inZone) } })
+  await c.starts('web')
+  await c.submit('lab/gang', { ...gang, cpus: 3, place: { max_per: { host: 1 } } })
+  await c.starts('gang', promisedMs, 2)
+  await c.stop()
+})
+
+test("a need may have a program's own priority", async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.framework('own', { cpus: 1, mem: 64, priority: 'high', maxPerAgent: 0 })
+  await c.starts('own', 5000)
+  await c.stop()
+})
+
 for (const [what, before, after] of [
   [
     'storage of its own that grows',

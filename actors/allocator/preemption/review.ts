@@ -33,7 +33,7 @@ export function startReview({ cluster, master }: AllocatorState, cx: Context): v
   const { preemption } = cluster
   if (preemption === undefined || cx.monotonic() < preemption.nextReviewMs) return
   forgetWithdrawn(cluster, cx.monotonic())
-  const waiting = waitingDemands(cluster)
+  const waiting = waitingDemands(cluster).filter(({ need }) => need.mayPreempt)
   for (const [agent, grants] of preemption.grants) {
     const lasting = grants.filter(({ untilMs }) => cx.monotonic() < untilMs)
     setGrants(preemption, agent, lasting)

@@ -61,7 +61,7 @@ export function subscribedOf({ options, info }: MasterState, framework: Framewor
     framework_id: { value: framework.id },
     heartbeat_interval_seconds: heartbeat_interval_ms / 1000,
     master_info: info,
-    ...(preemption !== 'off' && { preemption }),
+    ...(preemption !== 'off' && { preemption, preemption_optional: true }),
   }
 }
 

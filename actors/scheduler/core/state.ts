@@ -32,6 +32,8 @@ export interface Core {
     region?: string | undefined
     /** Whether it ends tasks for roles that wait. */
     isPreempting?: boolean | undefined
+    /** Whether a request can ask for room without a preemption. */
+    isPreemptionOptional?: boolean | undefined
   }
   /** By record. */
   readonly workloads: Map<string, Workload>

@@ -22,7 +22,7 @@ import { barrierFor } from './hold.ts'
 import { topRoleOf } from './order.ts'
 import { spreadingOf } from './spread.ts'
 import type { PlacementState, Waiter } from './state.ts'
-import { unsuitedHosts } from './unsuited.ts'
+import { namesDomain, unsuitedHosts } from './unsuited.ts'
 
 /** In one request. */
 export const NEEDS_MAX = 100
@@ -100,11 +100,14 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
   const { roles, data, hold, master } = state
   const { group, workload, wait } = waiter
   const isHolder = hold?.waiter.wait === wait
-  const spreads = Object.keys(group.place.max_per).length > 0
+  const isSpreadGang = group.together && Object.keys(group.place.max_per).length > 0
   // The class "spare" takes only what nobody wants, and preemption cannot spread a gang.
-  const mayPreempt = workload.rank > 0 && !(group.together && spreads)
-  if (!mayPreempt && (master.isPreempting || !isHolder)) return []
+  const onlyGathers = workload.rank === 0 || isSpreadGang
+  if (onlyGathers && !isHolder) return []
   const barrier = barrierFor(state, waiter)
+  const neverPreempts =
+    master.isPreempting && (onlyGathers || barrier !== undefined || namesDomain(group.place))
+  if (neverPreempts && !master.isPreemptionOptional) return []
   // The gang is the first request of its role.
   if (barrier !== undefined && topRoleOf(waiter.role) === topRoleOf(hold!.waiter.role)) return []
   const hosts = unsuitedHosts(state, waiter, barrier && hold!.forecast.agents)
@@ -115,9 +118,10 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
   const common = {
     notOn: excludedFor(group, hosts ?? []),
     ...(group.together && { together: true }),
-    ...(group.together && perHost !== undefined && { maxPerAgent: perHost }),
+    ...(group.together && perHost !== undefined && { roomPerAgent: perHost }),
     ...(workload.rank === 0 && { revocable: true }),
-    ...(priority && { priority }),
+    ...(priority && { roomPriority: priority }),
+    ...(neverPreempts && { neverPreempts }),
   }
   const kinds = new Map<string, Need & { count: number }>()
   for (const task of declaredTasks(state, group)) {

@@ -5,6 +5,7 @@
 import { literalPattern } from '../../../src/base/input/regex.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
+import type { Place } from '../../../src/workloads/spec.ts'
 import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import { wholeAgent } from './forecast.ts'
@@ -26,9 +27,7 @@ export function unsuitedHosts(
   heldAgents: ReadonlySet<string> | undefined,
 ): string[] | undefined {
   const { surveyor } = state
-  const { place } = waiter.group
-  const named = Object.keys({ ...place.on, ...place.not_on, ...place.max_per })
-  const needsDomains = named.includes('region') || named.includes('zone')
+  const needsDomains = namesDomain(waiter.group.place)
   const needsFeatures = featuresOf(nextTemplateOf(waiter.group)).length > 0
   if (!needsDomains && !needsFeatures && heldAgents === undefined) return []
   surveyor.keepFresh(OUTDATED_MS)
@@ -40,6 +39,11 @@ export function unsuitedHosts(
   if (surveyor.last !== undefined && hosts.length <= HOSTS_MAX) return patternsOf(hosts)
   // Most agents have the features, so a request without them is still of use.
   return needsDomains || heldAgents !== undefined ? undefined : []
+}
+
+export function namesDomain({ on, not_on, max_per }: Place): boolean {
+  const named = Object.keys({ ...on, ...not_on, ...max_per })
+  return named.includes('region') || named.includes('zone')
 }
 
 /** The answer lasts until the survey or the group's tasks change. */
