@@ -52,6 +52,7 @@ function newDemand(
     refusals: 0,
     pausedUntilMs: 0,
     declinedMs: Number.NEGATIVE_INFINITY,
+    yieldsToShares: false,
     obstacle: undefined,
   }
 }
@@ -101,6 +102,7 @@ export function forgetWithdrawn({ demands, preemption }: Cluster, nowMs: number)
 export function restartWait(demand: Demand, nowMs: number): void {
   demand.sinceMs = nowMs
   demand.servedMs = nowMs
+  demand.yieldsToShares = false
 }
 
 /** The framework has not used the room that was made for it. It gets no more for a while. */

@@ -35,7 +35,7 @@ import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
 import { type Agent, type Client, type Holding, isSlow, type Requests } from './model.ts'
 import { formatNeed } from './need.ts'
-import { explainKept, explainOwnRoom } from './nominations/explain.ts'
+import { explainKept, explainOwnRoom, explainShares } from './nominations/explain.ts'
 import {
   explainClaims,
   explainWaiting,
@@ -116,7 +116,8 @@ function verdictWithPreemption(
   const { cluster } = state
   const { preemption } = cluster
   const plain = withSlowHolder(verdictOn(state, client, agent, nowMs), client, agent)
-  const verdict = withLimit(withHeadroom(plain, cluster, client, agent), cluster, client)
+  const limited = withLimit(withHeadroom(plain, cluster, client, agent), cluster, client)
+  const verdict = withShares(limited, cluster, client)
   if (preemption === undefined) return withKept(verdict, cluster, agent)
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
@@ -137,6 +138,11 @@ function withKept(verdict: Verdict, cluster: Cluster, agent: Agent): Verdict {
   if (kept === undefined) return verdict
   const hasOffers = ['HELD', 'OFFERABLE', 'REFUSED'].includes(verdict.reason)
   return hasOffers ? { ...verdict, message: `${verdict.message}; ${kept.message}` } : kept
+}
+
+function withShares(verdict: Verdict, cluster: Cluster, client: Client): Verdict {
+  const note = SHORTAGES.has(verdict.reason) ? explainShares(cluster, client) : undefined
+  return note === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${note}` }
 }
 
 function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): Verdict {

@@ -334,6 +334,8 @@ export interface Demand {
   pausedUntilMs: number
   /** When the framework last declined an offer that was made for these tasks. */
   declinedMs: number
+  /** The last review of nominations found no place for them, and tasks of smaller shares in their way. */
+  yieldsToShares: boolean
   /** Why the last review preempted nothing for them. */
   obstacle: string | undefined
 }

@@ -137,6 +137,17 @@ test('the explanations say where room is kept, what it lacks, and for whom', asy
   await c.stop()
 })
 
+test('the explanations say if shares keep a task from getting room', async () => {
+  const c = await floodedCluster()
+  await c.framework('older', { ...large, count: 2 }, { role: 'large' })
+  await c.starts('older', 5000, 2)
+  await c.flood()
+  await c.framework('large', large)
+  await c.w.world.advance(2 * smallMs)
+  assert.match((await c.why('large'))[0].message, /no room is kept for .* with a smaller share/)
+  await c.stop()
+})
+
 test('an operator can reserve what is being kept', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.flood()

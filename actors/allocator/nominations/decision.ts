@@ -96,6 +96,7 @@ export function nominate(
     )
     .flatMap((agent) => overtaking.placesOn(agent))
     .sort((a, b) => a.waitMs - b.waitMs || a.when - b.when)
+  demand.yieldsToShares = overtaking.meetsSmallerShare && places.length < overtaking.tasks
   const outranked = () => [...all].filter((each) => outranks(cluster, demand, each))
   const made: Nomination[] = []
   while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs)) {

@@ -49,6 +49,8 @@ export class Overtaking {
   /** Of one nomination. */
   readonly tasks: number
   readonly isGuaranteed: boolean
+  /** Whether a task would be an overtaker, but for the smaller share of its framework. */
+  meetsSmallerShare = false
   readonly #cluster: Cluster
   readonly #demand: Demand
   readonly #nowMs: number
@@ -183,7 +185,10 @@ export class Overtaking {
       demand.priority > 0 &&
       this.#nowMs - demand.servedMs < settings.nominationTimeoutMs
     if (!isLater && !isOwnJob) return When.NEVER
-    if (!this.isGuaranteed && tree.isAhead(client.leaf, demand.client.leaf)) return When.NEVER
+    if (!this.isGuaranteed && tree.isAhead(client.leaf, demand.client.leaf)) {
+      this.meetsSmallerShare ||= this.#isSmaller(bundle, lacking)
+      return When.NEVER
+    }
     if (!this.#isSmaller(bundle, lacking)) return When.NEVER
     return isLater ? When.OVERTAKERS : When.JOBS
   }
