@@ -213,6 +213,8 @@ export function requireClient(cluster: Cluster, framework: Framework, role: stri
     declinesLeft: 1,
     askedMs: Number.NEGATIVE_INFINITY,
     mayWantMore: false,
+    lastLaunch: [],
+    hasRevived: false,
     askedRun: NEVER,
     servedRun: NEVER,
     restsUntilMs: Number.NEGATIVE_INFINITY,

@@ -158,6 +158,10 @@ export interface Client {
   askedMs: number
   /** Only its last launch suggests that it waits: it has no requests, and has not revived since. */
   mayWantMore: boolean
+  /** The resources of that launch. */
+  lastLaunch: readonly Resource[]
+  /** It has no requests, has lately revived, and has not launched since. */
+  hasRevived: boolean
   /** Number of the first run after it last asked for offers. */
   askedRun: number
   /** Number of the run that made its first offer of a round. */

@@ -1,13 +1,12 @@
 /**
  * The agents that a stage of a run visits, and their order. It is random, but among all agents, those
  * with lent offers come last, and always in the same order. Borrowers then fill the same few agents,
- * and most lent offers stay whole. Only the lent offers of a role with a limit have no such order.
+ * and most lent offers stay whole. Where quotas cut offers, there is no such order.
  */
 
 import { ANY, type Least } from './candidates.ts'
 import type { Cluster } from './cluster.ts'
 import { drawn } from './draw.ts'
-import { availableOf } from './ledger.ts'
 import { type Agent, type Client, isSlow, type Occasion } from './model.ts'
 import { canTakeMore } from './precedence.ts'
 
@@ -27,6 +26,8 @@ export function orderOf(
   const { candidates, random } = cluster
   if (!isAll) return drawn([...named], random)
   if (!run.isGeneral) return forWaiting(cluster, named)
+  // The first agents use up a quota, and may always be the wrong ones for the role's tasks.
+  if (cluster.quotas.size > 0 && cluster.lending.size > 0) return drawn([...candidates], random)
   // A general run visits them all, and a list is much cheaper than a generator.
   return [...candidates.shuffled(random), ...candidates.lent(ANY)].values()
 }
@@ -97,17 +98,4 @@ function leastOf({ requests }: Client): Least {
     gpus = Math.min(gpus, amounts.find(({ name }) => name === 'gpus')?.millis ?? 0)
   }
   return { cpus, mem, gpus }
-}
-
-/**
- * The agents that a slow client has mostly in lent offers. The rest of them is not worth a protected
- * offer, so it must be lent before other clients are offered it.
- */
-export function mostlyLent(cluster: Cluster, client: Client): Iterator<Agent> {
-  const cpus = cluster.names.number('cpus')
-  const isMostlyLent = (agent: Agent) => {
-    const lent = client.lent.get(agent)?.millis[cpus] ?? 0
-    return lent > 0 && 2 * lent >= (availableOf(cluster, agent).millis[cpus] ?? 0)
-  }
-  return cluster.candidates.unlent(client).filter(isMostlyLent).values()
 }

@@ -10,12 +10,16 @@ import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Cluster } from './cluster.ts'
 import { hasRoom } from './lending/protected-offers.ts'
 import { type Agent, type Client, isSlow, type Occasion, takesOffers, wantsMore } from './model.ts'
+import { millisOf } from './requests.ts'
 import {
   DECLINES_AFTER_LAUNCH,
   FRESH_MS,
   REST_CREDIT_MS,
   REST_FACTOR,
   REST_MS_MAX,
+  REVIVED_MS,
+  SHORT_REST_MS,
+  TASK_CPUS_MAX,
 } from './tuning.ts'
 
 export const Tier = {
@@ -87,12 +91,21 @@ export function noteSubscription(cluster: Cluster, client: Client, nowMs: number
 export function noteDemand(cluster: Cluster, client: Client, nowMs: number): void {
   noteSubscription(cluster, client, nowMs)
   client.askedMs = nowMs
+  client.hasRevived = client.requests === undefined
   allowDeclines(cluster, client, cluster.agents.size + DECLINES_AFTER_LAUNCH)
 }
 
-export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
+export function noteLaunch(
+  cluster: Cluster,
+  client: Client,
+  agent: Agent,
+  resources: readonly Resource[],
+  nowMs: number,
+): void {
   client.waitingSinceMs = nowMs
   client.mayWantMore = client.requests === undefined
+  client.hasRevived = false
+  client.lastLaunch = resources
   client.claims = 0
   client.askedMs = nowMs
   client.framework.launches++
@@ -105,12 +118,19 @@ export function noteLaunch(cluster: Cluster, client: Client, agent: Agent, nowMs
 export function noteTaskEnd(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
   agent.taskEndedMs = nowMs
   noteFreed(agent, nowMs)
+  client.waitingSinceMs = Math.min(client.waitingSinceMs, nowMs)
   allowDeclines(cluster, client, 1)
 }
 
-/** After a launch, a client without requests is taken to wait until it leaves CPUs unused. */
-export function noteUnused(client: Client, resources: readonly Resource[]): void {
+/** After a launch, a client without requests is taken to wait until it leaves room for a task unused. */
+export function noteUnused(
+  { lending }: Cluster,
+  client: Client,
+  resources: readonly Resource[],
+): void {
   if (!client.mayWantMore || !resources.some(({ name }) => name === 'cpus')) return
+  // Slow clients may have the rest of what it needs.
+  if (lending.slow.size > 0 && !hasRoomForTask(resources, client.lastLaunch)) return
   client.mayWantMore = false
   client.waitingSinceMs = Number.POSITIVE_INFINITY
 }
@@ -119,7 +139,10 @@ export function noteOffer(cluster: Cluster, client: Client, agent: Agent, run: O
   agent.hasUnoffered = false
   if (client.servedRun < cluster.roundRun) client.servedRun = run.number
   if (isWaiting(client) || !isFresh(agent, run.queuedMs)) return
-  const restMs = Math.min(REST_MS_MAX, REST_FACTOR * Math.max(1, client.answerMs))
+  // A general run would have served it anyway, and rests that add up would never end.
+  if (run.isGeneral && client.restsUntilMs > run.queuedMs) return
+  const mostMs = client.hasRevived || client.mayWantMore ? SHORT_REST_MS : REST_MS_MAX
+  const restMs = Math.min(mostMs, REST_FACTOR * Math.max(1, client.answerMs))
   client.restsUntilMs = Math.max(client.restsUntilMs, run.queuedMs - REST_CREDIT_MS) + restMs
 }
 
@@ -165,21 +188,26 @@ export function updateWaiting({ waiting, tree }: Cluster, client: Client): void 
     tree.wake(client.leaf)
   } else {
     waiting.delete(client)
-    client.waitingSinceMs = Number.POSITIVE_INFINITY
+    const willWaitAgain = takesOffers(client) && (client.mayWantMore || client.hasRevived)
+    if (!willWaitAgain) client.waitingSinceMs = Number.POSITIVE_INFINITY
   }
 }
 
 /**
  * Called before each periodic run. A new round starts when every client has had an offer, or when
- * the last interval found nothing for the remaining ones. A client that has declined only offers
- * without CPUs since its last launch waits again.
+ * the last interval found nothing for the remaining ones. A client that has declined only scraps
+ * since its last launch waits again. So does one that has revived in vain, because protected offers
+ * may have what it needs, and only a waiting client claims them.
  */
-export function advanceRound(cluster: Cluster): void {
+export function advanceRound(cluster: Cluster, nowMs = 0): void {
+  const isAnyProtected = [...cluster.lending.slow].some(({ account }) => account!.cpus > 0)
   let hasUnserved = false
   let hasProgress = false
   for (const client of cluster.clients) {
     if (client === undefined || isSlow(client) || !takesOffers(client)) continue
-    if (client.mayWantMore) allowDeclines(cluster, client, 1)
+    client.hasRevived &&= nowMs - client.askedMs < REVIVED_MS
+    if (client.mayWantMore || (client.hasRevived && isAnyProtected))
+      allowDeclines(cluster, client, 1)
     if (client.servedRun < cluster.roundRun) hasUnserved = true
     else if (client.servedRun >= cluster.periodicRun) hasProgress = true
   }
@@ -190,6 +218,12 @@ export function advanceRound(cluster: Cluster): void {
 function allowDeclines(cluster: Cluster, client: Client, count: number): void {
   client.declinesLeft = Math.max(client.declinesLeft, count)
   updateWaiting(cluster, client)
+}
+
+/** A launch does not tell how many tasks it has, so a large one counts as several of `TASK_CPUS_MAX`. */
+function hasRoomForTask(unused: readonly Resource[], launch: readonly Resource[]): boolean {
+  const tasks = Math.max(1, millisOf(launch, 'cpus') / (1000 * TASK_CPUS_MAX))
+  return launch.every(({ name }) => tasks * millisOf(unused, name) >= millisOf(launch, name))
 }
 
 function isEager(client: Client, agent: Agent, nowMs: number): boolean {

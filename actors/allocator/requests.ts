@@ -181,3 +181,11 @@ function changeOffered(requests: Requests, agent: Agent, change: Float64Array, s
   })
   offered.set(agent, { millis, tasks })
 }
+
+/** The thousandths of one scalar in these resources. */
+export function millisOf(resources: readonly Resource[], name: string): number {
+  let millis = 0
+  for (const each of resources)
+    if (each.name === name && each.type === 'SCALAR') millis += quantityMillis(each)
+  return millis
+}

@@ -9,10 +9,15 @@ import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
 import { type Cluster, setAvailable } from './cluster.ts'
 import { availableOf, enter } from './ledger.ts'
 import { makeLentOffer } from './lending/lent-offers.ts'
-import { hasRoom, noteProtectedOffer, replacesLent } from './lending/protected-offers.ts'
+import {
+  hasRoom,
+  mostlyLent,
+  noteProtectedOffer,
+  replacesLent,
+} from './lending/protected-offers.ts'
 import { exclusiveMsOf } from './lending/standing.ts'
 import { type Agent, type Client, isSlow, type Occasion, takesOffers, wantsMore } from './model.ts'
-import { type Coverage, lendingOrder, mostlyLent, orderOf } from './order.ts'
+import { type Coverage, lendingOrder, orderOf } from './order.ts'
 import { isDemandMet, noteOffer } from './precedence.ts'
 import { changeOffers } from './preemption/offers.ts'
 import { unclaimed } from './preemption/rooms.ts'

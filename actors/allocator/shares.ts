@@ -47,7 +47,7 @@ export function useShare(
   removeOffered(cluster, client, agent, share.resources)
   noteUse(cluster, client, agent, share.resources)
   noteRoomUse(cluster, client, agent, share.resources, nowMs)
-  noteLaunch(cluster, client, agent, nowMs)
+  noteLaunch(cluster, client, agent, share.resources, nowMs)
   noteAccept(cluster, client, agent, share.resources, answerMs, nowMs)
   settleProtected(cluster, client, agent, share.resources)
   noteAnswer(cluster, client, answerMs, nowMs)
@@ -106,7 +106,7 @@ export function recoverShares(
       const isPartial = isAnswer && !launched && sawOnlyPart(client, agent, nowMs)
       if (used) noteTaskEnd(cluster, client, agent, nowMs)
       if (isPartial) agent.hasUnoffered = true
-      if (isAnswer) noteUnused(client, share.resources)
+      if (isAnswer) noteUnused(cluster, client, share.resources)
       if (isAnswer && !launched && !isPartial) noteDecline(cluster, client, agent, nowMs)
       if (isAnswer && !launched && !share.lent && client.requests) {
         notePartBack(agent)

@@ -127,7 +127,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   if (queuedMs === undefined || state.current !== undefined) return
   const { isGeneral, intervalDue: ofInterval } = state
   if (ofInterval) {
-    advanceRound(cluster)
+    advanceRound(cluster, beganMs)
     checkNominations(cluster, beganMs)
     reviewLending(cluster, state.master, cx)
   } else reviewGrants(cluster, beganMs)

@@ -19,6 +19,8 @@ export const TERM_MS = 12_000
 export const TERM_MS_MAX = 16 * TERM_MS
 /** In the long run, unused protected offers have at most this part of a framework's fair share. */
 export const WASTE_MAX = 0.2
+/** A framework that owes more than this although it launches has more offers than it needs. */
+export const SURPLUS_DEBT_MS = TERM_MS / 3
 /**
  * This part of a protected offer counts in its framework's share. With all of it, the time that a
  * framework thinks would cost it a third of its tasks or more. With none, it would cost only others.
@@ -48,6 +50,10 @@ export const BACKLOG_MS_MAX = 10_000
 
 /** How many offers a client may decline after a launch before it counts as idle. */
 export const DECLINES_AFTER_LAUNCH = 8
+/** For this long after REVIVE, a client that launches nothing may claim protected offers, whatever it declines. */
+export const REVIVED_MS = 4 * TERM_MS
+/** A client without requests that leaves this many CPUs unused does not wait for more of them. */
+export const TASK_CPUS_MAX = 2
 /**
  * For this long, freed resources also go to idle clients. They may have new work without saying so,
  * and would otherwise lose their fair share of a full cluster.
@@ -56,6 +62,8 @@ export const FRESH_MS = 100
 /** After such an offer, an idle client rests for this multiple of the time that it takes to answer. */
 export const REST_FACTOR = 30
 export const REST_MS_MAX = 10_000
+/** The longest rest of a client that has revived or launched, and may have seen only scraps since. */
+export const SHORT_REST_MS = 2000
 /** Unused time of rest that a client can save up. */
 export const REST_CREDIT_MS = 500
 

@@ -159,7 +159,7 @@ export class Walk implements Visitor {
     if (isSkipped(cluster, client, this.kind, this.#run)) return SKIP
     if (client.opened <= this.#passedBy) return NEXT
     const tier = this.#tier && tierOf(cluster, client, this.#agent!, this.#run)
-    const isLeftOut = tier === Tier.NONE || (tier === this.#tier && this.#awaitsQuota(client))
+    const isLeftOut = tier === Tier.NONE || (tier === this.#tier && this.#awaitsCpus(client))
     this.#hasLeftOut ||= isLeftOut
     if (isLeftOut || tier !== this.#tier) return NEXT
     const offer = this.#offerFor(client)
@@ -187,15 +187,17 @@ export class Walk implements Visitor {
   }
 
   /**
-   * Whether other offers have used up the CPUs that the quotas allow. The client would decline the rest
-   * of the agent, and then not be offered all of it when those offers come back.
+   * Whether other offers have used up the CPUs of the agent, or those that the quotas allow. The rest
+   * would raise the client's share and be declined, so it would miss the CPUs when those offers come back.
    */
-  #awaitsQuota({ requests }: Client): boolean {
-    if (this.#run.isGeneral || !this.#limited || requests !== undefined) return false
+  #awaitsCpus({ requests }: Client): boolean {
+    if (this.#run.isGeneral || requests !== undefined) return false
+    if (!this.#limited && this.takers.length === 0) return false
     const cpus = this.#cluster.names.number('cpus')
     const { plain, traits } = this.#portion
-    const isExempt = (traits & (Trait.RESERVED | Trait.REVOCABLE)) !== 0
-    return !isExempt && plain[cpus]! > 0 && this.#kept[cpus] === 0
+    if ((traits & (Trait.RESERVED | Trait.REVOCABLE)) !== 0) return false
+    if (plain[cpus]! > 0) return this.#limited && this.#kept[cpus] === 0
+    return this.taken.some((offer) => offer.plain[cpus]! > 0)
   }
 
   /** The part of the role's portion that the client would be offered; undefined if none. */

@@ -76,6 +76,29 @@ test('a framework that launches little cannot keep its whole share', slow, async
   await m.stop()
 })
 
+test('a framework that launches little soon gets fewer offers', slow, async () => {
+  const { m, join, pass } = await busy({ agents: 4, cpus: 4 })
+  const { cpuMs } = await join('light', {
+    kind: 'holds',
+    holdMs: 1e9,
+    everyMs: 5000,
+    refuseSeconds: 0,
+  })
+  await pass(40)
+  atLeast(5, cpuMs.offered / 40_000, 'the limit of its offers')
+  await m.stop()
+})
+
+test('a framework that declines scraps slowly still sees what tasks free', slow, async () => {
+  const { m, join, pass } = await busy({ agents: 2 }, { runMs: [1000, 3000] })
+  const rare = await join('rare', { thinkMs: 300, everyMs: 40_000, refuseSeconds: 0 })
+  await pass(20)
+  await rare.framework.call('REVIVE')
+  await pass(35)
+  assert.is(rare.waitsMs.length, 2)
+  await m.stop()
+})
+
 test('a gang that fits the limit of its role starts without a request', async () => {
   const { m, join, pass } = await busy({ cpus: 16 }, { cpus: 2 })
   const quota_configs = [quotaConfig('mpi', '', 'cpus:8')]

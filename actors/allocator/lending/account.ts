@@ -61,7 +61,7 @@ export function ignoresRescinds({ ignoredRescindMs }: Account, nowMs: number): b
 
 /** Whether the client would have used these offers by now, if it could. */
 export function isStale({ answerMs }: Client, offers: ProtectedOffers, nowMs: number): boolean {
-  return nowMs - offers.latestMs >= Math.min(TERM_MS, CLAIM_MS + 2 * answerMs)
+  return nowMs - offers.latestMs >= Math.min(2 * TERM_MS, CLAIM_MS + 2 * answerMs)
 }
 
 /** Brings the debt up to date. `cpus` have been unused since the last call. */

@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Client, takesOffers } from '../model.ts'
 import { ROOT } from '../share-tree.ts'
-import { TERM_MS } from '../tuning.ts'
+import { SURPLUS_DEBT_MS, TERM_MS } from '../tuning.ts'
 import { accountOf, ignoresRescinds, isLaunching } from './account.ts'
 import { isContended } from './standing.ts'
 
@@ -14,7 +14,7 @@ export type FairCpus = (client: Client) => number
  * A top-level role's fair share is its part by weight among the roles that hold resources, at least
  * its guarantee, and at most its limit. Subroles and frameworks divide it in the same way.
  */
-export function fairCpusIn(cluster: Cluster): FairCpus {
+export function fairCpusIn(cluster: Cluster, sharedCpus = totalCpus(cluster)): FairCpus {
   const { tree, roles, names } = cluster
   const cpus = names.number('cpus')
   const shareOf = tree.fairShares()
@@ -22,7 +22,7 @@ export function fairCpusIn(cluster: Cluster): FairCpus {
     const ofClient = shareOf(leaf)
     const ofRole = shareOf(roles.find(role.split('/', 1)[0]!)!.node)
     // A rival whose tasks come and go may hold nothing at this moment.
-    const byWeight = (ofClient === 1 ? 0.5 : ofRole) * totalCpus(cluster)
+    const byWeight = (ofClient === 1 ? 0.5 : ofRole) * sharedCpus
     const limit = quota?.limits[cpus] ?? Number.POSITIVE_INFINITY
     const ofQuota = Math.min(limit, Math.max(byWeight, quota?.guarantees[cpus] ?? 0))
     return Math.round((ofQuota * ofClient) / ofRole)
@@ -63,7 +63,9 @@ function allowanceOf(cluster: Cluster, client: Client, nowMs: number): number {
     return ignoresRescinds(account, nowMs) ? few : 0
   // It may be behind with its events, and each further offer would delay it more.
   if (nowMs - ignoredRescindMs < TERM_MS) return few
-  if (standing === 'protected') return Math.max(needed, fairCpus)
+  // If its launches do not pay for the offers that it has, it has no use for more.
+  const hasSurplus = isLaunching(account, nowMs) && account.debtMs > SURPLUS_DEBT_MS
+  if (standing === 'protected') return hasSurplus ? few : Math.max(needed, fairCpus)
   return nowMs - askedMs < termMs ? few : 0
 }
 
@@ -77,6 +79,11 @@ function hasRoomFor(cluster: Cluster, client: Client): boolean {
     if (launch.every((amount, i) => amount <= (plain[i] ?? 0))) return true
   }
   return false
+}
+
+/** The CPUs that are not held back for unmet guarantees. */
+export function usableCpus(cluster: Cluster): number {
+  return Math.max(0, totalCpus(cluster) - cluster.quotas.required(cluster.names.number('cpus')))
 }
 
 export function totalCpus({ tree, names }: Cluster): number {

@@ -8,11 +8,12 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
-import { type Agent, type Client, isSlow, type Requests, wantsMore } from '../model.ts'
+import { type Agent, type Amount, type Client, isSlow, type Requests, wantsMore } from '../model.ts'
 import { admits } from '../need.ts'
-import { CLAIM_MS } from '../tuning.ts'
+import { withinLimit } from '../quota.ts'
+import { CLAIM_MS, TERM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
-import { type FairCpus, roundUp } from './allowance.ts'
+import { fairCpusIn, roundUp, usableCpus } from './allowance.ts'
 import { hasRoom } from './protected-offers.ts'
 import type { Acquisition } from './state.ts'
 
@@ -24,19 +25,24 @@ export interface Claimable {
 }
 
 /** Returns the protected offers that must be lent for waiting clients. */
-export function claimOffers(cluster: Cluster, fairCpusOf: FairCpus, nowMs: number): Claimable[] {
-  const waiters = [...cluster.waiting].filter((each) => mayClaim(each, nowMs))
+export function claimOffers(cluster: Cluster, nowMs: number): Claimable[] {
+  const waiters = [...cluster.waiting].filter((each) => mayClaim(cluster, each, nowMs))
   if (waiters.length === 0) return []
+  // A prompt client uses or returns what it claims at once.
+  waiters.sort((a, b) => Number(isSlow(a)) - Number(isSlow(b)))
+  // A share of the headroom could never be reached, so a busy client would claim for ever.
+  const fairCpusOf = fairCpusIn(cluster, usableCpus(cluster))
   const stale = new Set(staleOffers(cluster, nowMs))
   const claimed: Claimable[] = []
   for (const waiter of waiters) {
     if (stale.size === 0) break
-    const own = claimsOf(cluster, waiter, stale, fairCpusOf(waiter))
+    const own = claimsOf(cluster, waiter, stale, fairCpusOf(waiter), nowMs)
     if (own.length === 0) continue
     for (const offers of own) stale.delete(offers)
     claimed.push(...own)
     waiter.waitingSinceMs = nowMs
     waiter.claims++
+    cluster.lending.claimed.set(waiter, new Set(own.map(({ agent }) => agent)))
   }
   return claimed
 }
@@ -64,11 +70,18 @@ export function lendClaimed(claims: readonly Claimable[], master: Pid, cx: Conte
 }
 
 /** The wait doubles after each claim without a launch, because nothing may ever fit this client. */
-function mayClaim(waiter: Client, nowMs: number): boolean {
+function mayClaim(cluster: Cluster, waiter: Client, nowMs: number): boolean {
   // A slow client that has never asked for offers or launched may be frozen itself.
   const canUse = !isSlow(waiter) || (Number.isFinite(waiter.askedMs) && hasRoom(waiter))
   const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
-  return hasWaited && canUse && wantsMore(waiter)
+  return hasWaited && canUse && wantsMore(waiter) && !declinesRequested(cluster, waiter, nowMs)
+}
+
+/** Whether the client has lately declined room for each kind of task that it requests. */
+function declinesRequested({ demands }: Cluster, waiter: Client, nowMs: number): boolean {
+  const waiting = [...(demands.get(waiter)?.values() ?? [])].filter(({ count }) => count > 0)
+  const sinceMs = Math.max(waiter.askedMs, nowMs - TERM_MS)
+  return waiting.length > 0 && waiting.every(({ declinedMs }) => declinedMs > sinceMs)
 }
 
 /** Most CPUs first. */
@@ -89,6 +102,7 @@ function claimsOf(
   waiter: Client,
   stale: Iterable<Claimable>,
   fairCpus: number,
+  nowMs: number,
 ): Claimable[] {
   const { tree, names } = cluster
   const cpus = names.number('cpus')
@@ -99,9 +113,12 @@ function claimsOf(
   const wanted = waiter.requests ? requestedCpus(waiter.requests) : held
   // The last claim may have lacked another resource than CPUs.
   let lacking = Math.max(1000, Math.min(roundUp(fairCpus) - held, wanted)) * 2 ** waiter.claims
+  // Slow clients would otherwise take offers from each other faster than any of them can answer.
+  const sparedMs = isSlow(waiter) ? Math.min(2 * TERM_MS, CLAIM_MS * 4 ** waiter.claims) : 0
   const claims: Claimable[] = []
   for (const offers of stale) {
-    const { holder, millis } = offers
+    const { holder, agent, millis } = offers
+    if (nowMs - accountOf(holder).offers.get(agent)!.latestMs < sparedMs) continue
     if (holder.framework === waiter.framework || !canUse(cluster, waiter, offers)) continue
     claims.push(offers)
     lacking -= millis[cpus] ?? 0
@@ -117,9 +134,10 @@ function requestedCpus(requests: Requests): number {
   }, 0)
 }
 
-/** Whether one of the waiter's tasks would fit on the agent without any of its protected offers. */
-function canUse(cluster: Cluster, waiter: Client, { agent }: Claimable): boolean {
+/** Whether one of the waiter's tasks would fit on the agent without any of its protected offers, or lacks their quota. */
+function canUse(cluster: Cluster, waiter: Client, { holder, agent }: Claimable): boolean {
   const { requests } = waiter
+  if (takesQuotaOf(cluster, holder, waiter)) return true
   if (waiter.admits?.(agent) === false) return false
   if (requests === undefined) return true
   const roomFor = (name: number) =>
@@ -132,5 +150,16 @@ function canUse(cluster: Cluster, waiter: Client, { agent }: Claimable): boolean
       requests.left[index]! > 0 &&
       admits(need, agent) &&
       need.amounts.every(({ number, millis }) => millis <= roomFor(number)),
+  )
+}
+
+/** Whether the quotas are too short for a task of the waiter, and the holder's offers count against them. */
+function takesQuotaOf({ quotas }: Cluster, holder: Client, { quota, requests }: Client): boolean {
+  const isTaken = ({ number, millis }: Amount) =>
+    quotas.room(quota, number) < millis &&
+    (holder.quota === quota || withinLimit(quota, number) >= millis)
+  return (
+    requests?.needs.some(({ amounts }, at) => requests.left[at]! > 0 && amounts.some(isTaken)) ===
+    true
   )
 }

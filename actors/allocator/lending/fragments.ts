@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../cluster.ts'
 import { refuse } from '../filters.ts'
-import type { Agent, Client } from '../model.ts'
+import { type Agent, type Amount, type Client, takesOffers, wantsMore } from '../model.ts'
 import { withinLimit } from '../quota.ts'
 import { CLAIM_MS } from '../tuning.ts'
 import { accountOf, isLaunching } from './account.ts'
@@ -33,4 +33,21 @@ export function smallestFragment(
 /** Keeps the same piece from coming straight back. */
 export function refuseFragment({ filters }: Client, agent: Agent, nowMs: number): void {
   refuse(filters, agent, { refused: agent.total, untilMs: nowMs + 2 * CLAIM_MS })
+}
+
+/**
+ * The agents whose lent offers fit none of the tasks that the client still requests. Further offers have
+ * whole tasks, so they never complete these pieces, which hide a part of their agent and of the quota.
+ */
+export function uselessFragments(client: Client): Agent[] {
+  const { requests, lent } = client
+  if (requests === undefined || !takesOffers(client) || !wantsMore(client)) return []
+  const agents: Agent[] = []
+  for (const [agent, { millis }] of lent) {
+    const beside = accountOf(client).offers.get(agent)?.millis
+    const isThere = ({ number, millis: needed }: Amount) =>
+      needed <= (millis[number] ?? 0) + (beside?.[number] ?? 0)
+    if (!requests.needs.some(({ amounts }) => amounts.every(isThere))) agents.push(agent)
+  }
+  return agents
 }

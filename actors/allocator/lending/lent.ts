@@ -88,6 +88,7 @@ export function beyondQuota(cluster: Cluster, client: Client): Agent[] {
   return agents
 }
 
-function quotaRoom({ quotas }: Cluster, { quota, lentPlain }: Client, name: number): number {
+/** What the quotas leave the client beside its lent offers. */
+export function quotaRoom({ quotas }: Cluster, { quota, lentPlain }: Client, name: number): number {
   return quotas.room(quota, name) - (lentPlain[name] ?? 0)
 }

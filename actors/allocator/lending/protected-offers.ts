@@ -6,11 +6,12 @@
 import { type Bundle, EMPTY } from '../bundle.ts'
 import { chop } from '../chop.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Agent, Client, Occasion } from '../model.ts'
+import { availableOf } from '../ledger.ts'
+import { type Agent, type Client, isSlow, type Occasion } from '../model.ts'
 import { EXCLUSIVE_MS } from '../tuning.ts'
 import { accountOf, addProtected, isLaunching } from './account.ts'
 import { totalCpus } from './allowance.ts'
-import { besideLent } from './lent.ts'
+import { besideLent, quotaRoom } from './lent.ts'
 import { withoutLowestPorts } from './ports.ts'
 
 /** Whether the slow client may get another protected offer. */
@@ -29,6 +30,7 @@ export function protectedPart(
 ): Bundle {
   const { names, random } = cluster
   const { requests } = client
+  if (isClaimedByOther(cluster, client, agent)) return EMPTY
   const replaces = replacesLent(cluster, client, agent, run)
   const free = besideLent(cluster, client, agent, portion, replaces)
   const cpus = names.number('cpus')
@@ -48,6 +50,34 @@ export function protectedPart(
   if (fraction === 1 && requests === undefined) return part
   // Prompt frameworks use the lowest ports.
   return withoutLowestPorts(cluster, client, part, part.resources, Math.max(1 - fraction, 0.5))
+}
+
+/**
+ * The agents of which a protected offer would have no more CPUs than the client's lent offers. It gets
+ * none there, so the rest must be lent before other clients are offered it.
+ */
+export function mostlyLent(cluster: Cluster, client: Client): Iterator<Agent> {
+  const cpus = cluster.names.number('cpus')
+  const most = Math.min(roomOf(cluster, client), quotaRoom(cluster, client, cpus))
+  const isMostlyLent = (agent: Agent) => {
+    const lent = client.lent.get(agent)?.millis[cpus] ?? 0
+    return (
+      lent > 0 && lent >= Math.min(most, (availableOf(cluster, agent).millis[cpus] ?? 0) - lent)
+    )
+  }
+  return cluster.candidates.unlent(client).filter(isMostlyLent).values()
+}
+
+/** Frozen clients have the smallest shares, so they would get what a waiting client has just claimed. */
+function isClaimedByOther(cluster: Cluster, client: Client, agent: Agent): boolean {
+  const { claimed } = cluster.lending
+  if (client.standing === 'granted') return false
+  for (const [waiter, agents] of claimed) {
+    if (waiter.claims === 0 || (isSlow(waiter) && claimed.has(client))) continue
+    if (agents.has(agent) || (waiter.quota !== undefined && waiter.quota === client.quota))
+      return true
+  }
+  return false
 }
 
 /**

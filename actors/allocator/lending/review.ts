@@ -5,7 +5,7 @@ import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
 import { fairCpusIn, updateAllowance } from './allowance.ts'
 import { claimOffers, lendClaimed } from './claims.ts'
-import { refuseFragment, smallestFragment } from './fragments.ts'
+import { refuseFragment, smallestFragment, uselessFragments } from './fragments.ts'
 import { beyondQuota } from './lent.ts'
 import { hasRoom } from './protected-offers.ts'
 import { reviewStanding } from './standing.ts'
@@ -13,6 +13,7 @@ import { reviewStanding } from './standing.ts'
 /** Before each periodic run. */
 export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void {
   const { lending } = cluster
+  lending.claimed.clear()
   if (lending.slow.size === 0) return
   const nowMs = cx.monotonic()
   const fairCpusOf = fairCpusIn(cluster)
@@ -20,8 +21,10 @@ export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void 
     if (reviewStanding(cluster, client, nowMs)) cx.send(master, EndProtection, nameOf(client))
     updateAllowance(cluster, client, fairCpusOf, nowMs)
     if (hasRoom(client)) open(cluster, client)
+    const useless = uselessFragments(client).map(({ id }) => id)
+    if (useless.length > 0) cx.send(master, RescindLent, { ...nameOf(client), agent_ids: useless })
   }
-  lendClaimed(claimOffers(cluster, fairCpusOf, nowMs), master, cx)
+  lendClaimed(claimOffers(cluster, nowMs), master, cx)
   reviewQuotas(cluster, master, cx)
 }
 

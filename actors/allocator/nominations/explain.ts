@@ -54,7 +54,10 @@ export function explainKept(cluster: Cluster, agent: Agent): Verdict | undefined
 }
 
 /** Undefined unless shares keep waiting tasks of the client from getting room. */
-export function explainShares({ demands, nominations }: Cluster, client: Client): string | undefined {
+export function explainShares(
+  { demands, nominations }: Cluster,
+  client: Client,
+): string | undefined {
   for (const demand of demands.get(client)?.values() ?? []) {
     if (demand.count > 0 && demand.yieldsToShares && !nominations.byDemand.has(demand))
       return `no room is kept for ${formatNeed(demand.need)}, because frameworks with a smaller share have tasks in its way`

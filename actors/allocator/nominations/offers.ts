@@ -6,7 +6,7 @@ import {
   isReserved,
   isRevocable,
   isShared,
-  quantityMillis,
+  merge,
 } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
@@ -14,9 +14,11 @@ import { pauseDemand, restartWait, resumeDemand, waitingTasks } from '../demands
 import { usableBy } from '../eligibility.ts'
 import { refusedUntil } from '../filters.ts'
 import { availableOf } from '../ledger.ts'
-import type { Agent, Client, Demand } from '../model.ts'
+import { type Agent, type Client, type Demand, NEVER } from '../model.ts'
 import { admits } from '../need.ts'
+import { millisOf } from '../requests.ts'
 import { GRANT_MS, KEEP_MS, KEEP_PART_MS } from '../tuning.ts'
+import { placesIn } from './part.ts'
 import { endNomination, fill, isSuitable, setKept } from './rooms.ts'
 import { isFull, isOnOffer, type Nomination, type Room, tasksOf } from './state.ts'
 
@@ -95,6 +97,8 @@ export function offerRooms(
     )
     if (isRefused) continue
     nomination.offeredMs ??= nowMs
+    // Its lent offers may no longer fit into the quotas beside these.
+    if (client.lent.size > 0) cluster.lending.checkedLaunches = NEVER
     for (const { room, offer } of offers) {
       setKept(cluster, room, EMPTY)
       room.unanswered = need.amounts.map(({ millis }) => room.tasks * millis)
@@ -161,6 +165,10 @@ export function notePartDeclined(
   if (refusedMs > KEEP_MS) return
   for (const demand of cluster.demands.get(client)?.values() ?? []) {
     if (demand.together || !fits(demand, agent, resources)) continue
+    // An offer from before the request may lack its ports or volumes.
+    const { names } = cluster
+    const isSpecial = demand.need.ports > 0 || demand.need.unique.length > 0
+    if (isSpecial && placesIn(demand, bundleOf(merge(resources), names), 1, names) === 0) continue
     demand.declinedMs = nowMs
     for (const each of cluster.nominations.byDemand.get(demand) ?? [])
       if (each.offeredMs === undefined) endNomination(cluster, each, nowMs)
@@ -193,11 +201,4 @@ export function noteRoomAnswer(
     room.unanswered = undefined
     room.places = 0
   }
-}
-
-function millisOf(resources: readonly Resource[], name: string): number {
-  let millis = 0
-  for (const each of resources)
-    if (each.name === name && each.type === 'SCALAR') millis += quantityMillis(each)
-  return millis
 }

@@ -2,7 +2,7 @@
 import { testSeed } from '../../support/seed.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { renderFailure } from '../report.ts'
-import { drawOffersPlan, fragmentsSeed } from './plan.ts'
+import { debtorSeed, drawOffersPlan, fragmentsSeed } from './plan.ts'
 import { runOffers } from './run.ts'
 
 const test = suite('competing frameworks in simulation')
@@ -10,7 +10,7 @@ const slow = { timeoutMs: 120_000 }
 
 const seeds = Array.from({ length: 8 }, (_, index) => `offers:${testSeed + index}`)
 
-for (const seed of [...seeds, fragmentsSeed]) {
+for (const seed of [...seeds, fragmentsSeed, debtorSeed]) {
   test(`no framework holds up another in the world ${seed}`, slow, async () => {
     const outcome = await runOffers(drawOffersPlan(seed))
     assert.is(outcome.failure, undefined, outcome.failure && renderFailure({ seed }, outcome))

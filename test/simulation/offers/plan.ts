@@ -94,7 +94,20 @@ const duels: ReadonlyArray<readonly [Habit, Habit, Partial<FrameworkPlan>]> = [
  */
 export const fragmentsSeed = 'offers:fragments'
 
+/** A kept duel in which a framework runs into debt while it is frozen, and then asks for offers again. */
+export const debtorSeed = 'offers:debtor'
+
+function debtorPlan(): OffersPlan {
+  const plan = drawOffersPlan('offers:53')
+  const faults: Fault[] = [{ type: 'pause', node: 'keeping-2', at: 12_000, forMs: 105_000 }]
+  const [flood, keeper] = plan.frameworks
+  // The less it thinks, the sooner O1 expects its task.
+  const frameworks = [flood!, { ...keeper!, thinkMs: 600 }]
+  return { ...plan, frameworks, cluster: { ...plan.cluster, faults } }
+}
+
 export function drawOffersPlan(seed: string): OffersPlan {
+  if (seed === debtorSeed) return debtorPlan()
   if (seed === fragmentsSeed) return { ...drawOffersPlan('offers:42'), coversSilentGangs: true }
   const plan = drawCrowd(seed)
   const overtaking = stream(seed, 'overtaken')
