@@ -1,6 +1,6 @@
 /**
  * Reads MessagePack with msgpackr, which has no limits of its own and accepts extension types. Even with
- * the scan before it, a decoder of our own is not measurably faster end to end.
+ * the scan before it, a general decoder of our own is not measurably faster end to end.
  */
 import { type Options, Unpackr } from 'msgpackr'
 import type { DecodeLimits } from './codec-scan.ts'

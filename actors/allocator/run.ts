@@ -3,6 +3,7 @@
  * them (walk.ts). The first stage satisfies unmet guarantees, the second follows fair shares.
  */
 import type { Share } from '../../protocol/allocator.ts'
+import { extended } from '../../src/base/extended.ts'
 import { add, filter, isShared, none, type Resources, subtract } from '../../src/resources/index.ts'
 import { deepFreeze } from '../../src/runtime/index.ts'
 import { type Bundle, bundleOf, EMPTY, Trait } from './bundle.ts'
@@ -150,7 +151,7 @@ export class Run implements Occasion {
   #offerLent(agent: Agent, client: Client): boolean {
     if (!agent.active || !agent.listed || agent.gone || agent.available === EMPTY) return false
     const offer = makeLentOffer(this.#cluster, client, agent, this.queuedMs)
-    if (offer !== EMPTY) this.#shares.push({ ...shareOf(agent, client, offer), lent: true })
+    if (offer !== EMPTY) this.#shares.push(extended(shareOf(agent, client, offer), { lent: true }))
     return true
   }
 
@@ -211,7 +212,9 @@ export class Run implements Occasion {
     if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
     if ((bundle.traits & Trait.SHARED) !== 0) this.#addOfferedShared(agent, bundle)
     const share = shareOf(agent, client, bundle)
-    this.#shares.push(exclusiveMs === undefined ? share : { ...share, exclusive_ms: exclusiveMs })
+    this.#shares.push(
+      exclusiveMs === undefined ? share : extended(share, { exclusive_ms: exclusiveMs }),
+    )
   }
 
   #addOfferedShared(agent: Agent, { resources }: Bundle): void {

@@ -7,6 +7,7 @@ import type { Share } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import type { AgentPart, AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
 import type { EventOf } from '../../../protocol/scheduler.ts'
+import { seriesEncoder } from '../../../protocol/series/index.ts'
 import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type {
@@ -20,6 +21,8 @@ import { extended } from '../../../src/base/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
 import type { Agent, CompactBatch, Framework, MasterState, Offer, OfferBatch } from './state.ts'
+
+const encodeOffer = seriesEncoder()
 
 /** The fields of an offer that depend only on its agent. */
 export function encodeAgentPart(
@@ -82,7 +85,7 @@ export function encodeEvent(
   { streamId, format }: Framework,
   offers: EventOf<'OFFERS'>['offers'],
 ): Uint8Array {
-  return encode({ type: 'OFFERS', epoch, stream_id: streamId, offers }, format)
+  return encodeOffer({ type: 'OFFERS', epoch, stream_id: streamId, offers }, format)
 }
 
 /** Whether the framework can read the encoded part of the agent, which has times as integers. */
@@ -120,7 +123,9 @@ export function encodeCompactOffers(
     splicer.map(agent!.encoded.count + running.count)
     splicer.put(agent!.encoded.bytes)
     if (running.count > 0) splicer.put(running.bytes)
-    if (allocation) splicer.put(encodeFields({ allocation }).bytes)
+    if (allocation === undefined) continue
+    splicer.text('allocation')
+    splicer.put(encodeOffer(allocation))
   }
   return splicer.end()
 }
@@ -235,7 +240,7 @@ export function resourceEncoder<Encoded>(
   }
 }
 
-const encodedResources = resourceEncoder((resources) => field('resources', encode(resources)))
+const encodedResources = resourceEncoder((resources) => field('resources', encodeOffer(resources)))
 
 /** Everything except the list that affects the encoding of resources. */
 export function variantOf({ capabilities }: Framework, role: string): string {

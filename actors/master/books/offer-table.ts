@@ -2,9 +2,11 @@
  * The outstanding offers, in the batches in which they were made. Most are declined before anything asks for them,
  * so an offer gets an object of its own, and a place in the lists of its agent and its framework, only on demand.
  */
+
 import type { Share } from '../../../protocol/allocator.ts'
 import { serialIn } from '../../../protocol/compact-offers.ts'
 import { Chain, type ChainLink } from '../../../src/base/chain.ts'
+import { extended } from '../../../src/base/extended.ts'
 import type { Agent, Framework, Offer, OfferBatch } from './state.ts'
 import { type OpenOffers, open } from './write.ts'
 
@@ -151,7 +153,7 @@ export class OfferTable implements OpenOffers {
   lend({ serial, share }: Offer): void {
     const batch = this.#batches[this.#placeOf(serial)]!
     const index = serial - batch.first
-    const lent = { ...share, lent: true }
+    const lent = extended(share, { lent: true })
     batch.shares[index] = lent
     batch.entries[index]!.share = lent
     batch.lent++

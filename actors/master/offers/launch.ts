@@ -13,6 +13,7 @@ import type {
 import { seal } from '../../../src/security/secrets/index.ts'
 import { sendStatus } from '../books/events.ts'
 import { addExecutor, hasExecutor } from '../books/executors.ts'
+import { oncePerDocument } from '../books/interning.ts'
 import type { Framework } from '../books/state.ts'
 import { masterStatus } from '../books/statuses.ts'
 import { addTask, countRefusal } from '../books/tasks.ts'
@@ -50,7 +51,7 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
     const key = executor?.executor_id.value ?? ''
     const batch = batches.get(key)
     const head = batch === undefined ? headSize(acceptance, executor) : 0
-    const excess = countLaunch(acceptance, head + sizeOf(task))
+    const excess = countLaunch(acceptance, head + taskSize(task))
     if (excess !== undefined) {
       taskError(acceptance, task, 'REASON_TASK_INVALID', excess)
       continue
@@ -105,6 +106,13 @@ function headSize({ framework }: Acceptance, executor: ExecutorInfo | undefined)
   infoSizes.set(framework.info, size)
   return size + sizeOf(executor)
 }
+
+/** Most of a task is its resources, which it shares with others. */
+function taskSize(task: TaskInfo): number {
+  return sizeOf({ ...task, resources: null }) - sizeOf(null) + resourcesSize(task.resources!).bytes
+}
+
+const resourcesSize = oncePerDocument((resources: object) => ({ bytes: sizeOf(resources) }))
 
 const infoSizes = new WeakMap<FrameworkInfo, number>()
 

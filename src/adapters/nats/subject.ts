@@ -12,8 +12,6 @@ export const subjectBytesMax = 1_024
 
 const token = '[^\\s\\x00-\\x1f\\x7f.*>]+'
 const literalPattern = new RegExp(`^${token}(?:\\.${token})*$`)
-/** Most subjects match this one, which is faster. */
-const plainPattern = /^[\w-]+(?:\.[\w-]+)*$/
 const wildcardPattern = new RegExp(`^(?:(?:${token}|\\*)\\.)*(?:${token}|\\*|>)$`)
 
 /**
@@ -33,11 +31,18 @@ export function checkPublication(
   throw new TransportError('PAYLOAD_TOO_LARGE', message)
 }
 
+/** The last two that passed. A master alternates between a framework's subject and those of events. */
+const valid = { last: 'a', before: 'a' }
+
 function checkSubject(subject: string): void {
-  if (!plainPattern.test(subject) && !literalPattern.test(subject)) {
-    throw invalid(subject, 'must be tokens joined by dots, without white space and wildcards')
+  if (subject === valid.last) return
+  if (subject !== valid.before) {
+    if (!literalPattern.test(subject))
+      throw invalid(subject, 'must be tokens joined by dots, without white space and wildcards')
+    checkLength(subject)
   }
-  checkLength(subject)
+  valid.before = valid.last
+  valid.last = subject
 }
 
 /**
