@@ -35,7 +35,7 @@ import { addFramework, removeFramework } from './frameworks.ts'
 import { availableOf, holdingOf } from './ledger.ts'
 import { type Agent, type Client, type Holding, isSlow, type Requests } from './model.ts'
 import { formatNeed } from './need.ts'
-import { explainKept, explainOwnRoom, explainShares } from './nominations/explain.ts'
+import { explainKept, explainNoRoom, explainOwnRoom } from './nominations/explain.ts'
 import {
   explainClaims,
   explainWaiting,
@@ -117,7 +117,7 @@ function verdictWithPreemption(
   const { preemption } = cluster
   const plain = withSlowHolder(verdictOn(state, client, agent, nowMs), client, agent)
   const limited = withLimit(withHeadroom(plain, cluster, client, agent), cluster, client)
-  const verdict = withShares(limited, cluster, client)
+  const verdict = withCauses(limited, cluster, client, nowMs)
   if (preemption === undefined) return withKept(verdict, cluster, agent)
   const part = explainClaims(preemption, client, agent, nowMs)
   if (part !== undefined) return part
@@ -140,9 +140,19 @@ function withKept(verdict: Verdict, cluster: Cluster, agent: Agent): Verdict {
   return hasOffers ? { ...verdict, message: `${verdict.message}; ${kept.message}` } : kept
 }
 
-function withShares(verdict: Verdict, cluster: Cluster, client: Client): Verdict {
-  const note = SHORTAGES.has(verdict.reason) ? explainShares(cluster, client) : undefined
-  return note === undefined ? verdict : { ...verdict, message: `${verdict.message}; ${note}` }
+/** Adds why the client's requests get no room, whatever the agent has. */
+function withCauses(verdict: Verdict, cluster: Cluster, client: Client, nowMs: number): Verdict {
+  if (!SHORTAGES.has(verdict.reason)) return verdict
+  const limit = verdict.reason === 'NOT_REQUESTED' ? explainShortLimit(client) : undefined
+  const notes = [verdict.message, limit, explainNoRoom(cluster, client, nowMs)]
+  return { ...verdict, message: notes.filter(Boolean).join('; ') }
+}
+
+function explainShortLimit({ requests, quota }: Client): string | undefined {
+  const short = requests?.needs
+    .flatMap(({ amounts }, at) => (requests.left[at]! > 0 ? amounts : []))
+    .find(({ number, millis, revocable }) => !revocable && withinLimit(quota, number) < millis)
+  return short && `the limit of role '${quota!.role}' leaves too little ${short.name}`
 }
 
 function withSlowHolder(verdict: Verdict, client: Client, { holdings }: Agent): Verdict {

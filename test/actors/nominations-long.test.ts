@@ -148,6 +148,28 @@ test('the explanations say if shares keep a task from getting room', async () =>
   await c.stop()
 })
 
+test('the explanations name a limit that is too short for a task', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.quota('lab', '', 'mem:500')
+  await c.framework('lab', { cpus: 1, mem: 400, count: 2 })
+  await c.starts('lab', 5000)
+  await c.w.world.advance(2000)
+  assert.match((await c.why('lab'))[0].message, "the limit of role 'lab' leaves too little mem")
+  await c.stop()
+})
+
+test('the explanations name the pause after room that was not used', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.flood()
+  await c.framework('large', large, { declines: true })
+  await c.w.world.advance(5 * smallMs)
+  assert.match(
+    (await c.why('large'))[0].message,
+    /for another \d+ s, because the last room was not used/,
+  )
+  await c.stop()
+})
+
 test('an operator can reserve what is being kept', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.flood()

@@ -53,14 +53,19 @@ export function explainKept(cluster: Cluster, agent: Agent): Verdict | undefined
   return { reason: 'CLAIMED', message }
 }
 
-/** Undefined unless shares keep waiting tasks of the client from getting room. */
-export function explainShares(
+/** Undefined unless a pause or the shares keep waiting tasks of the client from getting room. */
+export function explainNoRoom(
   { demands, nominations }: Cluster,
   client: Client,
+  nowMs: number,
 ): string | undefined {
   for (const demand of demands.get(client)?.values() ?? []) {
-    if (demand.count > 0 && demand.yieldsToShares && !nominations.byDemand.has(demand))
-      return `no room is kept for ${formatNeed(demand.need)}, because frameworks with a smaller share have tasks in its way`
+    if (demand.count === 0 || nominations.byDemand.has(demand)) continue
+    const none = `no room is kept for ${formatNeed(demand.need)}`
+    const seconds = Math.ceil((demand.pausedUntilMs - nowMs) / 1000)
+    if (seconds > 0) return `${none} for another ${seconds} s, because the last room was not used`
+    if (demand.yieldsToShares)
+      return `${none}, because frameworks with a smaller share have tasks in its way on some agents (a guarantee would overrule that)`
   }
   return undefined
 }
