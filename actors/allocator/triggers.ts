@@ -138,7 +138,7 @@ export function beginRun(state: AllocatorState, cx: Context): void {
   }
   if (cluster.preemption !== undefined) {
     endClaimed(cluster, beganMs)
-    grantRooms(cluster, cluster.preemption, beganMs, give)
+    grantRooms(cluster, cluster.preemption, { nowMs: beganMs, isPeriodic: ofInterval }, give)
   }
   if (cluster.nominations.ready.size > 0) offerRooms(cluster, beganMs, give)
   state.current = {

@@ -234,6 +234,23 @@ test('room that a framework declines at first is kept for it', async () => {
   await c.master.stop()
 })
 
+test('declined room is offered again in the next cycle, and not at once', async () => {
+  const c = await BusyCluster.start(shares, 4)
+  const batch = await c.occupant('batch', ...ones(4))
+  batch.restarts = true
+  const prod = await c.tenant('prod')
+  prod.answer = 'hold'
+  await prod.want(1)
+  await c.pass(ROUND_MS)
+  assert.is(prod.framework.offers.length, 1)
+
+  await prod.framework.accept(prod.framework.offers[0], [], 5)
+  assert.is(prod.framework.offers.length, 0)
+  await c.pass(1000)
+  assert.is(prod.framework.offers.length, 1)
+  await c.master.stop()
+})
+
 test('a gang is not given the free resources that a guarantee waits for', async () => {
   const c = await BusyCluster.start(shares, 4)
   const [lab, prod] = [await c.tenant('lab'), await c.tenant('prod')]

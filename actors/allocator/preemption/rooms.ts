@@ -44,15 +44,19 @@ export function unclaimed(cluster: Cluster, agent: Agent): Bundle {
   return free
 }
 
-/** Passes the rooms of each complete claim to `give`, which offers them whatever the client's filters. */
+/**
+ * Passes the rooms of each complete claim to `give`, which offers them whatever the client's filters.
+ * A decline starts a run, so only periodic runs repeat an offer. It would otherwise go back and forth without a pause.
+ */
 export function grantRooms(
   cluster: Cluster,
   preemption: Preemption,
-  nowMs: number,
+  { nowMs, isPeriodic }: { readonly nowMs: number; readonly isPeriodic: boolean },
   give: (agent: Agent, client: Client, bundle: Bundle, exclusiveMs?: number) => void,
 ): void {
   for (const claim of [...preemption.claims]) {
-    if (!isComplete(cluster, preemption, claim)) continue
+    const isDue = isPeriodic || claim.keptUntilMs === undefined
+    if (!isDue || !isComplete(cluster, preemption, claim)) continue
     removeClaim(preemption, claim)
     const { demand, rooms, hadVictims, keptUntilMs = nowMs + KEEP_MS } = claim
     const byAgent = new Map<Agent, number>()
