@@ -11,7 +11,7 @@
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Account, Agent, Client, ProtectedOffers } from '../model.ts'
-import { CLAIM_MS, COUNTED_PART, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
+import { CLAIM_MS, COUNTED_PART, EXCLUSIVE_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
 import { addMillis } from './state.ts'
 
 export function newAccount(rivalLaunches: number, nowMs: number): Account {
@@ -60,8 +60,12 @@ export function ignoresRescinds({ ignoredRescindMs }: Account, nowMs: number): b
 }
 
 /** Whether the client would have used these offers by now, if it could. */
-export function isStale({ answerMs }: Client, offers: ProtectedOffers, nowMs: number): boolean {
-  return nowMs - offers.latestMs >= Math.min(2 * TERM_MS, CLAIM_MS + 2 * answerMs)
+export function isStale(client: Client, { latestMs }: ProtectedOffers, nowMs: number): boolean {
+  // A client that has launched since, and wants no more, is not thinking about what is left over.
+  // That offer may have crossed its SUPPRESS.
+  const isDone = client.suppressed && accountOf(client).launchedMs + EXCLUSIVE_MS >= latestMs
+  const thinkingMs = isDone ? 0 : 2 * client.answerMs
+  return nowMs - latestMs >= Math.min(2 * TERM_MS, CLAIM_MS + thinkingMs)
 }
 
 /** Brings the debt up to date. `cpus` have been unused since the last call. */

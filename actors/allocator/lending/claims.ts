@@ -10,6 +10,7 @@ import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger.ts'
 import { type Agent, type Amount, type Client, isSlow, type Requests, wantsMore } from '../model.ts'
 import { admits } from '../need.ts'
+import type { Room } from '../nominations/state.ts'
 import { withinLimit } from '../quota.ts'
 import { CLAIM_MS, TERM_MS } from '../tuning.ts'
 import { accountOf, isStale } from './account.ts'
@@ -104,10 +105,11 @@ function claimsOf(
   fairCpus: number,
   nowMs: number,
 ): Claimable[] {
-  const { tree, names } = cluster
+  const { tree, names, nominations } = cluster
   const cpus = names.number('cpus')
+  const allRooms = [...nominations.all].flatMap(({ rooms }) => rooms)
   // A client has enough if one more CPU would exceed its fair share.
-  const { held } = tree.amounts(waiter.leaf, cpus)
+  const held = tree.amounts(waiter.leaf, cpus).held - keptFor(waiter, allRooms, cpus)
   if (held > 0 && held + 1000 > fairCpus) return []
   // A client without requests may need little, so it can only double what it has.
   const wanted = waiter.requests ? requestedCpus(waiter.requests) : held
@@ -127,6 +129,13 @@ function claimsOf(
   return claims
 }
 
+/** What nominations keep counts in a share, but is of no use without the rest. */
+function keptFor(client: Client, rooms: readonly Room[], name: number): number {
+  return rooms
+    .filter(({ nomination }) => nomination.demand.client === client)
+    .reduce((sum, { kept }) => sum + (kept.millis[name] ?? 0), 0)
+}
+
 function requestedCpus(requests: Requests): number {
   return requests.needs.reduce((sum, { amounts }, index) => {
     const cpus = amounts.find(({ name }) => name === 'cpus')
@@ -140,10 +149,11 @@ function canUse(cluster: Cluster, waiter: Client, { holder, agent }: Claimable):
   if (takesQuotaOf(cluster, holder, waiter)) return true
   if (waiter.admits?.(agent) === false) return false
   if (requests === undefined) return true
+  const rooms = cluster.nominations.rooms.get(agent) ?? []
   const roomFor = (name: number) =>
     agent.holdings.reduce(
       (sum, { client }) => sum + (client.account?.offers.get(agent)?.millis[name] ?? 0),
-      availableOf(cluster, agent).millis[name] ?? 0,
+      (availableOf(cluster, agent).millis[name] ?? 0) + keptFor(waiter, rooms, name),
     )
   return requests.needs.some(
     (need, index) =>

@@ -9,8 +9,10 @@ const test = suite('competing frameworks in simulation')
 const slow = { timeoutMs: 120_000 }
 
 const seeds = Array.from({ length: 8 }, (_, index) => `offers:${testSeed + index}`)
+/** A framework must claim the rest of its nomination from a frozen one. */
+const claimingSeed = 'offers:1050382'
 
-for (const seed of [...seeds, fragmentsSeed, debtorSeed]) {
+for (const seed of [...seeds, claimingSeed, fragmentsSeed, debtorSeed]) {
   test(`no framework holds up another in the world ${seed}`, slow, async () => {
     const outcome = await runOffers(drawOffersPlan(seed))
     assert.is(outcome.failure, undefined, outcome.failure && renderFailure({ seed }, outcome))

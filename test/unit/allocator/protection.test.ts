@@ -388,4 +388,12 @@ test('an offer is not claimed while its holder may still be thinking', () => {
   assert.equal(claiming(1500).pass(4), [32, 32, 32, 24])
 })
 
+test('what is left over is claimed once its holder has launched, and wants no more', () => {
+  const { b, slow, pass } = claiming(1500)
+  suppressOffers(b.cluster, 'slow', [])
+  assert.equal(pass(1), [32])
+  slow.account.launchedMs = b.nowMs
+  assert.equal(pass(1), [24])
+})
+
 test.run()
