@@ -27,6 +27,17 @@ test('a preferred instance gets the place of as few lower ones as it needs, afte
   await w.stop()
 })
 
+test('a service that waits for its full host is not explained by the others alone', async () => {
+  const w = await WorkWorld.start({ agents: 2 })
+  const pinned = { ...sleeping, place: { on: { host: 'a1' } } }
+  await w.apply({ service: { first: { ...pinned, cpus: 4, mem: 4096 } } })
+  await w.reaches('first', 'running')
+  await w.apply({ service: { second: { ...sleeping, count: 2, place: { max_per: { host: 1 } } } } })
+  await w.world.advance(30_000)
+  assert.match((await w.service('second')).reason, /limited by host; no other agent has offered/)
+  await w.stop()
+})
+
 test('equal classes leave each other alone', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await w.apply({ service: { old: { ...sleeping, count: 4, cpus: 1 } } })

@@ -21,6 +21,7 @@ import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
 import { type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
+import { usageOfRole } from './hold.ts'
 import type { SeesFramework } from './holders.ts'
 import { Shares, topRoleOf } from './order.ts'
 import { REASONS_MAX } from './search.ts'
@@ -101,10 +102,18 @@ function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
   const { binding } = waits.get(group)?.group.pending[0] ?? {}
   const misfits = [...(placementFailures.get(group) ?? [])]
   // Other agents do not matter to an instance with data.
-  const atHome = binding?.used ? misfits.filter(([host]) => host === binding.host) : []
-  const all = (atHome.length > 0 ? atHome : misfits)
-    .map(([host, why]) => `${host}: ${why.text}`)
-    .sort()
+  const relevant = binding?.used ? misfits.filter(([host]) => host === binding.host) : misfits
+  const all = relevant.map(([host, why]) => `${host}: ${why.text}`).sort()
+  // The agents that it may use are missing here if they are full or down.
+  if (binding?.used && relevant.length === 0 && misfits.length > 0)
+    all.push(`${binding.host}, which has its data, has offered no resources`)
+  else if (
+    !binding?.used &&
+    all.length > 0 &&
+    all.length < LISTED_MAX &&
+    relevant.every(([, why]) => !why.lacks)
+  )
+    all.push('no other agent has offered resources')
   if (waits.get(group)?.avoidsHost) all.unshift('it avoids a host where tasks have failed')
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
@@ -163,15 +172,18 @@ export function explainQuota(
   const storage = newStorageOf(state.data, group, template)
   // Shares leave out the volumes that exist.
   if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
-  const wanted = addAmounts(used, template, group.together ? group.pending.length : 1)
+  const count = group.together ? group.pending.length : 1
+  const wanted = addAmounts(used, template, count)
   const byTasks = excessOf(wanted, limits)
   // The master also counts idle reservations. A task with a reservation of its own adds nothing.
-  const consumed = toAmounts(surveyor.last?.consumed.get(top) ?? {})
+  // The master's figure would include the offers that a gang has gathered.
+  const consumed = group.together
+    ? usageOfRole(state, top).present
+    : toAmounts(surveyor.last?.consumed.get(top) ?? {})
   const adds =
-    group.pending[0]?.binding === undefined &&
-    !group.together &&
-    state.workloads.get(group.record)?.rank !== 0
-  const excess = byTasks ?? (adds ? excessOf(addAmounts(consumed, template, 1), limits) : undefined)
+    group.pending[0]?.binding === undefined && state.workloads.get(group.record)?.rank !== 0
+  const excess =
+    byTasks ?? (adds ? excessOf(addAmounts(consumed, template, count), limits) : undefined)
   if (excess === undefined) return undefined
   const others = byTasks ? '' : ', including its idle reservations and other frameworks'
   const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess

@@ -12,11 +12,13 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import { expectedRemaining } from '../../../src/base/remaining.ts'
 import { backoff } from '../../../src/base/time.ts'
+import { reservationRole } from '../../../src/resources/index.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
   addAmounts,
   amountsIn,
+  atLeastNothing,
   excessOf,
   noAmounts,
   toAmounts,
@@ -224,16 +226,26 @@ function predict(state: PlacementState, { group, role, wait }: Waiter): Forecast
   return awaitsQuota ? { candidates: new Set(), agents: new Set(), awaitsJobs: true } : predicted
 }
 
-/** What the scheduler's tasks use of a top-level role's limit: all of them, and those that stay. */
-function usageOfRole({ tasks, roles }: PlacementState, role: string) {
+/** What the scheduler's tasks and storage use of a top-level role's limit: all of it, and what stays. */
+export function usageOfRole(
+  { tasks, roles, surveyor }: PlacementState,
+  role: string,
+): Record<'lasting' | 'present', Amounts> {
   const [lasting, present] = [noAmounts(), noAmounts()]
+  const idleStorage = amountsIn(
+    (surveyor.last?.storage ?? []).filter(
+      (each) => topRoleOf(reservationRole(each)) === topRoleOf(role),
+    ),
+  )
   for (const { workload, task } of tasks.values()) {
     const own = rolesOfName(roles, workload.document.name).main
     if (task.borrowed || topRoleOf(own) !== topRoleOf(role)) continue
     const stays = workload.isLasting && task.ending !== true
-    for (const sum of stays ? [lasting, present] : [present])
-      addAmounts(sum, workload.templateOf(task))
+    const template = workload.templateOf(task)
+    for (const sum of stays ? [lasting, present] : [present]) addAmounts(sum, template)
+    if (!takesSharedRoom(task, template)) addAmounts(idleStorage, template, -1)
   }
+  for (const sum of [lasting, present]) addAmounts(sum, atLeastNothing(idleStorage))
   return { lasting, present }
 }
 

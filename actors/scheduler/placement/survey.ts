@@ -6,8 +6,14 @@
 
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protocol/operator/index.ts'
-import type { AgentState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
+import type {
+  AgentState,
+  FrameworkInfo,
+  FrameworkState,
+  Resource,
+} from '../../../protocol/v1/index.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
+import { serviceReservation } from '../../../src/resources/service-storage.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   type Amounts,
@@ -35,6 +41,8 @@ export interface Survey {
   readonly guarantees: ReadonlyMap<string, SomeAmounts>
   /** With reservations and volumes. */
   readonly consumed: ReadonlyMap<string, SomeAmounts>
+  /** What is reserved for the storage of services, used or not. */
+  readonly storage: readonly Resource[]
   /** Only with `readsFrameworks`. */
   readonly frameworks?: readonly FrameworkState[]
 }
@@ -128,5 +136,6 @@ function surveyOf(
     limits: new Map(quotas('limits')),
     guarantees: new Map(quotas('guarantees')),
     consumed: new Map(quotas('consumed')),
+    storage: all.flatMap(({ total_resources = [] }) => total_resources.filter(serviceReservation)),
   }
 }
