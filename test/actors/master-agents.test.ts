@@ -160,6 +160,19 @@ test('five unanswered pings make an agent unreachable, 75 s after the first and 
   await m.stop()
 })
 
+test('a failed check of an address still names its host when that has become unreachable', async () => {
+  const m = await masterWorld()
+  await m.agent('a1', undefined, { ip: '10.0.0.1' })
+  const failed_checks = [{ check: 'peer', target: '10.0.0.1', error: 'no route' }]
+  const report = { node: 'host-b', kind: 'host', host: 'b', logs: [], failed_checks }
+  await m.operate({ type: 'REPORT_HEALTH', report_health: { report } })
+  await silence(m)
+  await m.operate({ type: 'REPORT_HEALTH', report_health: { report } })
+  const { reports } = (await m.operate({ type: 'GET_HEALTH_REPORTS' })).get_health_reports
+  assert.is(reports.find(({ node }) => node === 'host-b').failed_checks[0].hostname, 'a1')
+  await m.stop()
+})
+
 test("tasks of an unreachable agent are unreachable or lost, depending on the framework's capabilities", async () => {
   const m = await masterWorld()
   const agent = await m.agent('a1')

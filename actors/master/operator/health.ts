@@ -32,9 +32,9 @@ export function keepReport(
   cx: Context,
 ): { time_ms: number } {
   const { healthReports } = state
+  const named = withPeers(state, report)
   healthReports.delete(report.node)
-  if (!leaving)
-    healthReports.set(report.node, { report: withPeers(state, report), atMs: cx.monotonic() })
+  if (!leaving) healthReports.set(report.node, { report: named, atMs: cx.monotonic() })
   if (report.kind === 'host') {
     const ofHosts = [...healthReports.values()].filter((each) => each.report.kind === 'host')
     if (ofHosts.length > HOSTS_MAX) healthReports.delete(ofHosts[0]!.report.node)
@@ -42,12 +42,15 @@ export function keepReport(
   return { time_ms: cx.ports.clock.now() }
 }
 
-/** Hosts know each other only by their addresses. */
-function withPeers({ agents }: MasterState, report: HealthReport): HealthReport {
+/** Hosts know each other only by their addresses. The master forgets that of an unreachable agent, so its name comes from the last report. */
+function withPeers({ agents, healthReports }: MasterState, report: HealthReport): HealthReport {
+  const earlier = healthReports.get(report.node)?.report.failed_checks ?? []
   const failed_checks = report.failed_checks?.map((each) => {
-    const all = each.check === 'peer' ? [...agents.values()] : []
-    const peer = all.find(({ info }) => [info.ip, info.source_ip].includes(each.target))
-    return peer ? { ...each, hostname: peer.info.hostname } : each
+    if (each.check !== 'peer') return each
+    const peer =
+      [...agents.values()].find(({ info }) => [info.ip, info.source_ip].includes(each.target))
+        ?.info ?? earlier.find(({ check, target }) => check === 'peer' && target === each.target)
+    return peer?.hostname === undefined ? each : { ...each, hostname: peer.hostname }
   })
   return failed_checks ? { ...report, failed_checks } : report
 }
