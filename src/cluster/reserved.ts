@@ -100,6 +100,22 @@ export function madeByHand(all: readonly Reservation[]): readonly Reservation[] 
   return byHand.length > 0 ? byHand : all
 }
 
+/** The reservation of an instance whose volumes are all deleted. */
+export function isEmptyStorage({ resources }: Reservation): boolean {
+  return resources.some(serviceReservation) && !resources.some(isPersistentVolume)
+}
+
+/** Like `madeByHand`. But a master refuses to remove what a running instance has, so beside one only empty storage is meant. */
+export function meantForRemoval(all: readonly Reservation[]): readonly Reservation[] {
+  const meant = madeByHand(all)
+  const empty = meant.filter(isEmptyStorage)
+  const isUsed = ({ agent, stack }: Reservation) =>
+    resources(agent.allocated_resources ?? []).some((each) =>
+      sameReservations(each.reservations ?? [], stack),
+    )
+  return empty.length > 0 && meant.some(isUsed) ? empty : meant
+}
+
 /**
  * The part of some reservations that `wanted` names, or everything except volumes if it is empty.
  * @throws CommandError NOT_AVAILABLE for resources that are not reserved

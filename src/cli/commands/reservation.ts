@@ -8,6 +8,7 @@ import { notFound, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
 import {
   madeByHand,
+  meantForRemoval,
   partOf,
   type Reservation,
   reservationsOf,
@@ -104,7 +105,7 @@ const rm = clusterCommand({
       yes: options.yes,
       terminal,
     })
-    const resources = partOf(madeByHand(all), text === '' ? [] : parse(text))
+    const resources = partOf(meantForRemoval(all), text === '' ? [] : parse(text))
     await client.master(UnreserveResources, {
       unreserve_resources: { agent_id: { value: idOf(reservation.agent) }, resources },
     })

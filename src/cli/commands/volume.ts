@@ -10,12 +10,21 @@ import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { resolveAllToEnd, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
-import { kindOf, spaceFor, type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
+import { ignoreRefusal } from '../../cluster/refusals.ts'
+import {
+  isEmptyStorage,
+  kindOf,
+  reservationsOf,
+  spaceFor,
+  type VolumeEntry,
+  volumesOf,
+} from '../../cluster/reserved.ts'
 import { roleFilter } from '../../cluster/roles.ts'
-import { parseAmount, stripVolume } from '../../resources/index.ts'
+import { parseAmount, sameReservations, stripVolume } from '../../resources/index.ts'
+import { serviceReservation } from '../../resources/service-storage.ts'
 import * as option from '../../settings/option.ts'
 import { yesSetting } from '../../settings/shared-settings.ts'
-import { sizeText } from '../../terminal/amounts.ts'
+import { amountsText, sizeText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
@@ -135,9 +144,26 @@ const rm = clusterCommand({
         destroy_volumes: { agent_id: { value: idOf(agent) }, volumes: [resource] },
       })
       terminal.out(`destroyed volume ${id}\n`)
+      const note = await leftoverNote(client, entry)
+      if (note !== undefined) terminal.note(note)
     }
   },
 })
+
+/** An instance has also reserved its CPUs and memory, which nobody expects to stay with the disk space. */
+async function leftoverNote(
+  client: ClusterClient,
+  { agent, role, resource }: VolumeEntry,
+): Promise<string | undefined> {
+  if (serviceReservation(resource) === undefined) return undefined
+  const left = reservationsOf((await agentsOf(client).catch(ignoreRefusal)) ?? []).find(
+    (each) => isEmptyStorage(each) && sameReservations(each.stack, resource.reservations ?? []),
+  )
+  return (
+    left &&
+    `${amountsText(left.resources)} stays reserved, and counts in the quota of ${role}. To free it: meseta reservation rm ${agent.agent_info.hostname}/${role}`
+  )
+}
 
 export const volumeCommand = noun('volume', 'Manage persistent volumes.', [
   ls,

@@ -6,6 +6,7 @@ import { homeLabel } from '../../../protocol/work/index.ts'
 import type { CommandError } from '../../../src/base/command-error.ts'
 import {
   madeByHand,
+  meantForRemoval,
   partOf,
   reservationsOf,
   spaceFor,
@@ -138,6 +139,20 @@ test('revocable resources are listed separately', () => {
   assert.is(amountsText([lent]), 'lent: cpus:2')
   assert.is(amountsText([]), '-')
   assert.is(share(amountsOf([lent]), amountsOf([plain('cpus', 1), lent]), 'cpus'), '0/1')
+})
+
+test('beside a running instance, only the reservation of deleted storage is removed', () => {
+  const ofInstance = (value: string, resource: Resource) => {
+    const labels = { labels: [{ key: homeLabel, value }] }
+    return { ...resource, reservations: [{ type: 'DYNAMIC', role: 'shop', labels }] }
+  }
+  const data = { ...plain('disk', 10), disk: { persistence: { id: 'db-0-aaaaaaaa-data' } } }
+  const db = [plain('cpus', 2), data].map((each) => ofInstance('db-0-aaaaaaaa', each))
+  const all = [...db, ofInstance('db-0-bbbbbbbb', plain('cpus', 1))]
+  const removed = (used: Resource[]) =>
+    amountsText(partOf(meantForRemoval(reservationsOf([agent(all, used)])), []))
+  assert.is(removed(db), 'cpus:1')
+  assert.is(removed([]), 'cpus:3')
 })
 
 test.run()
