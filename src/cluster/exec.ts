@@ -174,10 +174,14 @@ export function inputOf(target: Pick<SessionOptions, 'client' | 'agentId' | 'con
   return (part: Input) => writeSession(call, target.containerId, part)
 }
 
-export function callTo({
-  client,
-  agentId,
-}: Pick<SessionOptions, 'client' | 'agentId'>): SessionCall {
+const reconnect =
+  'Check your network and "meseta status", then connect again. Work that must outlast your connection belongs in "meseta job run".'
+
+/** @param advice for a host that no longer answers */
+export function callTo(
+  { client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>,
+  advice: string = reconnect,
+): SessionCall {
   const sender = new InputSender()
   const call: SessionCall = async (message, fields) => {
     if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))
@@ -188,17 +192,17 @@ export function callTo({
     })
     return { type: 'WRITE_SESSION', write_session } as Reply<typeof message>
   }
-  return (message, fields) => call(message, fields).catch(explainSilence)
+  return (message, fields) => call(message, fields).catch((error) => explainSilence(error, advice))
 }
 
 /** The code stays, because scripts rely on its exit code. */
-function explainSilence(error: unknown): never {
+function explainSilence(error: unknown, advice: string): never {
   if (!(error instanceof CommandError && ['TIMEOUT', 'NO_RESPONDERS'].includes(error.code)))
     throw error
   throw new CommandError(
     error.code,
     "The session was lost, because the task's host no longer answers.",
-    'Check your network and "meseta status", then connect again. Work that must outlast your connection belongs in "meseta job run".',
+    advice,
     { details: error.details },
   )
 }

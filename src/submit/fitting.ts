@@ -146,6 +146,7 @@ export function findNoRoom(
       ) &&
       !Object.entries(place.not_on).some(([name, wanted]) => matches(wanted, each.valueOf(name))),
   )
+  let isOnlyBusy = false
   const obstacles = allowed.map((vacancy) => {
     const [full] = Object.entries(place.max_per).filter(([name, most]) => {
       const value = vacancy.valueOf(name)
@@ -154,7 +155,9 @@ export function findNoRoom(
       )
     })
     if (full !== undefined) return `place.max_per.${full[0]} is ${full[1]}`
-    const [first] = vacancy.fit(needsOf(document)).obstacles
+    const { obstacles } = vacancy.fit(needsOf(document))
+    const [first] = obstacles
+    isOnlyBusy ||= obstacles.every(({ kind }) => kind === 'amount')
     // Without amounts, so that agents have the same reasons.
     return first?.kind === 'amount' ? `not enough free ${first.name}` : first && obstacleText(first)
   })
@@ -162,7 +165,15 @@ export function findNoRoom(
   const causes = hasHost ? quotaObstacle(document, quotas) : [...new Set(obstacles)].join('; ')
   if (causes === undefined) return undefined
   const remedy = hasHost ? 'make room in the quota' : 'add an agent'
-  return update.canary > 0
-    ? `cannot be updated: no canary fits beside the old instances (${causes}). Set update.canary = 0, or ${remedy}`
-    : `cannot be updated: no new instance fits beside the old ones (${causes}), and all of them must stay available. Set update.min_available = ${count - 1}, or ${remedy}`
+  const [problem, setting] =
+    update.canary > 0
+      ? [`no canary fits beside the old instances (${causes})`, 'canary = 0']
+      : [
+          `no new instance fits beside the old ones (${causes}), and all of them must stay available`,
+          `min_available = ${count - 1}`,
+        ]
+  // The master keeps what jobs free, so such an update usually needs no downtime.
+  return isOnlyBusy
+    ? `cannot be updated until other tasks end: ${problem}. If none will end, set update.${setting}, or ${remedy}`
+    : `cannot be updated: ${problem}. Set update.${setting}, or ${remedy}`
 }

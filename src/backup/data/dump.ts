@@ -55,7 +55,7 @@ async function run(
   const agentId = task.agent_id.value
   const container_id = { value: randomUUID(), parent: containerOf(task) }
   const command = { shell: false, value: argv[0] ?? '', arguments: argv }
-  const call = callTo({ client, agentId })
+  const call = callTo({ client, agentId }, '"meseta status" names the hosts that are down.')
   await call(OpenSession, { open_session: { container_id, command } })
 
   const ended = new AbortController()

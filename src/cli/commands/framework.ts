@@ -6,7 +6,7 @@ import {
   Teardown,
 } from '../../../protocol/operator/index.ts'
 import { loginKinds } from '../../../protocol/task-logins.ts'
-import { usage } from '../../base/command-error.ts'
+import { CommandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { findAgent } from '../../cluster/agents.ts'
@@ -136,9 +136,11 @@ const why = clusterCommand({
     const id = idOf(row)
     const agent = options.agent === '' ? undefined : await findAgent(client, options.agent)
     const agent_id = agent?.agent_info.id
-    const { explain_offers } = await client.master(ExplainOffers, {
-      explain_offers: { framework_id: { value: id }, ...(agent_id && { agent_id }) },
-    })
+    const { explain_offers } = await client
+      .master(ExplainOffers, {
+        explain_offers: { framework_id: { value: id }, ...(agent_id && { agent_id }) },
+      })
+      .catch(explainDenial)
     const { explanations } = explain_offers
     terminal.out(renderListing(whyListing(terminal), explanations, options.output, terminal))
     const forPeople = options.output === 'table' || options.output === 'wide'
@@ -156,6 +158,14 @@ const why = clusterCommand({
     }
   },
 })
+
+/** The scheduler of services has the roles of all teams, so no member may ask about it. */
+function explainDenial(error: unknown): never {
+  if (!(error instanceof CommandError && error.code === 'DENIED')) throw error
+  const advice =
+    'This needs all roles of the framework. For your own services and jobs, type "meseta queue".'
+  throw new CommandError(error.code, error.message, advice, { details: error.details })
+}
 
 const teardown = clusterCommand({
   name: 'teardown',

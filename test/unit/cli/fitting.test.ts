@@ -75,7 +75,8 @@ test('an update that has no room beside the old instance, and may not end it, is
   }
   assert.is(noRoom({ cpus: 1, ports: ['http'] }), undefined)
   assert.match(noRoom({ cpus: 3 }), /not enough free cpus.* update.min_available = 0/)
-  assert.match(noRoom({ ports: { http: 31_000 } }), 'port 31000 is not free')
+  assert.match(noRoom({ cpus: 3 }), /^cannot be updated until other tasks end: /)
+  assert.match(noRoom({ ports: { http: 31_000 } }), /^cannot be updated: .*port 31000 is not free/)
   assert.match(noRoom({ place: { max_per: { host: 1 } } }), 'place.max_per.host is 1')
   assert.match(noRoom({ cpus: 3, update: { min_available: 0, canary: 1 } }), 'no canary fits')
   const quota = {
