@@ -131,6 +131,15 @@ function isInFallback(member: MemberExpression, syntax: Syntax): boolean {
   return isTested && syntax.variableOf(parent.alternate) === variable
 }
 
+/** The last `name` of such a fallback, which only `exports.default` reaches. */
+function endsFallback(node: Node, parent: Node, syntax: Syntax): boolean {
+  const isLogical = parent.type === 'LogicalExpression' && parent.right === node
+  const isConditional = parent.type === 'ConditionalExpression' && parent.alternate === node
+  const first = isLogical ? parent.left : isConditional ? parent.consequent : undefined
+  const member = first?.type === 'ChainExpression' ? first.expression : first
+  return member?.type === 'MemberExpression' && isInFallback(member, syntax)
+}
+
 /** Follows the value through the variables and the functions of the file. */
 function follow(reads: readonly Node[], syntax: Syntax, uses: Uses): void {
   const variables = new Set<Variable>()
@@ -149,6 +158,8 @@ function follow(reads: readonly Node[], syntax: Syntax, uses: Uses): void {
   }
   const use = (node: Node): void => {
     const parent = syntax.parentOf(node)!
+    const isTested = parent.type === 'BinaryExpression' && parent.operator === 'in'
+    if (isTested || endsFallback(node, parent, syntax)) return
     if (isCalled(node, parent)) uses.isCalled = true
     else if (parent.type === 'MemberExpression' && parent.object === node) {
       if (!isInFallback(parent, syntax)) read(memberOf(parent))

@@ -12,6 +12,8 @@ const values = {
   class: `class { #text = 'ok'; read() { return this.#text } }`,
   instance: `new (class { #text = 'ok'; read() { return this.#text } })()`,
   object: `Object.freeze({ shared: 'of the default' })`,
+  mixed: `{ own: 'ok', shared: 'of the default' }`,
+  tested: `() => 'ok'`,
   text: `'ok'`,
 }
 
@@ -49,6 +51,10 @@ const uses: ReadonlyArray<readonly [keyof typeof values, string]> = [
   ['instance', 'unwrap(x).read() && x.read()'],
   ['object', `x.shared === 'of the default' && 'ok'`],
   ['object', '(x as Record<string, any>).named && x.shared'],
+  ['mixed', '(x.default ?? x).own && x.named && x.shared'],
+  ['mixed', '(x.__esModule ? x.default : x).own && x.named && x.shared'],
+  ['tested', `!('named' in x) && x()`],
+  ['function', `('default' in x ? x.default : x)()`],
   ['text', 'x'],
   ['text', '(x.default || x) && x'],
   ['text', 'x.default && x.trim()'],
