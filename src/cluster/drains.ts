@@ -24,6 +24,7 @@ export async function awaitDrained(
     const { get_agents } = await client.master(GetAgents)
     const found = get_agents.agents.find((agent) => idOf(agent) === id)
     if (found !== undefined && found.drain_info?.state !== 'DRAINING') return
+    if (get_agents.recovered_agents.some((info) => info.id?.value === id)) continue
     // This list has a draining agent in every state. A master before 0.4.0 omits the ids of unreachable ones.
     const { agents } = await readAgents(client.master).catch((error) => {
       // For a registered agent, it serves only a warning.

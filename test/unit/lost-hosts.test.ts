@@ -124,8 +124,8 @@ function clientOf(...moments) {
       if (name === 'REACTIVATE_AGENT') throw new CommandError('CONFLICT', 'refused')
       if (name === 'GET_AGENTS') now = moments.shift() ?? now
       else if (now.isBusy) throw new CommandError('TIMEOUT', 'no answer')
-      const { agents = [], health = [] } = now
-      return { get_agents: { agents, recovered_agents: [] }, get_agent_health: { agents: health } }
+      const { agents = [], health = [], recovered_agents = [] } = now
+      return { get_agents: { agents, recovered_agents }, get_agent_health: { agents: health } }
     },
   }
 }
@@ -153,6 +153,8 @@ test('a drain succeeds only if the tasks have ended, or their agent is gone', as
   assert.is(await outcome(cutOff, away('awaited'), { agents: [drain('DRAINED')] }), 'drained')
   assert.is(await outcome(cutOff, {}), 'drained')
   assert.is(await outcome({ ...cutOff, isBusy: true }, { agents: [drain('DRAINED')] }), 'drained')
+  const failover = { recovered_agents: [{ id: { value: 'S1' } }], isBusy: true }
+  assert.is(await outcome(cutOff, failover, { agents: [drain('DRAINED')] }), 'drained')
   assert.is.not(await outcome(cutOff, { isBusy: true }), 'drained')
   for (const before of [cutOff, away('awaited'), away('deactivated')])
     assert.match(await outcome(before, away('unreachable')), /meseta agent gone S1 --yes$/)
