@@ -15,7 +15,7 @@ import { lifecycle, messages } from './machine.ts'
 import { endInverseOffers, planMaintenance } from './maintenance.ts'
 import { measure } from './metrics.ts'
 import { reviewNominations } from './nominations/review.ts'
-import { endNomination, endNominationsOn } from './nominations/rooms.ts'
+import { endNomination, endNominationsOn, keepFreed } from './nominations/rooms.ts'
 import { setQuotas } from './quota-accounts.ts'
 import { countAgents, expectAgents, recover } from './recovery.ts'
 import { shortageOf } from './reservations.ts'
@@ -53,6 +53,7 @@ const handlers: Handlers<AllocatorState, typeof messages> = {
   },
   ADD_AGENTS(state, { agents }, cx) {
     const added = agents.map((agent) => addAgent(state.cluster, agent))
+    for (const agent of added) keepFreed(state.cluster, agent, cx.monotonic())
     trigger(state, added, cx)
     countAgents(state, cx)
   },

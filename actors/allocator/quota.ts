@@ -19,6 +19,8 @@ export interface Quota {
   readonly limits: Float64Array
   /** Reservations for the role, whether used or not, and its other holdings. */
   readonly consumed: Float64Array
+  /** The part of the limits that nominations keep for what their agents have not freed yet. */
+  readonly nominated: Float64Array
   /** At least one guarantee is not met. */
   unmet: boolean
   /** The limits leave less than the cluster's minimum for an offer. */
@@ -140,7 +142,7 @@ export class Quotas {
       let granted = 0
       let beyond = there
       if (i < known) {
-        const consumed = quota!.consumed[i]!
+        const consumed = quota!.consumed[i]! + quota!.nominated[i]!
         if (toGuarantee) {
           granted = Math.min(there, Math.max(0, quota!.guarantees[i]! - consumed))
           if (granted > 0) progress = true
@@ -242,7 +244,8 @@ function quotaOf(config: QuotaConfig, names: ResourceNames): Quota | undefined {
   for (const [number, millis] of limited) limits[number] = millis
   const { role } = config
   const consumed = new Float64Array(length)
-  return { role, guarantees, limits, consumed, unmet: false, exhausted: false }
+  const nominated = new Float64Array(length)
+  return { role, guarantees, limits, consumed, nominated, unmet: false, exhausted: false }
 }
 
 function numbered(amounts: Record<string, ValueScalar> | undefined, names: ResourceNames) {
@@ -254,5 +257,5 @@ function numbered(amounts: Record<string, ValueScalar> | undefined, names: Resou
 /** How much more of a resource the limit of a quota allows. */
 export function withinLimit(quota: Quota | undefined, name: number): number {
   const limit = quota?.limits[name] ?? Number.POSITIVE_INFINITY
-  return Math.max(0, limit - (quota?.consumed[name] ?? 0))
+  return Math.max(0, limit - (quota?.consumed[name] ?? 0) - (quota?.nominated[name] ?? 0))
 }

@@ -74,6 +74,36 @@ test('the pieces of a limit gather, and the role stays within it', async () => {
   await c.stop()
 })
 
+/** The arrays of `lab` use up its limit on a2, and those of `batch` fill a1. */
+async function limitedElsewhere(guarantee = '') {
+  const c = await floodedCluster({ agents: 2 })
+  await c.quota('lab', guarantee, 'cpus:3')
+  await c.arrays('batch', { place: { on: { host: 'a1' } } })
+  await c.arrays('lab', { place: { on: { host: 'a2' } } })
+  const big = { command: 'sleep 1e6 # big', cpus: 3, place: { not_on: { host: 'a2' } } }
+  await c.w.apply({ service: { 'lab/big': big } })
+  return c
+}
+
+for (const guarantee of ['', 'cpus:3']) {
+  test(`a limit gathers although its role frees it on another agent (guarantee: '${guarantee}')`, async () => {
+    const c = await limitedElsewhere(guarantee)
+    await c.starts('big')
+    assert.ok((await c.meanFlood(smallMs)) <= 1)
+    await c.stop()
+  })
+}
+
+test('a role gets its limit back when its large task no longer waits', async () => {
+  const c = await limitedElsewhere()
+  await c.w.world.advance(3000)
+  assert.equal(c.running('big'), [])
+  await c.w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'lab/big' } })
+  await c.w.world.advance(smallMs)
+  assert.ok((await c.meanFlood(smallMs)) > 6.3)
+  await c.stop()
+})
+
 test('nothing stays idle for a gang that would need the guarantee of the tasks in its way', async () => {
   const c = await floodedCluster()
   await c.quota('prod', 'cpus:6')

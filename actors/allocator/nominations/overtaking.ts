@@ -11,6 +11,7 @@ import type { Agent, Client, Demand } from '../model.ts'
 import type { Quota } from '../quota.ts'
 import { ANSWER_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
+import { quotaKeptBy } from './limit.ts'
 import { lackOf, placesIn, usableFor } from './part.ts'
 import type { Nomination } from './state.ts'
 
@@ -89,7 +90,11 @@ export class Overtaking {
     if (quotas.size === 0) return freeWhen
     const { client, need } = this.#demand
     const kept = yielding.flatMap(({ demand, rooms }) =>
-      rooms.map((room) => ({ when: When.TAKEOVER, client: demand.client, plain: room.kept.plain })),
+      rooms.map((room) => ({
+        when: When.TAKEOVER,
+        client: demand.client,
+        plain: quotaKeptBy(room),
+      })),
     )
     const refunds = [...this.#refunds, ...kept]
     const totals = [...new Set(places.map(({ agent }) => agent))].map(({ total }) =>
@@ -102,7 +107,8 @@ export class Overtaking {
         let wanted = places.length * millis
         for (const total of totals)
           wanted -= (total.millis[number] ?? 0) - (total.plain[number] ?? 0)
-        for (const room of earlier) wanted += (room.tasks - room.places) * millis
+        for (const room of earlier)
+          wanted += (room.tasks - room.places) * millis - (room.keptLimit?.millis[number] ?? 0)
         const freed = new Map<Quota | undefined, number>()
         for (const each of refunds) {
           const { quota } = each.client

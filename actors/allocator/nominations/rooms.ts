@@ -2,7 +2,7 @@
 import { invariant } from '../../../src/base/invariant.ts'
 import { add, equals, isShared, merge } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
-import type { Cluster } from '../cluster.ts'
+import { type Cluster, markAllEligible } from '../cluster.ts'
 import { isEligible, waitingTasks } from '../demands.ts'
 import { covers, refusedUntil } from '../filters.ts'
 import { refresh } from '../frameworks.ts'
@@ -11,6 +11,7 @@ import type { Agent, Demand } from '../model.ts'
 import { noteFreed } from '../precedence.ts'
 import { changeOffers } from '../preemption/offers.ts'
 import { KEEP_MS } from '../tuning.ts'
+import { keepLimit, quotaKeptBy, releaseLimit } from './limit.ts'
 import { partOf, placesIn, usableFor } from './part.ts'
 import { isFull, isOnOffer, type Nomination, type Room } from './state.ts'
 
@@ -88,7 +89,15 @@ export function endNominationsOn(cluster: Cluster, agentId: string, nowMs: numbe
 }
 
 function addRoom({ nominations }: Cluster, nomination: Nomination, agent: Agent, tasks: number) {
-  const room: Room = { nomination, agent, tasks, kept: EMPTY, places: 0, unanswered: undefined }
+  const room: Room = {
+    nomination,
+    agent,
+    tasks,
+    kept: EMPTY,
+    keptLimit: undefined,
+    places: 0,
+    unanswered: undefined,
+  }
   nomination.rooms = [...nomination.rooms, room]
   nominations.rooms.set(agent, [room, ...(nominations.rooms.get(agent) ?? [])])
   return room
@@ -112,6 +121,8 @@ export function setKept(cluster: Cluster, room: Room, kept: Bundle): void {
   const { agent, kept: before } = room
   const { client } = room.nomination.demand
   room.kept = kept
+  if (room.keptLimit !== undefined) markAllEligible(cluster)
+  releaseLimit(room)
   // The holding may have gone with its agent or its framework.
   const wasHeld = before !== EMPTY && release(cluster, agent, client, before.resources) !== EMPTY
   if (wasHeld && preemption) changeOffers(preemption, client, agent, before, -1)
@@ -135,19 +146,23 @@ export function fill(cluster: Cluster, room: Room, nowMs: number): void {
   if (isOnOffer(room) || waitingTasks(demand) === 0 || !isSuitable(cluster, demand, agent)) return
   const { client, need } = demand
   const usable = usableFor(demand, reachOf(cluster, room), names)
+  const quotaBefore = quotaKeptBy(room)
+  releaseLimit(room)
   const plainMax = (name: number) => (before.plain[name] ?? 0) + quotas.room(client.quota, name)
   const part = bundleOf(merge(partOf(need, tasks, usable, plainMax)), names)
   const isLimited = need.amounts.some(
     ({ number, millis }) =>
       (part.millis[number] ?? 0) < tasks * millis && plainMax(number) < (usable.plain[number] ?? 0),
   )
-  if (isLimited) nominations.limited.add(room)
   room.places = placesIn(demand, part, tasks, names)
   // Shared volumes stay available while they are in use.
   const kept = bundleOf(merge(part.resources.filter((each) => !isShared(each))), names)
   if (!equals(kept.resources, before.resources)) setKept(cluster, room, kept)
+  if (!keepLimit(room, part) || isLimited) nominations.limited.add(room)
+  const gains = quotaKeptBy(room).map((amount, i) => amount - (quotaBefore[i] ?? 0))
+  if (gains.some((gain) => gain < 0)) markAllEligible(cluster)
   if (nomination.offeredMs !== undefined) return
-  if (!covers(before, kept)) nomination.progressMs = nowMs
+  if (!covers(before, kept) || gains.some((gain) => gain > 0)) nomination.progressMs = nowMs
   if (isFull(room) && nomination.rooms.every(isFull)) nominations.ready.add(nomination)
 }
 
@@ -160,11 +175,15 @@ export function keepFreed(cluster: Cluster, agent: Agent, nowMs: number): void {
   for (const room of [...limited]) if (hasQuotaForMore(cluster, room)) fill(cluster, room, nowMs)
 }
 
-function hasQuotaForMore({ quotas }: Cluster, { nomination, tasks, kept }: Room): boolean {
+function hasQuotaForMore(
+  { quotas }: Cluster,
+  { nomination, tasks, kept, keptLimit }: Room,
+): boolean {
   const { client, need } = nomination.demand
   return need.amounts.some(
     ({ number, millis }) =>
-      (kept.millis[number] ?? 0) < tasks * millis && quotas.room(client.quota, number) > 0,
+      (kept.millis[number] ?? 0) < tasks * millis &&
+      quotas.room(client.quota, number) + (keptLimit?.millis[number] ?? 0) > 0,
   )
 }
 

@@ -5,6 +5,7 @@
  */
 import type { Bundle } from '../bundle.ts'
 import type { Agent, Demand } from '../model.ts'
+import type { Quota } from '../quota.ts'
 
 export interface Nominations {
   /** Oldest first. */
@@ -14,7 +15,7 @@ export interface Nominations {
   readonly rooms: Map<Agent, Room[]>
   /** Those whose rooms are all full. The next run offers them. */
   readonly ready: Set<Nomination>
-  /** The rooms that would keep more of their agents if the quotas allowed it. */
+  /** The rooms that would keep more if the quotas allowed it. */
   readonly limited: Set<Room>
   isReviewPlanned: boolean
   /** No review starts before this time. Infinity while one is in progress. */
@@ -47,6 +48,8 @@ export interface Room {
   tasks: number
   /** Empty while it is on offer. */
   kept: Bundle
+  /** Its part of `Quota.nominated`. */
+  keptLimit: { readonly quota: Quota; readonly millis: Float64Array } | undefined
   /** Number of its tasks that fit into what is kept or on offer. */
   places: number
   /** While it is on offer: by amount of the need, the thousandths that the client has not answered. */
