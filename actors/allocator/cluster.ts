@@ -54,6 +54,8 @@ export interface Cluster {
   roundRun: number
   /** Number of accepts that have launched tasks. */
   launches: number
+  /** Monotonic ms of the last of them. */
+  launchedMs: number
   /** Number of declined offers. */
   declines: number
   /** The clients that take offers and are not idle. */
@@ -94,6 +96,7 @@ export function newCluster(settings: Settings, names: ResourceNames, random: Ran
     periodicRun: 0,
     roundRun: 0,
     launches: 0,
+    launchedMs: 0,
     declines: 0,
     waiting: new Set(),
     resting: [],

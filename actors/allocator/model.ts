@@ -235,6 +235,8 @@ export interface Account {
   ignoredRescindMs: number
   /** The fraction of an agent's ports that its lent offers leave out: see ports.ts. */
   skippedPorts: number
+  /** When it last declined CPUs of an agent. */
+  readonly declinedMs: WeakMap<Agent, number>
 }
 
 /** The protected offers of one agent. */

@@ -53,9 +53,12 @@ export function* lendingOrder(
   if (!run.isGeneral || client.requests !== undefined)
     return yield* withAtLeast(cluster, leastOf(client))
   const agents = candidates.unlent(client)
-  // The first agents use up a limit, and may always be the wrong ones for its tasks.
+  // The first agents use up a limit, and may always be the wrong ones for its tasks. So they take turns.
   const cpuLimit = client.quota?.limits[cluster.names.number('cpus')] ?? Number.POSITIVE_INFINITY
-  if (Number.isFinite(cpuLimit)) return yield* drawn(agents, random)
+  if (Number.isFinite(cpuLimit)) {
+    const declinedMs = (agent: Agent) => client.account?.declinedMs.get(agent) ?? 0
+    return yield* [...drawn(agents, random)].sort((a, b) => declinedMs(a) - declinedMs(b))
+  }
   const lent = agents.filter(({ lenders }) => lenders > 0).sort((a, b) => b.slot - a.slot)
   const others = agents.filter(({ lenders }) => lenders === 0)
   yield* drawn(others, random)

@@ -110,6 +110,7 @@ export function noteLaunch(
   client.askedMs = nowMs
   client.framework.launches++
   cluster.launches++
+  cluster.launchedMs = nowMs
   agent.declinedBy?.delete(client)
   allowDeclines(cluster, client, DECLINES_AFTER_LAUNCH)
 }

@@ -28,7 +28,7 @@ import {
   noteUnused,
 } from './precedence.ts'
 import { noteReturn, noteUse } from './preemption/offers.ts'
-import { removeOffered } from './requests.ts'
+import { millisOf, removeOffered } from './requests.ts'
 
 /**
  * Marks an offered share as in use. Its offer had the age `answerMs`. Returns the agent if other
@@ -99,6 +99,8 @@ export function recoverShares(
       const agent = agentOfShare(cluster, share)
       if (agent === undefined) continue
       if (isAnswer && !launched && !share.lent) noteProtectedDecline(client, agent, nowMs)
+      if (share.lent && isAnswer && !launched && millisOf(share.resources, 'cpus') > 0)
+        client.account?.declinedMs.set(agent, nowMs)
       const held = used
         ? release(cluster, agent, client, share.resources)
         : endOffer(cluster, client, agent, share, nowMs)

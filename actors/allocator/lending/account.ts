@@ -31,6 +31,7 @@ export function newAccount(rivalLaunches: number, nowMs: number): Account {
     needsWholeOffers: false,
     ignoredRescindMs: Number.NEGATIVE_INFINITY,
     skippedPorts: 0,
+    declinedMs: new WeakMap(),
   }
 }
 

@@ -27,7 +27,12 @@ export interface Claimable {
 
 /** Returns the protected offers that must be lent for waiting clients. */
 export function claimOffers(cluster: Cluster, nowMs: number): Claimable[] {
-  const waiters = [...cluster.waiting].filter((each) => mayClaim(cluster, each, nowMs))
+  const waiting = [...cluster.waiting]
+  // Slow clients may each have a part of what one needs. Nobody else would take it if it were lent.
+  const isDeadlock = nowMs - cluster.launchedMs >= TERM_MS && waiting.every(isSlow)
+  const waiters = waiting.filter(
+    (each) => (!isSlow(each) || isDeadlock || hasRoom(each)) && mayClaim(cluster, each, nowMs),
+  )
   if (waiters.length === 0) return []
   // A prompt client uses or returns what it claims at once.
   waiters.sort((a, b) => Number(isSlow(a)) - Number(isSlow(b)))
@@ -37,7 +42,8 @@ export function claimOffers(cluster: Cluster, nowMs: number): Claimable[] {
   const claimed: Claimable[] = []
   for (const waiter of waiters) {
     if (stale.size === 0) break
-    const own = claimsOf(cluster, waiter, stale, fairCpusOf(waiter), nowMs)
+    const gathered = isDeadlock ? accountOf(waiter).cpus : 0
+    const own = claimsOf(cluster, waiter, stale, fairCpusOf(waiter) + gathered, nowMs)
     if (own.length === 0) continue
     for (const offers of own) stale.delete(offers)
     claimed.push(...own)
@@ -73,7 +79,7 @@ export function lendClaimed(claims: readonly Claimable[], master: Pid, cx: Conte
 /** The wait doubles after each claim without a launch, because nothing may ever fit this client. */
 function mayClaim(cluster: Cluster, waiter: Client, nowMs: number): boolean {
   // A slow client that has never asked for offers or launched may be frozen itself.
-  const canUse = !isSlow(waiter) || (Number.isFinite(waiter.askedMs) && hasRoom(waiter))
+  const canUse = !isSlow(waiter) || Number.isFinite(waiter.askedMs)
   const hasWaited = nowMs - waiter.waitingSinceMs >= CLAIM_MS * 2 ** waiter.claims
   return hasWaited && canUse && wantsMore(waiter) && !declinesRequested(cluster, waiter, nowMs)
 }

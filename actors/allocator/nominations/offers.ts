@@ -14,6 +14,7 @@ import { pauseDemand, restartWait, resumeDemand, waitingTasks } from '../demands
 import { usableBy } from '../eligibility.ts'
 import { refusedUntil } from '../filters.ts'
 import { availableOf } from '../ledger.ts'
+import { termFor } from '../lending/account.ts'
 import { type Agent, type Client, type Demand, NEVER } from '../model.ts'
 import { admits } from '../need.ts'
 import { millisOf } from '../requests.ts'
@@ -73,8 +74,14 @@ export function hasClaim({ preemption }: Cluster, { client }: Demand): boolean {
 function isUnused({ offeredMs, rooms, demand }: Nomination, nowMs: number): boolean {
   const keepMs = demand.together || !demand.client.requests ? KEEP_MS : KEEP_PART_MS
   return (
-    offeredMs !== undefined && nowMs - offeredMs >= (rooms.every(isOnOffer) ? GRANT_MS : keepMs)
+    offeredMs !== undefined &&
+    nowMs - offeredMs >= (rooms.every(isOnOffer) ? answerMsMax(demand.client) : keepMs)
   )
+}
+
+/** A framework whose pace is known gets a term, as for a protected offer. If it takes longer, it is probably frozen. */
+function answerMsMax({ answerMs }: Client): number {
+  return answerMs === 0 ? GRANT_MS : Math.min(GRANT_MS, termFor(answerMs))
 }
 
 /** Passes the rooms of each complete nomination to `give`. Filters and requests apply as to any offer. */
@@ -102,7 +109,7 @@ export function offerRooms(
     for (const { room, offer } of offers) {
       setKept(cluster, room, EMPTY)
       room.unanswered = need.amounts.map(({ millis }) => room.tasks * millis)
-      give(room.agent, client, offer, GRANT_MS)
+      give(room.agent, client, offer, answerMsMax(client))
     }
   }
 }

@@ -9,10 +9,18 @@ const test = suite('competing frameworks in simulation')
 const slow = { timeoutMs: 120_000 }
 
 const seeds = Array.from({ length: 8 }, (_, index) => `offers:${testSeed + index}`)
-/** A framework must claim the rest of its nomination from a frozen one. */
-const claimingSeed = 'offers:1050382'
+const keptSeeds = [
+  // A framework must claim the rest of its nomination from a frozen one.
+  'offers:1050382',
+  // A slow framework with a limit needs the CPUs of the one agent with a GPU.
+  'offers:8000181',
+  // Frozen frameworks have the rest of what a gang needs, and nobody launches.
+  'offers:8000214',
+  // A quick framework freezes, and its nomination has the only GPU.
+  'offers:8000277',
+]
 
-for (const seed of [...seeds, claimingSeed, fragmentsSeed, debtorSeed]) {
+for (const seed of [...seeds, ...keptSeeds, fragmentsSeed, debtorSeed]) {
   test(`no framework holds up another in the world ${seed}`, slow, async () => {
     const outcome = await runOffers(drawOffersPlan(seed))
     assert.is(outcome.failure, undefined, outcome.failure && renderFailure({ seed }, outcome))
