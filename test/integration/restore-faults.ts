@@ -12,7 +12,7 @@ import { until } from '../support/wait.ts'
 const test = suite('restores under faults')
 const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 300_000 }
-const patiently = { timeoutMs: 120_000, intervalMs: 200 }
+const patiently = { timeoutMs: 120_000, intervalMs: 500 }
 const [directory, disk] = [temporaryDirectory('restore-faults'), temporaryDirectory('small')]
 const file = join(directory, 'backup')
 let cluster: TestCluster | undefined
@@ -25,6 +25,11 @@ async function run(line: string): Promise<string> {
   const { code, stdout, stderr } = await attempt(line)
   assert.is(code, 0, stderr)
   return stdout + stderr
+}
+
+/** By its exit code, because `exec` writes straight to the output of this process. */
+async function succeedsIn(service: string, command: string): Promise<boolean> {
+  return (await attempt(`service exec ${service} -- ${command}`)).code === 0
 }
 
 test.before(async () => {
@@ -49,8 +54,7 @@ async function savedService(name: string, backup: object, more: object = {}): Pr
   }
   writeFileSync(join(directory, 'work.json'), JSON.stringify({ service: { [name]: service } }))
   await run(`apply -f ${directory}/work.json`)
-  const write = () => run(`service exec ${name} -- pwd`)
-  await until(write, { what: 'the instance', ...patiently })
+  await until(() => succeedsIn(name, 'true'), { what: 'the instance', ...patiently })
   const [{ paths }] = JSON.parse(await run(`service storage ${name} -o json`))
   const rows = join(Object.values<string>(paths)[0]!, 'rows')
   writeFileSync(rows, 'saved')
@@ -60,7 +64,7 @@ async function savedService(name: string, backup: object, more: object = {}): Pr
 }
 
 function comesBack(name: string): Promise<unknown> {
-  const look = async () => (await run(`service exec ${name} -- cat data/rows`)) === 'today'
+  const look = () => succeedsIn(name, 'grep -qx today data/rows')
   return until(look, { what: 'the former data', ...patiently })
 }
 
