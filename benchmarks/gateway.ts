@@ -129,7 +129,7 @@ await onThisHost({ profile }, async (testbed) => {
   for (let round = 0; round < repeats; round++) {
     for (const { system, given, runs } of cases) {
       if (system === 'Meseta') runs.push(await measureOffers(testbed, given, options))
-      else runs.push(await measureMesos(flags.mesos!, testbed, given, options))
+      else runs.push(await measureMesos(flags.mesos!, measureOffers, testbed, given, options))
     }
   }
 })

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { BenchError } from '../../src/bench/failure.ts'
-import { measureOffers, type OffersCase, type RunOptions } from '../../src/bench/frameworks.ts'
+import type { RunOptions } from '../../src/bench/frameworks.ts'
 import type { BenchHost } from '../../src/bench/hosts.ts'
 import { type BenchProcess, environmentFor, Processes, usageOf } from '../../src/bench/processes.ts'
 import { agentsPerProcess, type Testbed } from '../../src/bench/testbed.ts'
@@ -19,13 +19,21 @@ export function mesosVersion(program: string): string {
   }
 }
 
-/** The same measurement as Meseta's over HTTP, with the same scheduler. */
-export async function measureMesos(
-  program: string,
+/** `measureOffers` or `measureTasks`. */
+type Measurement<Case, Result> = (
   testbed: Testbed,
-  given: OffersCase,
+  given: Case,
   options: RunOptions,
-) {
+) => Promise<Result>
+
+/** The same measurement as Meseta's over HTTP, with the same scheduler. */
+export async function measureMesos<Case, Result>(
+  program: string,
+  measure: Measurement<Case, Result>,
+  testbed: Testbed,
+  given: Case,
+  options: RunOptions,
+): Promise<Result> {
   const processes = new Processes()
   processes.failed.catch(testbed.fail)
   const running: Array<{ part: string } & Pick<BenchProcess, 'pid' | 'kill'>> = []
@@ -65,7 +73,7 @@ export async function measureMesos(
   }
   try {
     const hosts = { ...testbed.hosts, agents: mesos }
-    return await measureOffers({ ...testbed, hosts }, given, { ...options, startCluster })
+    return await measure({ ...testbed, hosts }, given, { ...options, startCluster })
   } finally {
     await mesos.clear()
     await processes.close()
