@@ -16,15 +16,23 @@ import {
 import { addNomination, endNomination, hasDeclined, isSuitable } from './rooms.ts'
 import type { Nomination } from './state.ts'
 
+/** Whether a demand may take what a nomination keeps. */
+type Precedence = (cluster: Cluster, demand: Demand, nomination: Nomination) => boolean
+
 /** Whether the demand has tasks without a nomination, and may get one more. */
-export function mayNominate(cluster: Cluster, demand: Demand, nowMs: number): boolean {
+export function mayNominate(
+  cluster: Cluster,
+  demand: Demand,
+  nowMs: number,
+  precedes: Precedence = mayPass,
+): boolean {
   const { byDemand, all } = cluster.nominations
   const nominated = (byDemand.get(demand)?.length ?? 0) * tasksPerNomination(demand)
   if (waitingTasks(demand) === 0 || nominated >= demand.countAtPriority) return false
   if (nowMs < demand.pausedUntilMs || hasClaim(cluster, demand)) return false
   if (nowMs < demand.declinedMs + KEEP_MS) return false
   for (const other of byDemand.keys()) if (isSameRequest(demand, other)) return false
-  const others = [...all].filter((each) => !mayReplace(cluster, demand, each))
+  const others = [...all].filter((each) => !mayReplace(cluster, demand, each, precedes))
   return isWithinBound(cluster, demand, others)
 }
 
@@ -61,7 +69,7 @@ function topRoleOf({ client }: Demand): string {
 }
 
 /** Whether the demand may take what the nomination keeps. */
-export function outranks({ tree }: Cluster, demand: Demand, nomination: Nomination): boolean {
+function outranks({ tree }: Cluster, demand: Demand, nomination: Nomination): boolean {
   const { client, priority } = nomination.demand
   if (nomination.demand === demand || nomination.offeredMs !== undefined) return false
   const isOtherRole = topRoleOf(nomination.demand) !== topRoleOf(demand)
@@ -75,9 +83,25 @@ export function outranks({ tree }: Cluster, demand: Demand, nomination: Nominati
   )
 }
 
+/** The same for tasks that would then start at once. Older jobs that have outlasted a lapse must not keep a second service down. */
+function mayPass(cluster: Cluster, demand: Demand, nomination: Nomination): boolean {
+  const { demand: other, awaitsJobs, madeMs, offeredMs } = nomination
+  const isStalled = awaitsJobs && offeredMs === undefined && madeMs - other.servedMs >= LAPSE_MS
+  const isPeer =
+    other !== demand &&
+    other.client.framework === demand.client.framework &&
+    other.priority === demand.priority
+  return (isStalled && isPeer) || outranks(cluster, demand, nomination)
+}
+
 /** Whether the demand may get the one nomination of its role instead. */
-function mayReplace(cluster: Cluster, demand: Demand, nomination: Nomination): boolean {
-  return topRoleOf(nomination.demand) === topRoleOf(demand) && outranks(cluster, demand, nomination)
+function mayReplace(
+  cluster: Cluster,
+  demand: Demand,
+  nomination: Nomination,
+  precedes: Precedence,
+): boolean {
+  return topRoleOf(nomination.demand) === topRoleOf(demand) && precedes(cluster, demand, nomination)
 }
 
 /** Makes the nominations that the demand needs and may have, and returns them. */
@@ -88,42 +112,67 @@ export function nominate(
   nowMs: number,
 ): Nomination[] {
   if (!mayNominate(cluster, demand, nowMs)) return []
-  const { all } = cluster.nominations
   const overtaking = new Overtaking(cluster, demand, census, nowMs)
-  const places = [...census.keys()]
-    .filter(
-      (agent) => isOpen(cluster, demand, agent) && !hasDeclined(cluster, demand, agent, nowMs),
-    )
+  const agents = [...census.keys()].filter((agent) => !hasDeclined(cluster, demand, agent, nowMs))
+  const search = { demand, overtaking, agents, nowMs }
+  return [
+    ...nominateUntil(When.TAKEOVER, mayPass, cluster, search),
+    ...nominateUntil(When.JOBS, outranks, cluster, search),
+  ]
+}
+
+interface Search {
+  readonly demand: Demand
+  readonly overtaking: Overtaking
+  readonly agents: readonly Agent[]
+  readonly nowMs: number
+}
+
+/** Makes the nominations that will be ready by `latest`. They may take from those that the demand `precedes`. */
+function nominateUntil(
+  latest: number,
+  precedes: Precedence,
+  cluster: Cluster,
+  { demand, overtaking, agents, nowMs }: Search,
+): Nomination[] {
+  const { all } = cluster.nominations
+  const places = agents
+    .filter((agent) => isOpen(cluster, demand, agent, precedes))
     .flatMap((agent) => overtaking.placesOn(agent))
     .sort((a, b) => a.waitMs - b.waitMs || a.when - b.when)
   demand.yieldsToShares = overtaking.meetsSmallerShare && places.length < overtaking.tasks
-  const outranked = () => [...all].filter((each) => outranks(cluster, demand, each))
+  const yielding = () => [...all].filter((each) => precedes(cluster, demand, each))
   const made: Nomination[] = []
-  while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs)) {
+  while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs, precedes)) {
     const chosen = places.splice(0, overtaking.tasks)
-    const when = overtaking.whenReady(chosen, outranked())
+    const when = overtaking.whenReady(chosen, yielding())
     // If it fits now, it only has to wait for an offer.
-    if (when === When.NOW || when === When.NEVER) break
+    if (when === When.NOW || when > latest) break
     if (!overtaking.isGuaranteed && wouldPassRivals(cluster, demand, chosen)) break
     if (when !== When.TAKEOVER && !isWithinBound(cluster, demand, [...all])) {
       for (const each of all)
-        if (mayReplace(cluster, demand, each)) endNomination(cluster, each, nowMs)
+        if (mayReplace(cluster, demand, each, precedes)) endNomination(cluster, each, nowMs)
     }
     const nomination = newNomination(demand, overtaking.isGuaranteed, when === When.JOBS, nowMs)
     const tasksByAgent = new Map<Agent, number>()
     for (const { agent } of chosen) tasksByAgent.set(agent, 1 + (tasksByAgent.get(agent) ?? 0))
-    addNomination(cluster, nomination, tasksByAgent, outranked())
+    addNomination(cluster, nomination, tasksByAgent, yielding())
     made.push(nomination)
   }
   return made
 }
 
 /** Whether the demand may have a room on the agent, beside the nominations that it has. */
-export function isOpen(cluster: Cluster, demand: Demand, agent: Agent): boolean {
+export function isOpen(
+  cluster: Cluster,
+  demand: Demand,
+  agent: Agent,
+  precedes: Precedence = mayPass,
+): boolean {
   const rooms = cluster.nominations.rooms.get(agent) ?? []
   return (
     isSuitable(cluster, demand, agent) &&
-    rooms.every(({ nomination }) => outranks(cluster, demand, nomination))
+    rooms.every(({ nomination }) => precedes(cluster, demand, nomination))
   )
 }
 
