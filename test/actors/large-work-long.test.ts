@@ -41,6 +41,36 @@ test('another framework with a smaller share passes a service that waits for old
   await c.stop()
 })
 
+for (const name of ['shop/api', 'lab/api']) {
+  test(`the service ${name} passes shop/web once that has waited 30 s for old jobs`, async () => {
+    const c = await floodedCluster({ agents: 1 })
+    await c.submit('long', { command: 'sleep 100' })
+    await c.w.apply({ service: { 'shop/web': service('web', 3.5) } })
+    await c.w.world.advance(3000)
+    await c.w.apply({ service: { [name]: service('api', 0.5) } })
+    await c.w.world.advance(20_000)
+    assert.equal(c.running('api'), [])
+    await c.starts('api', 15_000)
+    await c.submit('next', { command: 'sleep 1e6' })
+    await c.starts('web', 70_000)
+    await c.stop()
+  })
+}
+
+test('a service is updated although a larger one keeps the rest of their limit while it waits for old jobs', async () => {
+  const c = await floodedCluster()
+  await c.quota('shop', '', 'cpus:4')
+  await c.submit('batch/long', { command: 'sleep 1e6', count: 3, cpus: 2.5 })
+  await c.w.apply({ service: { 'shop/api': service('old', 1) } })
+  await c.w.reaches('shop/api', 'running')
+  await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+  await c.w.world.advance(35_000)
+  assert.match((await c.w.service('shop/web')).reason, 'room is being kept')
+  await c.w.apply({ service: { 'shop/api': service('new', 1) } })
+  await c.starts('new', 5000)
+  await c.stop()
+})
+
 test('a large job starts beside the arrays of its own role', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.arrays('lab')
@@ -215,6 +245,36 @@ test('a waiting gang leaves its role what the limit has to spare, and no more', 
   await c.w.world.advance(20_000)
   assert.is(c.running('other').length, 2)
   await c.starts('gang', 45_000, 2)
+  await c.stop()
+})
+
+test("a gang within a limit starts on a host that has the idle storage of its role's service", async () => {
+  const c = await floodedCluster()
+  await c.quota('shop', '', 'cpus:4')
+  const db = service('db', 1, { mem: 512, storage: 10 })
+  await c.w.apply({ service: { 'shop/db': db } })
+  await c.w.reaches('shop/db', 'running')
+  await c.w.apply({ service: { 'shop/db': { ...db, count: 0 } } })
+  await c.arrays('shop')
+  await c.submit('shop/gang', { ...gang, count: 3, cpus: 0.5, place: { max_per: { host: 1 } } })
+  await c.starts('gang', 2 * smallMs, 3)
+  await c.stop()
+})
+
+test('a service whose storage is on a lost host is not said to wait for its full limit', async () => {
+  const c = await floodedCluster()
+  await c.quota('shop', '', 'cpus:2')
+  const storage = { data: { name: 'orders', size: 10 } }
+  await c.w.apply({ service: { 'shop/db': service('db', 1, { storage }) } })
+  await c.w.reaches('shop/db', 'running')
+  const [host] = c.running('db')[0].split(':')
+  await c.w.crash(host)
+  c.w.world.ports(host).processes.crash()
+  await c.submit('shop/array', { command: 'sleep 1e6 # array', count: 4 })
+  await c.starts('array', 200_000, 2)
+  await c.w.world.advance(100_000)
+  const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
+  assert.match(queue.find(({ name }) => name === 'shop/db').reason, `is on ${host}, which is down`)
   await c.stop()
 })
 

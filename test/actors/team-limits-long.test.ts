@@ -314,26 +314,31 @@ test('a host name stays taken while a failed update could bring it back', async 
   await w.stop()
 })
 
-test('a gang holds nothing if the storage of a stopped service has the limit that it needs', async () => {
-  const { w, work, apply, setQuota } = await cluster('cpus:8;mem:3000;disk:900')
-  await setQuota('shop', { limits: { cpus: { value: 5 } } })
-  const db = { ...sleeper, cpus: 2, storage: '10MB' }
-  await apply('ann', { service: { db } })
-  await w.reaches('shop/db', 'running')
-  await apply('ann', { service: { db: { ...db, count: 0 } } })
-  await w.until(async () => w.running().length === 0)
-  await apply('ann', { job: { gang: { ...sleeper, cpus: 2, count: 2, together: true } } })
-  await work('ann', 'START_JOB', { name: 'gang' })
-  await w.world.advance(5000)
+for (const [user, count, whose] of [
+  ['bob', 6, 'another'],
+  ['ann', 3, 'its own'],
+] as const) {
+  test(`an array of ${whose} team passes a gang if the storage of a stopped service has the limit that the gang needs`, async () => {
+    const { w, work, apply, setQuota } = await cluster('cpus:8;mem:3000;disk:900')
+    await setQuota('shop', { limits: { cpus: { value: 5 } } })
+    const db = { ...sleeper, cpus: 2, storage: '10MB' }
+    await apply('ann', { service: { db } })
+    await w.reaches('shop/db', 'running')
+    await apply('ann', { service: { db: { ...db, count: 0 } } })
+    await w.until(async () => w.running().length === 0)
+    await apply('ann', { job: { gang: { ...sleeper, cpus: 2, count: 2, together: true } } })
+    await work('ann', 'START_JOB', { name: 'gang' })
+    await w.world.advance(5000)
 
-  await apply('bob', { job: { array: { ...sleeper, cpus: 1, count: 6 } } })
-  await work('bob', 'START_JOB', { name: 'array' })
-  await w.world.advance(10_000)
-  assert.is(w.running().length, 6)
-  const [{ reason }] = (await work('ann', 'GET_QUEUE')).get_queue.queue
-  assert.match(reason, 'limits it to 5 cpus, including its idle reservations')
-  await w.stop()
-})
+    await apply(user, { job: { array: { ...sleeper, cpus: 1, count } } })
+    await work(user, 'START_JOB', { name: 'array' })
+    await w.world.advance(10_000)
+    assert.is(w.running().length, count)
+    const [{ reason }] = (await work('ann', 'GET_QUEUE')).get_queue.queue
+    assert.match(reason, 'limits it to 5 cpus, including its idle reservations')
+    await w.stop()
+  })
+}
 
 test('a full host is not blamed on a quota that has room, and a guarantee that keeps it free is named', async () => {
   const { w, work, apply, setQuota } = await cluster()

@@ -4,9 +4,19 @@
  * does not lend the offers of a gang to others, and offers the agents that a service waits for (spread.ts).
  */
 
+import type { AgentState, Resource } from '../../../protocol/v1/index.ts'
 import { literalPattern } from '../../../src/base/input/regex.ts'
 import type { Need } from '../../../src/framework/index.ts'
+import { isAllocatableTo, isPersistentVolume } from '../../../src/resources/index.ts'
+import { serviceReservation } from '../../../src/resources/service-storage.ts'
 import { teamOf } from '../../../src/security/acl/team-shares.ts'
+import {
+  addAmounts,
+  amountsIn,
+  atLeastNothing,
+  excessOf,
+  noAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
@@ -18,6 +28,7 @@ import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
+import { idOf } from '../data/volumes/on-agents.ts'
 import { barrierFor } from './hold.ts'
 import { topRoleOf } from './order.ts'
 import { spreadingOf } from './spread.ts'
@@ -73,12 +84,34 @@ function delayOf({ cx, master, hold }: PlacementState, { wait }: Waiter): number
  */
 function needsOfHolder({ hold, surveyor }: PlacementState): Need[] {
   const places = hold?.forecast.places
-  if (hold === undefined || places === undefined || places.size > NEEDS_MAX) return []
+  if (hold === undefined || places === undefined) return []
   const { group, role, workload } = hold.waiter
   // The class "spare" must not make the master preempt.
   if (workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role))) return []
   const need = needOf(nextTemplateOf(group), group.place, role)
-  return [...places].map(([agentId, count]) => ({ ...need, agentId, count }))
+  const agents = surveyor.last.agents.filter((agent) => places.has(idOf(agent)))
+  const needs = [
+    ...agents.flatMap((agent) => needOfIdleStorage(agent, role) ?? []),
+    ...[...places].map(([agentId, count]) => ({ ...need, agentId, count })),
+  ]
+  return needs.length > NEEDS_MAX ? [] : needs
+}
+
+/**
+ * The master counts a role's reservations towards its requests, but other work cannot use those of a
+ * stopped instance. So they are requested too, as revocable, for which nothing is kept or preempted.
+ */
+function needOfIdleStorage(agent: AgentState, role: string): Need | undefined {
+  const reserved = (all: readonly Resource[] = []) =>
+    amountsIn(
+      all.filter(
+        (each) =>
+          serviceReservation(each) && isAllocatableTo(each, role) && !isPersistentVolume(each),
+      ),
+    )
+  const idle = addAmounts(reserved(agent.total_resources), reserved(agent.allocated_resources), -1)
+  if (excessOf(idle, noAmounts()) === undefined) return undefined
+  return { ...atLeastNothing(idle), role, agentId: idOf(agent), count: 1, revocable: true }
 }
 
 /** The room that a service asks for, because it has waited for those agents long enough. */

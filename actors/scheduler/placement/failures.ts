@@ -52,15 +52,15 @@ export function explainPlacementFailure(
   )
 }
 
-/** The room that the master keeps for it. Then its quota, or else why its placement has failed. */
+/** The room that the master keeps for it. Then its data if that is away, its quota, or else why its placement has failed. */
 export function explainWait(
   state: PlacementState,
   group: TaskGroup,
   sees?: SeesFramework,
   shares?: Shares,
 ): Reason[] {
-  const quota = explainQuota(state, group, shares)
-  const reasons = quota ? [quota] : explainPlacementFailure(state, group.name, sees)
+  const first = explainAbsentData(state, group) ?? explainQuota(state, group, shares)
+  const reasons = first ? [first] : explainPlacementFailure(state, group.name, sees)
   const kept = explainKeptRoom(state, group)
   const reword = (text: (message: string) => string) =>
     reasons.map((each) => (each.code === 'NO_ROOM' ? because('NO_ROOM', text(each.message)) : each))
@@ -173,7 +173,7 @@ export function explainQuota(
   // Shares leave out the volumes that exist.
   if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
   const count = group.together ? group.pending.length : 1
-  const wanted = addAmounts(used, template, count)
+  const wanted = addAmounts({ ...used }, template, count)
   const byTasks = excessOf(wanted, limits)
   // The master also counts idle reservations. A task with a reservation of its own adds nothing.
   // The master's figure would include the offers that a gang has gathered.
@@ -185,7 +185,9 @@ export function explainQuota(
   const excess =
     byTasks ?? (adds ? excessOf(addAmounts(consumed, template, count), limits) : undefined)
   if (excess === undefined) return undefined
-  const others = byTasks ? '' : ', including its idle reservations and other frameworks'
+  // A gang may not fit beside idle storage even when all other tasks have ended.
+  const hasIdle = group.together && consumed[excess] > used[excess]
+  const others = byTasks && !hasIdle ? '' : ', including its idle reservations and other frameworks'
   const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess
   return because(
     'QUOTA_REACHED',
@@ -232,15 +234,25 @@ function explainTie(state: PlacementState, name: string): Reason | undefined {
   const group = state.waits.get(name)?.group
   const tie = group && tieOf(state.data, group, group.pending[0] as PendingTask)
   if (group === undefined || tie?.host === undefined) return tie?.problem
-  for (const data of tie.data) {
-    const reason = explainObstacle(state.data, data, holderText(data.holder))
-    if (reason !== undefined) return reason
-  }
+  const absent = explainAbsentData(state, group)
+  if (absent !== undefined) return absent
   const { host } = tie.host
   const why = state.placementFailures.get(name)?.get(host)?.text ?? 'has offered no resources'
   return because('TIED_TO_HOST', `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`, {
     host,
   })
+}
+
+/** Undefined unless its next task needs data that is lost, or on a host that it cannot use. */
+function explainAbsentData({ data }: PlacementState, group: TaskGroup): Reason | undefined {
+  const [task] = group.pending
+  const tie = task && tieOf(data, group, task)
+  return (
+    tie?.host &&
+    tie.data
+      .map((each) => explainObstacle(data, each, holderText(each.holder)))
+      .find((reason) => reason !== undefined)
+  )
 }
 
 function causeOf({ data: [first], colocation, host }: Tie, { record }: TaskGroup): string {
