@@ -20,6 +20,7 @@ import {
 } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
 import { sizeText } from '../terminal/amounts.ts'
+import { idOf } from './agents.ts'
 
 /** All resources of one agent with the same reservation. */
 export interface Reservation {
@@ -101,7 +102,7 @@ export function madeByHand(all: readonly Reservation[]): readonly Reservation[] 
 }
 
 /** The reservation of an instance whose volumes are all deleted. */
-export function isEmptyStorage({ resources }: Reservation): boolean {
+function isEmptyStorage({ resources }: Reservation): boolean {
   return resources.some(serviceReservation) && !resources.some(isPersistentVolume)
 }
 
@@ -114,6 +115,19 @@ export function meantForRemoval(all: readonly Reservation[]): readonly Reservati
       sameReservations(each.reservations ?? [], stack),
     )
   return empty.length > 0 && meant.some(isUsed) ? empty : meant
+}
+
+/** What deleted storage has left of a reservation. `isAlone`: "meseta reservation rm" would remove nothing that is needed. */
+export function leftoverOf(
+  all: readonly Reservation[],
+  { agent, role, resource }: VolumeEntry,
+): { readonly reservation: Reservation; readonly isAlone: boolean } | undefined {
+  const ofRole = all.filter((each) => idOf(each.agent) === idOf(agent) && each.role === role)
+  const reservation = ofRole.find(
+    (each) => isEmptyStorage(each) && sameReservations(each.stack, resource.reservations ?? []),
+  )
+  const removable = ofRole.filter(({ stack }) => stack.at(-1)?.type === 'DYNAMIC')
+  return reservation && { reservation, isAlone: meantForRemoval(removable).every(isEmptyStorage) }
 }
 
 /**

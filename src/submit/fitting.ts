@@ -162,9 +162,10 @@ export function findNoRoom(
     return first?.kind === 'amount' ? `not enough free ${first.name}` : first && obstacleText(first)
   })
   const hasHost = obstacles.length === 0 || obstacles.includes(undefined)
-  const causes = hasHost ? quotaObstacle(document, quotas) : [...new Set(obstacles)].join('; ')
-  if (causes === undefined) return undefined
-  const remedy = hasHost ? 'make room in the quota' : 'add an agent'
+  const quota = quotaObstacle(document, quotas)
+  if (hasHost && quota === undefined) return undefined
+  const causes = [...new Set(hasHost ? [] : obstacles), ...(quota ? [quota] : [])].join('; ')
+  const remedy = quota === undefined ? 'add an agent' : 'make room in the quota'
   const [problem, setting] =
     update.canary > 0
       ? [`no canary fits beside the old instances (${causes})`, 'canary = 0']

@@ -12,15 +12,15 @@ import { resolveAllToEnd, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
 import { ignoreRefusal } from '../../cluster/refusals.ts'
 import {
-  isEmptyStorage,
   kindOf,
+  leftoverOf,
   reservationsOf,
   spaceFor,
   type VolumeEntry,
   volumesOf,
 } from '../../cluster/reserved.ts'
 import { roleFilter } from '../../cluster/roles.ts'
-import { parseAmount, sameReservations, stripVolume } from '../../resources/index.ts'
+import { parseAmount, stripVolume } from '../../resources/index.ts'
 import { serviceReservation } from '../../resources/service-storage.ts'
 import * as option from '../../settings/option.ts'
 import { yesSetting } from '../../settings/shared-settings.ts'
@@ -153,16 +153,18 @@ const rm = clusterCommand({
 /** An instance has also reserved its CPUs and memory, which nobody expects to stay with the disk space. */
 async function leftoverNote(
   client: ClusterClient,
-  { agent, role, resource }: VolumeEntry,
+  entry: VolumeEntry,
 ): Promise<string | undefined> {
+  const { agent, role, resource } = entry
   if (serviceReservation(resource) === undefined) return undefined
-  const left = reservationsOf((await agentsOf(client).catch(ignoreRefusal)) ?? []).find(
-    (each) => isEmptyStorage(each) && sameReservations(each.stack, resource.reservations ?? []),
-  )
-  return (
-    left &&
-    `${amountsText(left.resources)} stays reserved, and counts in the quota of ${role}. To free it: meseta reservation rm ${agent.agent_info.hostname}/${role}`
-  )
+  const all = reservationsOf((await agentsOf(client).catch(ignoreRefusal)) ?? [])
+  const left = leftoverOf(all, entry)
+  if (left === undefined) return undefined
+  const fact = `${amountsText(left.reservation.resources)} stays reserved, and counts in the quota of ${role}.`
+  const command = `meseta reservation rm ${agent.agent_info.hostname}/${role}`
+  return left.isAlone
+    ? `${fact} To free it: ${command}`
+    : `${fact} The role has other reservations there, which "${command}" would remove.`
 }
 
 export const volumeCommand = noun('volume', 'Manage persistent volumes.', [

@@ -89,6 +89,7 @@ test('an update that has no room beside the old instance, and may not end it, is
     noRoom({ cpus: 0.2 }, undefined, [quota]),
     'not enough cpus left in the quota of shop',
   )
+  assert.match(noRoom({ cpus: 3 }, undefined, [quota]), /free cpus; .* or make room in the quota$/)
   for (const way of [{ update: { min_available: 0 } }, { update: { surge: 0 } }, { storage: 10 }])
     assert.is(noRoom({ cpus: 3, ...way }), undefined)
 })

@@ -5,6 +5,7 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import { homeLabel } from '../../../protocol/work/index.ts'
 import type { CommandError } from '../../../src/base/command-error.ts'
 import {
+  leftoverOf,
   madeByHand,
   meantForRemoval,
   partOf,
@@ -141,18 +142,31 @@ test('revocable resources are listed separately', () => {
   assert.is(share(amountsOf([lent]), amountsOf([plain('cpus', 1), lent]), 'cpus'), '0/1')
 })
 
+function ofInstance(value: string, resource: Resource) {
+  const labels = { labels: [{ key: homeLabel, value }] }
+  return { ...resource, reservations: [{ type: 'DYNAMIC', role: 'shop', labels }] }
+}
+const data = { ...plain('disk', 10), disk: { persistence: { id: 'db-0-aaaaaaaa-data' } } }
+const db = [plain('cpus', 2), data].map((each) => ofInstance('db-0-aaaaaaaa', each))
+const emptied = ofInstance('db-0-bbbbbbbb', plain('cpus', 1))
+
 test('beside a running instance, only the reservation of deleted storage is removed', () => {
-  const ofInstance = (value: string, resource: Resource) => {
-    const labels = { labels: [{ key: homeLabel, value }] }
-    return { ...resource, reservations: [{ type: 'DYNAMIC', role: 'shop', labels }] }
-  }
-  const data = { ...plain('disk', 10), disk: { persistence: { id: 'db-0-aaaaaaaa-data' } } }
-  const db = [plain('cpus', 2), data].map((each) => ofInstance('db-0-aaaaaaaa', each))
-  const all = [...db, ofInstance('db-0-bbbbbbbb', plain('cpus', 1))]
+  const all = [...db, emptied]
   const removed = (used: Resource[]) =>
     amountsText(partOf(meantForRemoval(reservationsOf([agent(all, used)])), []))
   assert.is(removed(db), 'cpus:1')
   assert.is(removed([]), 'cpus:3')
+})
+
+test('what deleted storage leaves cannot be removed alone beside a stopped instance or a reservation made by hand', () => {
+  const isAlone = (others: Resource[], used: Resource[] = []) => {
+    const host = agent([emptied, ...others], used)
+    return leftoverOf(reservationsOf([host]), { agent: host, role: 'shop', resource: emptied })
+      .isAlone
+  }
+  const byHand = { ...plain('cpus', 1), reservations: [{ type: 'DYNAMIC', role: 'shop' }] }
+  assert.equal([isAlone([]), isAlone(db, db)], [true, true])
+  assert.equal([isAlone(db), isAlone([byHand])], [false, false])
 })
 
 test.run()
