@@ -6817,6 +6817,8 @@ components:
                         - "unreachable"
                     since:
                       type: "number"
+                    drained:
+                      type: "boolean"
                     clock_ms:
                       type: "number"
                     full_disk:

@@ -154,6 +154,8 @@ const AgentHealth = Type.Object({
   state: Type.Enum(['active', 'deactivated', 'disconnected', 'awaited', 'unreachable']),
   /** When it became awaited or unreachable, in seconds since the Unix epoch. */
   since: Type.Optional(Type.Number()),
+  /** It is unreachable, but its drain had ended before. */
+  drained: Type.Optional(Type.Boolean()),
   /** As in a report. */
   clock_ms: Type.Optional(Type.Number()),
   /** As of its last answer to this leader. */

@@ -31,11 +31,11 @@ export async function awaitDrained(
       if (found === undefined || !(error instanceof CommandError)) throw error
       return { agents: [] }
     })
-    const { state } =
+    const { state, drained } =
       agents.find((agent) => agent.id === id) ??
       agents.find((agent) => agent.id === '' && found === undefined) ??
       {}
-    if (state === undefined && found === undefined) return
+    if (drained || (state === undefined && found === undefined)) return
     if (state === 'unreachable')
       throw new CommandError(
         'AGENT_DISCONNECTED',

@@ -78,7 +78,13 @@ export const agents: Decisions<
   /** A repeated call replaces the previous configuration. */
   DRAIN_AGENT(contents, { agent_id: { value: id }, config }) {
     if (!isMember(contents, id)) return unknown(id)
-    return changed([put('drains', id, { state: 'DRAINING', config }), put('deactivated', id, true)])
+    // A drained agent has no tasks, and an unreachable one cannot confirm that again.
+    const isDone =
+      contents.unreachable.has(id) &&
+      contents.drains.get(id)?.state === 'DRAINED' &&
+      !config.mark_gone
+    const state = isDone ? 'DRAINED' : 'DRAINING'
+    return changed([put('drains', id, { state, config }), put('deactivated', id, true)])
   },
 
   MARK_AGENT_DRAINED(contents, { agent_id: { value: id } }) {

@@ -150,6 +150,21 @@ test('an agent that becomes unreachable while it drains is drained when it retur
   await m.stop()
 })
 
+test('a drained agent that is switched off stays drained if the call is repeated', async () => {
+  const m = await masterWorld()
+  const agent = await m.agent('a1')
+  const isDrained = async () =>
+    (await m.operate({ type: 'GET_AGENT_HEALTH' })).get_agent_health.agents[0].drained
+  await drain(m, agent)
+  await m.world.advance(80_000)
+  assert.is(await stateOf(m, agent), undefined)
+  await drain(m, agent)
+  assert.is(await isDrained(), true)
+  await drain(m, agent, { mark_gone: true })
+  assert.is(await isDrained(), undefined)
+  await m.stop()
+})
+
 test('an agent may be marked gone once it is drained', async () => {
   const m = await masterWorld()
   const agent = await m.agent('a1')

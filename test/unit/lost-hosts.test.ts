@@ -152,6 +152,8 @@ test('a drain succeeds only if the tasks have ended, or their agent is gone', as
   const cutOff = away('disconnected', [drain('DRAINING')])
   assert.is(await outcome(cutOff, away('awaited'), { agents: [drain('DRAINED')] }), 'drained')
   assert.is(await outcome(cutOff, {}), 'drained')
+  const switchedOff = { health: [{ id: 'S1', state: 'unreachable', drained: true }] }
+  assert.is(await outcome(switchedOff), 'drained')
   assert.is(await outcome({ ...cutOff, isBusy: true }, { agents: [drain('DRAINED')] }), 'drained')
   const failover = { recovered_agents: [{ id: { value: 'S1' } }], isBusy: true }
   assert.is(await outcome(cutOff, failover, { agents: [drain('DRAINED')] }), 'drained')

@@ -128,7 +128,8 @@ export function agentHealthDocument(
     const { nanoseconds, hostname } = entry
     const { full_disk } = state.agentVitals.get(entry) ?? {}
     const since = nanoseconds / 1e9
-    agents.push(defined({ id, hostname, state: 'unreachable' as const, since, full_disk }))
+    const drained = state.registry.drains.get(id)?.state === 'DRAINED' || undefined
+    agents.push(defined({ id, hostname, state: 'unreachable' as const, since, drained, full_disk }))
   }
   const gone = goneAmong?.filter((id) => state.registry.gone.has(id))
   return defined({ active, leading_ms: Math.abs(cx.now() - state.electedMs), agents, gone })
