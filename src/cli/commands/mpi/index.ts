@@ -5,11 +5,13 @@ import { basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { GetTasks } from '../../../../protocol/operator/index.ts'
 import { RemoveJob, type RunState, StartJob } from '../../../../protocol/work/index.ts'
-import { exitCodes, usage } from '../../../base/command-error.ts'
+import { codeOf, exitCodes, usage } from '../../../base/command-error.ts'
 import { nextSignal } from '../../../base/signals.ts'
 import { agentsOf } from '../../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import { allTasks } from '../../../cluster/tasks.ts'
 import { holderVariables } from '../../../containers/exec/input.ts'
+import { type FirstTask, nextAttempt, type RunWatch } from '../../../engines/mpi/attempts.ts'
 import { mpiLauncher } from '../../../engines/mpi/launcher.ts'
 import { needsDirectory } from '../../../engines/mpi/script.ts'
 import { shareOfRank } from '../../../engines/mpi/share.ts'
@@ -18,6 +20,7 @@ import * as option from '../../../settings/option.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
 import { applyWork } from '../../../submit/applying.ts'
 import { callScheduler, describeJob, roleSetting } from '../../../submit/client.ts'
+import { passing } from '../../../submit/job-wait.ts'
 import { directoryOf, fromSubmitter } from '../../../submit/submitter.ts'
 import { followTask } from '../../../submit/task-output.ts'
 import { documentSettings } from '../../../submit/tasks/document.ts'
@@ -148,19 +151,27 @@ export const mpiCommand = command({
 /** Prints the output of task 0, also after a preemption or a drain, and resolves with its exit code. */
 async function follow(client: ClusterClient, name: string, terminal: Terminal): Promise<number> {
   let said: string | undefined
-  let first: RunState['tasks'][number] | undefined
+  let first: FirstTask | undefined
   let ended: RunState | undefined
-  while (ended === undefined) {
-    const nextIn = ({ tasks }: RunState) =>
-      tasks.find(({ index, task_id }) => index === 0 && task_id !== first?.task_id)
-    const run = await runWith(client, name, (run) => {
-      const isWaiting = first === undefined || (run.ended === undefined && run.failures === 0)
-      if (isWaiting && run.reason !== undefined && run.reason !== said)
+  const watch: RunWatch = {
+    async look() {
+      const [run] = (await describeJob(client, name)).runs
+      const isWaiting = first === undefined || (run?.ended === undefined && run?.failures === 0)
+      if (isWaiting && run?.reason !== undefined && run.reason !== said)
         terminal.note(`${name}: ${run.reason}`)
-      said = run.reason
-      return nextIn(run) !== undefined || run.ended !== undefined
-    })
-    const task = nextIn(run)
+      said = run?.reason
+      return run
+    },
+    isLaunched: (id) =>
+      allTasks(client).then(
+        (tasks) => tasks.some(({ task_id }) => task_id.value === id),
+        (error) =>
+          [...passing, 'NO_RESPONDERS'].includes(codeOf(error)) ? false : Promise.reject(error),
+      ),
+    pause: () => sleep(lookMs),
+  }
+  while (ended === undefined) {
+    const { run, task } = await nextAttempt(watch, first)
     if (task === undefined) ended = run
     else {
       if (first !== undefined) terminal.note(`${name} starts again from the beginning`)
@@ -206,17 +217,5 @@ async function lossOfHost(
     }
     if (lost !== said) terminal.note(`${name}: waiting for the host ${lost}, which is unreachable`)
     said = lost
-  }
-}
-
-async function runWith(
-  client: ClusterClient,
-  name: string,
-  condition: (run: RunState) => boolean,
-): Promise<RunState> {
-  for (;;) {
-    const [run] = (await describeJob(client, name)).runs
-    if (run !== undefined && condition(run)) return run
-    await sleep(lookMs)
   }
 }
