@@ -5,9 +5,11 @@ import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import {
   AMOUNT_NAMES,
+  type Amounts,
   addAmounts,
   amountsIn,
   excessOf,
+  type SomeAmounts,
   toAmounts,
 } from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
@@ -67,6 +69,9 @@ export function explainWait(
   // What each agent lacks no longer matters.
   if (kept !== undefined) return [kept, ...reword(() => 'no agent fits now')]
   if (!state.keptRooms.areAny) return reasons
+  const keptLimit = explainKeptLimit(state, group, shares)
+  if (keptLimit !== undefined)
+    return reasons.map((each) => (each.code === 'NO_ROOM' ? keptLimit : each))
   return reword((message) => `${message} (some resources are kept for a larger task)`)
 }
 
@@ -188,11 +193,31 @@ export function explainQuota(
   // A gang may not fit beside idle storage even when all other tasks have ended.
   const hasIdle = group.together && consumed[excess] > used[excess]
   const others = byTasks && !hasIdle ? '' : ', including its idle reservations and other frameworks'
-  const unit = excess === 'mem' || excess === 'disk' ? `MB of ${excess}` : excess
-  return because(
-    'QUOTA_REACHED',
-    `the quota of ${top} limits it to ${limits[excess]} ${unit}${others}`,
+  return because('QUOTA_REACHED', limitText(top, limits, excess) + others)
+}
+
+/** Undefined unless its next task would exceed the limit of its role beside the tasks for which room is kept. */
+function explainKeptLimit(
+  state: PlacementState,
+  group: TaskGroup,
+  shares?: Shares,
+): Reason | undefined {
+  const top = topRoleOf(rolesOfName(state.roles, group.name).main)
+  const limits = state.surveyor.last?.limits.get(top)
+  if (limits === undefined) return undefined
+  const wanted = addAmounts(
+    state.keptRooms.neededIn(top),
+    (shares ?? new Shares(state)).usedBy(top),
   )
+  const excess = excessOf(addAmounts(wanted, nextTemplateOf(group)), limits)
+  if (excess === undefined) return undefined
+  const kept = 'what is left is kept for a larger task of that role'
+  return because('QUOTA_REACHED', `${limitText(top, limits, excess)}, and ${kept}`)
+}
+
+function limitText(top: string, limits: SomeAmounts, name: keyof Amounts): string {
+  const unit = name === 'mem' || name === 'disk' ? `MB of ${name}` : name
+  return `the quota of ${top} limits it to ${limits[name]} ${unit}`
 }
 
 /** The size of the volumes that its next task must create, MB. */

@@ -5,11 +5,18 @@
 import { ExplainOffers, type OfferExplanation } from '../../../protocol/operator/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
+import {
+  type Amounts,
+  addAmounts,
+  excessOf,
+  noAmounts,
+  toAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { readList } from '../core/requests.ts'
+import { topRoleOf } from './order.ts'
 
 /** Most work starts sooner, and answers about it need not ask the master. */
 export const KEPT_AFTER_MS = 1000
@@ -51,6 +58,15 @@ export class KeptRooms {
   /** Whether room is kept for any of the scheduler's tasks. */
   get areAny(): boolean {
     return this.#found.length > 0 && this.#cx.monotonic() - this.#readMs <= OUTDATED_MS
+  }
+
+  /** What the tasks of a top-level role need for which room is kept. */
+  neededIn(top: string): Amounts {
+    const sum = noAmounts()
+    for (const { role, nomination } of this.areAny ? this.#found : [])
+      if (topRoleOf(role) === top)
+        addAmounts(sum, toAmounts(nomination!.resources), nomination!.tasks)
+    return sum
   }
 
   /**
