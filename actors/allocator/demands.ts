@@ -46,6 +46,7 @@ function newDemand(
     maxPerAgent: Number.POSITIVE_INFINITY,
     sinceMs: nowMs,
     servedMs: nowMs,
+    passedMs: Number.POSITIVE_INFINITY,
     reviewedLaunches: launches,
     isUnsatisfiable: false,
     isNew: true,
@@ -102,6 +103,7 @@ export function forgetWithdrawn({ demands, preemption }: Cluster, nowMs: number)
 export function restartWait(demand: Demand, nowMs: number): void {
   demand.sinceMs = nowMs
   demand.servedMs = nowMs
+  demand.passedMs = Number.POSITIVE_INFINITY
   demand.yieldsToShares = false
 }
 

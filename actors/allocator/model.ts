@@ -328,6 +328,8 @@ export interface Demand {
   sinceMs: number
   /** Monotonic ms at which they began to wait, or one of them last started. */
   servedMs: number
+  /** Monotonic ms at which a smaller task of their client first passed them, or Infinity. */
+  passedMs: number
   /** The value of `Cluster.launches` when a review of nominations last looked at them. */
   reviewedLaunches: number
   /** When they were requested, not even an idle cluster could have run them. */

@@ -10,6 +10,8 @@ const service = (name: string, cpus: number, more = {}) => ({
   ...more,
 })
 const gang = { command: 'sleep 1e6 # gang', together: true, count: 2, cpus: 4 }
+/** While a job of another role waits, a service gets room beside older jobs. */
+const addRival = (c) => c.submit('other/rival', { command: 'sleep 1', cpus: 3.5 })
 
 for (const role of ['shop', 'batch']) {
   test(`beside the arrays of ${role === 'shop' ? 'its own' : 'another'} role, a large service waits only for the tasks that run`, async () => {
@@ -31,9 +33,54 @@ test('the room for a service lasts as long as the jobs in its way run', async ()
   await c.stop()
 })
 
+test('jobs of its own role pass a service that waits for a long job, but only for a minute', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.submit('shop/long', { command: 'sleep 300', cpus: 2 })
+  await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+  await c.w.world.advance(100_000)
+  await c.submit('shop/array', { command: 'sleep 5 # flood', count: 1000 })
+  assert.ok((await c.meanFlood(55_000)) > 1.8)
+  await c.w.world.advance(15_000)
+  assert.ok((await c.meanFlood(20_000)) <= 1)
+  await c.starts('web', 125_000)
+  await c.stop()
+})
+
+for (const [what, start] of [
+  ['a job', (c) => c.submit('lab/small', { command: 'sleep 1e6 # small' })],
+  ['a service', (c) => c.w.apply({ service: { 'shop/api': service('small', 1) } })],
+] as const) {
+  test(`${what} passes a service that waits for a long job at once, if it is the first`, async () => {
+    const c = await floodedCluster({ agents: 1 })
+    await c.submit('long', { command: 'sleep 1e6' })
+    await c.w.apply({ service: { 'shop/web': service('web', 4) } })
+    await c.w.world.advance(10_000)
+    await start(c)
+    await c.starts('small', 2000)
+    await c.stop()
+  })
+}
+
+test('a job whose limit is kept for a service says so', async () => {
+  const c = await floodedCluster()
+  await c.quota('shop', '', 'cpus:4')
+  await c.submit('shop/long', { command: 'sleep 1e6', cpus: 2 })
+  await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+  await c.submit('shop/array', { command: 'sleep 5 # flood', count: 1000 })
+  await c.w.world.advance(80_000)
+  const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
+  const message =
+    'the quota of shop limits it to 4 cpus, and what is left is kept for a larger task of that role'
+  assert.equal(queue.find(({ name }) => name === 'shop/array').reasons, [
+    { code: 'QUOTA_REACHED', message },
+  ])
+  await c.stop()
+})
+
 test('another framework with a smaller share passes a service that waits for old jobs', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.submit('long', { command: 'sleep 1e6' })
+  await addRival(c)
   await c.w.apply({ service: { web: service('web', 4) } })
   await c.w.until(async () => /room is being kept/.test((await c.w.service('web')).reason))
   await c.framework('small', { cpus: 1, mem: 64 })
@@ -45,6 +92,7 @@ for (const name of ['shop/api', 'lab/api']) {
   test(`the service ${name} passes shop/web once that has waited 30 s for old jobs`, async () => {
     const c = await floodedCluster({ agents: 1 })
     await c.submit('long', { command: 'sleep 100' })
+    await addRival(c)
     await c.w.apply({ service: { 'shop/web': service('web', 3.5) } })
     await c.w.world.advance(3000)
     await c.w.apply({ service: { [name]: service('api', 0.5) } })
@@ -63,6 +111,7 @@ test('a service is updated although a larger one keeps the rest of their limit w
   await c.submit('batch/long', { command: 'sleep 1e6', count: 3, cpus: 2.5 })
   await c.w.apply({ service: { 'shop/api': service('old', 1) } })
   await c.w.reaches('shop/api', 'running')
+  await addRival(c)
   await c.w.apply({ service: { 'shop/web': service('web', 3) } })
   await c.w.world.advance(35_000)
   assert.match((await c.w.service('shop/web')).reason, 'room is being kept')
@@ -170,11 +219,13 @@ test('a plan does not warn of a wait if the successor has room, or fits nowhere'
 test('the queue and the service say where room is kept, and what is missing', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.submit('batch/long', { command: 'sleep 1e6', count: 2 })
+  await addRival(c)
   await c.w.apply({ service: { web: service('web', 3) } })
   await c.w.world.advance(3000)
   const message =
     'room is being kept for it on a1 (still missing: 1 cpus) until smaller tasks end (preemption would be faster if they are of other roles)'
-  const [queued] = (await c.w.call({ type: 'GET_QUEUE' })).get_queue.queue
+  const { get_queue } = await c.w.call({ type: 'GET_QUEUE' })
+  const queued = get_queue.queue.find(({ name }) => name === 'web')
   for (const { reasons } of [queued, await c.w.service('web')])
     assert.equal(reasons[0], { code: 'HOLDS_RESOURCES', message, host: 'a1' })
   await c.submit('batch/small', { command: 'sleep 1e6' })

@@ -6,6 +6,7 @@ import { merge } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
+import { STAGGERED_MS } from '../tuning.ts'
 
 /** A task, an executor or an offer. */
 export interface Occupant {
@@ -18,6 +19,8 @@ export interface Occupant {
   readonly startMs: number
   /** An estimate, which only orders the agents. */
   readonly remainingMs: number
+  /** The tasks of its workload have started at different times, as in an array that replaces them. */
+  readonly isStaggered: boolean
 }
 
 /** The master's answer for one agent, and when it came (monotonic). */
@@ -37,12 +40,7 @@ export function* takeCensus(
   const keyOf = ({ framework_id, workload, offer }: Holder) =>
     `${offer} ${framework_id} ${workload}`
   const all = listings.flatMap(({ holders }) => holders)
-  const estimates = new Map(
-    [...groupBy(all, keyOf)].map(([key, peers]) => [
-      key,
-      expectedRemaining(peers.map(({ seconds }) => 1000 * seconds)),
-    ]),
-  )
+  const workloads = new Map([...groupBy(all, keyOf)].map(([key, peers]) => [key, summarize(peers)]))
   const census = new Map<Agent, Occupant[]>()
   for (const { agent, holders, atMs } of listings) {
     yield
@@ -51,11 +49,18 @@ export function* takeCensus(
       bundle: bundleOf(merge(holder.resources), cluster.names),
       kind: kindOf(holder),
       startMs: atMs - 1000 * holder.seconds,
-      remainingMs: estimates.get(keyOf(holder))!(1000 * holder.seconds),
+      remainingMs: workloads.get(keyOf(holder))!.remainingMs(1000 * holder.seconds),
+      isStaggered: workloads.get(keyOf(holder))!.isStaggered,
     }))
     census.set(agent, occupants)
   }
   return census
+}
+
+function summarize(peers: readonly Holder[]) {
+  const ages = peers.map(({ seconds }) => 1000 * seconds)
+  const spreadMs = ages.reduce((a, b) => Math.max(a, b)) - ages.reduce((a, b) => Math.min(a, b))
+  return { remainingMs: expectedRemaining(ages), isStaggered: spreadMs >= STAGGERED_MS }
 }
 
 function kindOf({ offer, workload }: Holder): Occupant['kind'] {

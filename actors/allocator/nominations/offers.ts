@@ -143,7 +143,10 @@ export function noteRoomUse(
 ): void {
   const rooms = cluster.nominations.rooms.get(agent)
   for (const demand of cluster.demands.get(client)?.values() ?? []) {
-    if (!fits(demand, agent, resources)) continue
+    if (!fits(demand, agent, resources)) {
+      demand.passedMs = Math.min(demand.passedMs, nowMs)
+      continue
+    }
     const own = rooms?.find((room) => room.nomination.demand === demand && isOnOffer(room))
     if (own === undefined) {
       restartWait(demand, nowMs)

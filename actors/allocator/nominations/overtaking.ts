@@ -12,6 +12,7 @@ import type { Quota } from '../quota.ts'
 import { ANSWER_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
 import { quotaKeptBy } from './limit.ts'
+import { awaitedJobs } from './older-jobs.ts'
 import { lackOf, placesIn, usableFor } from './part.ts'
 import type { Nomination } from './state.ts'
 
@@ -55,6 +56,7 @@ export class Overtaking {
   readonly #cluster: Cluster
   readonly #demand: Demand
   readonly #nowMs: number
+  readonly #isAwaitedJob: (occupant: Occupant) => boolean
   readonly #refunds: Refund[] = []
   readonly #places = new Map<Agent, Place[]>()
   /** Names of which the quotas leave too little. */
@@ -67,6 +69,7 @@ export class Overtaking {
     this.#cluster = cluster
     this.#demand = demand
     this.#nowMs = nowMs
+    this.#isAwaitedJob = awaitedJobs(cluster, demand, census, nowMs)
     this.#limited = need.amounts
       .filter(
         ({ number, millis }) => cluster.quotas.room(client.quota, number) < this.tasks * millis,
@@ -180,17 +183,11 @@ export class Overtaking {
   #whenFreed(occupant: Occupant, lacking: readonly string[]): number {
     if (this.#isPassing(occupant)) return When.NOW
     const { client, kind, startMs, bundle } = occupant
-    const { tree, settings } = this.#cluster
+    const { tree } = this.#cluster
     const demand = this.#demand
     if (client === undefined || kind === 'service') return When.NEVER
     const isLater = startMs >= demand.sinceMs
-    // A scheduler knows that its jobs end, and its priority says that they should not delay the request.
-    const isOwnJob =
-      kind === 'job' &&
-      client.framework === demand.client.framework &&
-      demand.priority > 0 &&
-      this.#nowMs - demand.servedMs < settings.nominationTimeoutMs
-    if (!isLater && !isOwnJob) return When.NEVER
+    if (!isLater && !this.#isAwaitedJob(occupant)) return When.NEVER
     if (!this.isGuaranteed && tree.isAhead(client.leaf, demand.client.leaf)) {
       this.meetsSmallerShare ||= this.#isSmaller(bundle, lacking)
       return When.NEVER
