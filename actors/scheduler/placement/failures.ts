@@ -271,13 +271,14 @@ function explainTie(state: PlacementState, name: string): Reason | undefined {
 /** Undefined unless its next task needs data that is lost, or on a host that it cannot use. */
 function explainAbsentData({ data }: PlacementState, group: TaskGroup): Reason | undefined {
   const [task] = group.pending
-  const tie = task && tieOf(data, group, task)
-  return (
-    tie?.host &&
-    tie.data
-      .map((each) => explainObstacle(data, each, holderText(each.holder)))
-      .find((reason) => reason !== undefined)
-  )
+  if (task === undefined) return undefined
+  const { index, binding } = task
+  const tie = tieOf(data, group, task)
+  const own = binding?.used ? [{ holder: { service: group.name, index }, binding }] : []
+  const needed = tie === undefined ? own : tie.host && tie.data
+  return needed
+    ?.map((each) => explainObstacle(data, each, holderText(each.holder)))
+    .find((reason) => reason !== undefined)
 }
 
 function causeOf({ data: [first], colocation, host }: Tie, { record }: TaskGroup): string {
