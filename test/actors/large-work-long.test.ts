@@ -312,22 +312,46 @@ test("a gang within a limit starts on a host that has the idle storage of its ro
   await c.stop()
 })
 
-test('a service whose storage is on a lost host is not said to wait for its full limit', async () => {
-  const c = await floodedCluster()
-  await c.quota('shop', '', 'cpus:2')
-  const storage = { data: { name: 'orders', size: 10 } }
-  await c.w.apply({ service: { 'shop/db': service('db', 1, { storage }) } })
-  await c.w.reaches('shop/db', 'running')
-  const [host] = c.running('db')[0].split(':')
-  await c.w.crash(host)
-  c.w.world.ports(host).processes.crash()
-  await c.submit('shop/array', { command: 'sleep 1e6 # array', count: 4 })
-  await c.starts('array', 200_000, 2)
-  await c.w.world.advance(100_000)
-  const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
-  assert.match(queue.find(({ name }) => name === 'shop/db').reason, `is on ${host}, which is down`)
-  await c.stop()
-})
+for (const hasIdle of [false, true]) {
+  test(`a small service for one host starts while an array fills its limit on another${hasIdle ? ', beside idle storage' : ''}`, async () => {
+    const c = await floodedCluster()
+    await c.quota('shop', '', hasIdle ? 'cpus:6' : 'cpus:4')
+    if (hasIdle) {
+      const db = service('db', 2, { storage: 10, ...onFirst })
+      await c.w.apply({ service: { 'shop/db': db } })
+      await c.w.reaches('shop/db', 'running')
+      await c.w.apply({ service: { 'shop/db': { ...db, count: 0 } } })
+    }
+    await c.arrays('shop', { place: { on: { host: 'a2' } } })
+    await c.w.apply({ service: { 'shop/web': service('web', 0.1, onFirst) } })
+    await c.starts('web', 2 * smallMs)
+    await c.stop()
+  })
+}
+
+for (const [what, storage] of [
+  ['named', { data: { name: 'orders', size: 10 } }],
+  ['own', 10],
+]) {
+  test(`a service whose ${what} storage is on a lost host is not said to wait for its full limit`, async () => {
+    const c = await floodedCluster()
+    await c.quota('shop', '', 'cpus:2')
+    await c.w.apply({ service: { 'shop/db': service('db', 1, { storage }) } })
+    await c.w.reaches('shop/db', 'running')
+    const [host] = c.running('db')[0].split(':')
+    await c.w.crash(host)
+    c.w.world.ports(host).processes.crash()
+    await c.submit('shop/array', { command: 'sleep 1e6 # array', count: 4 })
+    await c.starts('array', 200_000, 2)
+    await c.w.world.advance(100_000)
+    const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
+    assert.match(
+      queue.find(({ name }) => name === 'shop/db').reason,
+      `is on ${host}, which is down`,
+    )
+    await c.stop()
+  })
+}
 
 test('a large job of another role gets room beside the agents that a gang holds', async () => {
   const c = await floodedCluster({ agents: 2 })

@@ -6,6 +6,7 @@
 import { add, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
+import { isEligible } from '../demands.ts'
 import { remainderOf } from '../ledger.ts'
 import type { Agent, Client, Demand } from '../model.ts'
 import type { Quota } from '../quota.ts'
@@ -132,8 +133,11 @@ export class Overtaking {
     let free = remainderOf(agent.total, held, names)
     const lack = lackOf(demand.need, this.tasks, usableFor(demand, free, names), names)
     const lacking = [...Object.keys(lack), ...this.#limited]
+    // On an agent that the demand cannot use, a task of any size frees only quota, which is offered there again.
+    const freesOnlyQuota = this.#limited.length > 0 && !isEligible(demand, agent)
+    const isPiece = (bundle: Bundle) => freesOnlyQuota || this.#isSmaller(bundle, lacking)
     const leaving = occupants
-      .map((occupant) => ({ ...occupant, when: this.#whenFreed(occupant, lacking) }))
+      .map((occupant) => ({ ...occupant, when: this.#whenFreed(occupant, isPiece) }))
       .filter(({ when }) => when !== When.NEVER)
     for (const { when, client, bundle } of leaving)
       this.#refunds.push({ when, client: client!, plain: bundle.plain })
@@ -179,8 +183,8 @@ export class Overtaking {
     )
   }
 
-  /** @param lacking the names of which the agent or the quotas have too little */
-  #whenFreed(occupant: Occupant, lacking: readonly string[]): number {
+  /** @param isPiece whether the end of a task with these resources makes only a part of the room */
+  #whenFreed(occupant: Occupant, isPiece: (bundle: Bundle) => boolean): number {
     if (this.#isPassing(occupant)) return When.NOW
     const { client, kind, startMs, bundle } = occupant
     const { tree } = this.#cluster
@@ -189,14 +193,17 @@ export class Overtaking {
     const isLater = startMs >= demand.sinceMs
     if (!isLater && !this.#isAwaitedJob(occupant)) return When.NEVER
     if (!this.isGuaranteed && tree.isAhead(client.leaf, demand.client.leaf)) {
-      this.meetsSmallerShare ||= this.#isSmaller(bundle, lacking)
+      this.meetsSmallerShare ||= isPiece(bundle)
       return When.NEVER
     }
-    if (!this.#isSmaller(bundle, lacking)) return When.NEVER
+    if (!isPiece(bundle)) return When.NEVER
     return isLater ? When.OVERTAKERS : When.JOBS
   }
 
-  /** The end of a task that is not smaller makes all the room at once, so nothing needs to be kept. */
+  /**
+   * The end of a task that is not smaller makes all the room at once, so nothing needs to be kept.
+   * @param lacking the names of which the agent or the quotas have too little
+   */
   #isSmaller(bundle: Bundle, lacking: readonly string[]): boolean {
     const lack = lackOf(this.#demand.need, this.tasks, bundle, this.#cluster.names)
     return bundle !== EMPTY && lacking.some((name) => Object.hasOwn(lack, name))
