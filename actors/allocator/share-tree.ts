@@ -199,9 +199,16 @@ export class ShareTree {
   /**
    * Returns a function for the share that the weights give a node beside the nodes that hold
    * resources. It is valid until the tree changes.
+   * @param ignored leaves whose resources do not count
    */
-  fairShares(): (node: number) => number {
-    const holds = (node: ShareNode) => node.dominantShare(this.#totals) > 0
+  fairShares(ignored: readonly number[] = []): (node: number) => number {
+    const doubtful = new Set<ShareNode>()
+    for (const leaf of ignored) {
+      for (let node: ShareNode | undefined = this.#node(leaf); node; node = node.parent)
+        doubtful.add(node)
+    }
+    const holds = (node: ShareNode): boolean =>
+      doubtful.has(node) ? [...node.children].some(holds) : node.dominantShare(this.#totals) > 0
     const weightsByParent = new Map<ShareNode, number>()
     const weightsBelow = ({ children }: ShareNode) =>
       [...children].reduce((sum, child) => (holds(child) ? sum + child.weight : sum), 0)

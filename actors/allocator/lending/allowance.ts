@@ -14,10 +14,14 @@ export type FairCpus = (client: Client) => number
  * A top-level role's fair share is its part by weight among the roles that hold resources, at least
  * its guarantee, and at most its limit. Subroles and frameworks divide it in the same way.
  */
-export function fairCpusIn(cluster: Cluster, sharedCpus = totalCpus(cluster)): FairCpus {
+export function fairCpusIn(
+  cluster: Cluster,
+  sharedCpus = totalCpus(cluster),
+  ignored: readonly Client[] = [],
+): FairCpus {
   const { tree, roles, names } = cluster
   const cpus = names.number('cpus')
-  const shareOf = tree.fairShares()
+  const shareOf = tree.fairShares(ignored.map(({ leaf }) => leaf))
   return ({ leaf, role, quota }) => {
     const ofClient = shareOf(leaf)
     const ofRole = shareOf(roles.find(role.split('/', 1)[0]!)!.node)
@@ -27,6 +31,27 @@ export function fairCpusIn(cluster: Cluster, sharedCpus = totalCpus(cluster)): F
     const ofQuota = Math.min(limit, Math.max(byWeight, quota?.guarantees[cpus] ?? 0))
     return Math.round((ofQuota * ofClient) / ofRole)
   }
+}
+
+/**
+ * The fair shares that bound protected offers. Slow clients tend to have their terms at the same time,
+ * so frozen ones could cut the share of a gang in each of its terms. Among those that have let a term
+ * pass, the ones that have ever launched therefore do not share with the ones that never have.
+ */
+export function protectedSharesIn(cluster: Cluster, nowMs: number): FairCpus {
+  const cpus = cluster.names.number('cpus')
+  const hasMissedTerm = (client: Client) =>
+    accountOf(client).termMs > TERM_MS && !isLaunching(accountOf(client), nowMs)
+  const hasNeverRun = (client: Client) =>
+    client.framework.launches === 0 &&
+    cluster.tree.amounts(client.leaf, cpus).held === accountOf(client).cpus
+  const frozen = [...cluster.lending.slow].filter(
+    (each) => hasMissedTerm(each) && hasNeverRun(each),
+  )
+  const besideAll = fairCpusIn(cluster)
+  const besideLive = fairCpusIn(cluster, totalCpus(cluster), frozen)
+  return (client) =>
+    (client.framework.launches > 0 && hasMissedTerm(client) ? besideLive : besideAll)(client)
 }
 
 /** A fraction of a CPU would be too small for most tasks. */

@@ -3,7 +3,7 @@ import { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
-import { fairCpusIn, updateAllowance } from './allowance.ts'
+import { fairCpusIn, protectedSharesIn, updateAllowance } from './allowance.ts'
 import { claimOffers, lendClaimed } from './claims.ts'
 import { refuseFragment, smallestFragment, uselessFragments } from './fragments.ts'
 import { beyondQuota } from './lent.ts'
@@ -16,7 +16,7 @@ export function reviewLending(cluster: Cluster, master: Pid, cx: Context): void 
   lending.claimed.clear()
   if (lending.slow.size === 0) return
   const nowMs = cx.monotonic()
-  const fairCpusOf = fairCpusIn(cluster)
+  const fairCpusOf = protectedSharesIn(cluster, nowMs)
   for (const client of lending.slow) {
     if (reviewStanding(cluster, client, nowMs)) cx.send(master, EndProtection, nameOf(client))
     updateAllowance(cluster, client, fairCpusOf, nowMs)

@@ -18,6 +18,8 @@ const keptSeeds = [
   'offers:8000214',
   // A quick framework freezes, and its nomination has the only GPU.
   'offers:8000277',
+  // Two frozen frameworks have their terms together with a gang, and would halve its share twice.
+  'offers:8000000088',
 ]
 
 for (const seed of [...seeds, ...keptSeeds, fragmentsSeed, debtorSeed]) {
