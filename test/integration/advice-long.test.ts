@@ -319,12 +319,13 @@ const stages: readonly Stage[] = [
         follow: () => h2.run('nft flush ruleset'),
       },
       'replica-not-voting': {
+        // A master stays with its broker. A scheduler would move to that of h1, and catch up within seconds.
         async cause() {
-          await signal(h3, 'STOP', 'scheduler')
-          await h3.run('rm -r /var/lib/meseta/server/scheduler/*')
-          await signal(h3, 'KILL', 'scheduler')
+          await signal(h3, 'STOP', 'master')
+          await h3.run('rm -r /var/lib/meseta/server/master/*')
+          await signal(h3, 'KILL', 'master')
         },
-        says: /h3 does not vote for the scheduler.*catches up by itself/,
+        says: /h3 does not vote for the registry.*catches up by itself/,
         follow: (problem) => onH1(commandIn(problem, 'node log')),
       },
     },
