@@ -66,7 +66,7 @@ export class Guestbook {
   }
 
   /** The first host gets the example's folder, and stands in for Docker Hub. */
-  static async install(hosts: readonly Host[]): Promise<Guestbook> {
+  static async install(hosts: readonly Host[], example = guestbook): Promise<Guestbook> {
     const first = hosts[0]!
     const hub = `[[registry]]\nprefix = "docker.io"\nlocation = "${first.name}:5000"\ninsecure = true\n`
     for (const host of hosts) {
@@ -76,12 +76,12 @@ export class Guestbook {
         'mkdir -p /run/disk/data /var/lib/meseta && mount --bind /run/disk/data /var/lib/meseta',
       )
     }
-    await first.copy(guestbookImages().folder, '/srv')
+    await first.copy(guestbookImages(example).folder, '/srv')
     await first.write('/etc/mirror.conf', mirror)
     await first.allow(5000)
     await first.run('mkdir -p /var/lib/nginx && systemd-run nginx -e stderr -c /etc/mirror.conf')
     await soon('the mirror', () => first.run(`curl -fsS ${first.name}:5000/v2/ && echo ready`))
-    await first.copy(guestbook, '/root')
+    await first.copy(example, '/root')
     return new Guestbook(first)
   }
 

@@ -45,7 +45,8 @@ case "$1" in -*) set -- redis-server "$@" ;; esac
 exec "$@"
 `
 
-export function guestbookImages(): StaticRegistry {
+/** @param example the folder with the web program */
+export function guestbookImages(example: string): StaticRegistry {
   const registry = new StaticRegistry()
   const base = layerOf(['/bin/sh', '/bin/id', '/bin/chown', '/bin/setpriv'], [], users)
   for (const folder of [
@@ -95,7 +96,7 @@ export function guestbookImages(): StaticRegistry {
     'redis',
   ]
   const python = pythonLayer(modules)
-  const program = readFileSync(join(guestbook, 'web', 'app.py'), 'utf8')
+  const program = readFileSync(join(example, 'web', 'app.py'), 'utf8')
   for (const version of [1, 2]) {
     const app = { '/app/app.py': program.replace('VERSION = 1', `VERSION = ${version}`) }
     const config = {

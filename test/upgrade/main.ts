@@ -50,14 +50,24 @@ retries = 0
 `
 
 const test = suite(`from ${version} to this release`)
-const slow = { timeoutMs: 900_000 }
 const hosts = new Hosts()
 const cluster = new Cluster(hosts, settings)
 let guestbook: Guestbook
 let keptInstances: string[]
 let sent: string[]
+let isBroken = false
 
 test.after(() => hosts.close())
+
+/** Each stage needs the ones before it, and would wait for a quarter of an hour without them. */
+function stage(name: string, run: () => Promise<void>): void {
+  test(name, { timeoutMs: 900_000 }, async () => {
+    assert.not(isBroken, 'an earlier stage has failed')
+    isBroken = true
+    await run()
+    isBroken = false
+  })
+}
 
 /** A server that also has the proxy, the clients and the members' logins. */
 const first = () => hosts.all[0]!
@@ -125,9 +135,9 @@ async function upgrade(host: Host): Promise<void> {
   await guestbook.answersWith('an answer', () => true)
 }
 
-test(`${version} runs a Compose project and the work of two teams`, slow, async () => {
-  guestbook = await Guestbook.install(await hosts.add(4, { empty: true }))
-  await first().copy(join(former, 'examples', 'guestbook'), '/root')
+stage(`${version} runs a Compose project and the work of two teams`, async () => {
+  const example = join(former, 'examples', 'guestbook')
+  guestbook = await Guestbook.install(await hosts.add(4, { empty: true }), example)
   await first().copy(join(import.meta.dirname, 'counter.mjs'), '/root')
   for (const host of hosts.all) await install(host, formerPackage)
   await cluster.form(3, hosts.all)
@@ -148,18 +158,18 @@ test(`${version} runs a Compose project and the work of two teams`, slow, async 
   await checkCluster()
 })
 
-test('no request fails while the servers are upgraded, the leader last', slow, async () => {
+stage('no request fails while the servers are upgraded, the leader last', async () => {
   const leader = await cluster.leader()
   for (const host of [...cluster.servers.filter((each) => each !== leader), leader])
     await upgrade(host)
 })
 
-test('no request fails while the agent is upgraded', slow, async () => {
+stage('no request fails while the agent is upgraded', async () => {
   await upgrade(cluster.agents[0]!)
   sent = await guestbook.stopLoad()
 })
 
-test('new keys restart only tasks with a login, and the cluster is healthy', slow, async () => {
+stage('new keys restart only tasks with a login, and the cluster is healthy', async () => {
   await cluster.replaceKeys()
   await issueLogins('new-edge')
   const hasLogin = (id: string) => id.includes('counters')
@@ -172,7 +182,7 @@ test('new keys restart only tasks with a login, and the cluster is healthy', slo
   await soon('health', async () => (await guestbook.json('status')).healthy)
 })
 
-test('the unchanged Compose file plans no change', slow, async () => {
+stage('the unchanged Compose file plans no change', async () => {
   const plan = await first().run('cd guestbook && meseta plan -f compose.yaml -o json')
   assert.equal(
     JSON.parse(plan).map(({ change }) => change),
@@ -180,7 +190,7 @@ test('the unchanged Compose file plans no change', slow, async () => {
   )
 })
 
-test('new instances find all data and secrets, and no run has started twice', slow, async () => {
+stage('new instances find all data and secrets, and no run has started twice', async () => {
   await cluster.meseta('service restart guestbook/db')
   await first().run(as('ann', 'service restart ledger'))
   await first().run(as('ann', 'service restart counters'))
