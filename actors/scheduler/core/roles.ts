@@ -23,6 +23,10 @@ export function rolesOfName(defaults: WorkloadRoles, name: string): WorkloadRole
   return role === undefined ? defaults : { main: role, storage: role }
 }
 
+export function topRoleOf(role: string): string {
+  return role.split('/', 1)[0] as string
+}
+
 interface Work {
   /** The full names of all services and jobs. */
   names(): readonly string[]

@@ -16,7 +16,7 @@ import { launchAmounts } from '../../../src/workloads/parts.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { readList } from '../core/requests.ts'
-import { topRoleOf } from './order.ts'
+import { topRoleOf } from '../core/roles.ts'
 
 /** Most work starts sooner, and answers about it need not ask the master. */
 export const KEPT_AFTER_MS = 1000

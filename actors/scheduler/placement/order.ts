@@ -141,10 +141,6 @@ export function levelsOf(role: string): string[] {
   return [...ancestorsOf(role).reverse(), role, `${role}/.`]
 }
 
-export function topRoleOf(role: string): string {
-  return role.split('/', 1)[0] as string
-}
-
 // Roles contain no spaces, so these keys differ from them.
 function ownerKey(role: string, { document }: Workload): string {
   return `${role} ${document.owner ?? ''}`

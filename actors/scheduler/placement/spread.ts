@@ -8,7 +8,7 @@ import { placesOf } from '../../../src/workloads/fit/attributes.ts'
 import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
-import { topRoleOf } from './order.ts'
+import { topRoleOf } from '../core/roles.ts'
 import type { PlacementState, Spreading, Waiter } from './state.ts'
 import type { Survey } from './survey.ts'
 
