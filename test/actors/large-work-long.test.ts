@@ -61,6 +61,46 @@ for (const [what, start] of [
   })
 }
 
+test('an array of a role with a smaller share passes a service that waits for a long job', async () => {
+  const c = await floodedCluster({ agents: 1 })
+  await c.submit('shop/long', { command: 'sleep 100', cpus: 2 })
+  await c.submit('lab/array', { command: 'sleep 10 # flood', count: 1000 })
+  await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+  await c.w.world.advance(20_000)
+  assert.ok((await c.meanFlood(60_000)) > 1.4)
+  await c.starts('web', 35_000)
+  await c.stop()
+})
+
+for (const [what, arrange] of [
+  [
+    'another role waits for its own limit',
+    async (c) => {
+      await c.quota('lab', '', 'cpus:0.5')
+      await c.submit('shop/long', { command: 'sleep 1e6', cpus: 2 })
+      await c.submit('lab/two', { command: 'sleep 1e6', cpus: 0.5, count: 2 })
+    },
+  ],
+  [
+    'the last tasks of an array run, which started at different times',
+    async (c) => {
+      await c.submit('shop/brief', { command: 'sleep 3', cpus: 3 })
+      await c.submit('shop/long', { command: 'sleep 1e6', count: 2 })
+    },
+  ],
+] as const) {
+  test(`a job of its own role passes a service while ${what}`, async () => {
+    const c = await floodedCluster({ agents: 1 })
+    await arrange(c)
+    await c.w.world.advance(10_000)
+    await c.w.apply({ service: { 'shop/web': service('web', 3) } })
+    await c.w.world.advance(10_000)
+    await c.submit('shop/small', { command: 'sleep 1e6 # small', cpus: 0.5 })
+    await c.starts('small', 2000)
+    await c.stop()
+  })
+}
+
 test('a job whose limit is kept for a service says so', async () => {
   const c = await floodedCluster()
   await c.quota('shop', '', 'cpus:4')

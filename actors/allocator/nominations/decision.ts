@@ -83,15 +83,37 @@ function outranks({ tree }: Cluster, demand: Demand, nomination: Nomination): bo
   )
 }
 
-/** The same for tasks that would then start at once. Older jobs that have outlasted a lapse must not keep a second service down. */
+/**
+ * The same for tasks that would then start at once. Older jobs must not keep another role from its
+ * share, nor a second service down once they have outlasted a lapse.
+ */
 function mayPass(cluster: Cluster, demand: Demand, nomination: Nomination): boolean {
   const { demand: other, awaitsJobs, madeMs, offeredMs } = nomination
-  const isStalled = awaitsJobs && offeredMs === undefined && madeMs - other.servedMs >= LAPSE_MS
+  if (outranks(cluster, demand, nomination)) return true
+  if (!awaitsJobs || offeredMs !== undefined) return false
+  const isStalled = madeMs - other.servedMs >= LAPSE_MS
   const isPeer =
     other !== demand &&
     other.client.framework === demand.client.framework &&
     other.priority === demand.priority
-  return (isStalled && isPeer) || outranks(cluster, demand, nomination)
+  if (isStalled && isPeer) return true
+  return !nomination.isGuaranteed && hasSmallerShare(cluster, demand, nomination)
+}
+
+/** Leaves out what the nomination keeps, or it would lose its room by gathering it. */
+function hasSmallerShare({ tree }: Cluster, { client }: Demand, nomination: Nomination): boolean {
+  const { leaf } = nomination.demand.client
+  const discount = (sign: number) => {
+    for (const { kept } of nomination.rooms)
+      tree.discount(
+        leaf,
+        Array.from(kept.millis, (amount) => sign * amount),
+      )
+  }
+  discount(1)
+  const isAhead = tree.isAhead(client.leaf, leaf)
+  discount(-1)
+  return isAhead
 }
 
 /** Whether the demand may get the one nomination of its role instead. */

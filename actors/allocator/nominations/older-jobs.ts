@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../cluster.ts'
 import { waitingTasks } from '../demands.ts'
-import type { Demand } from '../model.ts'
+import type { Client, Demand } from '../model.ts'
 import { PASSING_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
 
@@ -18,18 +18,26 @@ export function awaitedJobs(
   const { priority, servedMs, passedMs } = demand
   if (priority === 0 || nowMs - servedMs >= cluster.settings.nominationTimeoutMs) return () => false
   const isContested = nowMs - passedMs >= PASSING_MS || hasRivalRole(cluster, demand, census)
-  return (occupant) => isOwnJob(demand, occupant) && (isContested || occupant.isStaggered)
+  const isReplaced = ({ isStaggered, client }: Occupant) =>
+    isStaggered && waitingJobs(cluster, demand, client!).length > 0
+  return (occupant) => isOwnJob(demand, occupant) && (isContested || isReplaced(occupant))
 }
 
 function isOwnJob(demand: Demand, { kind, client }: Occupant): boolean {
   return kind === 'job' && client?.framework === demand.client.framework
 }
 
-/** Whether jobs in another role of the framework wait, or have started since the request. */
-function hasRivalRole({ demands }: Cluster, demand: Demand, census: Census): boolean {
-  const waits = (other: Demand) => other.priority < demand.priority && waitingTasks(other) > 0
+function waitingJobs({ demands }: Cluster, { priority }: Demand, client: Client): Demand[] {
+  const waits = (other: Demand) => other.priority < priority && waitingTasks(other) > 0
+  return [...(demands.get(client)?.values() ?? [])].filter(waits)
+}
+
+/** Whether jobs in another role of the framework wait within its limit, or have started since the request. */
+function hasRivalRole(cluster: Cluster, demand: Demand, census: Census): boolean {
+  const isWithinLimit = ({ client, need }: Demand) =>
+    need.amounts.every(({ number, millis }) => cluster.quotas.room(client.quota, number) >= millis)
   for (const client of demand.client.framework.clients.values()) {
-    if (client !== demand.client && [...(demands.get(client)?.values() ?? [])].some(waits))
+    if (client !== demand.client && waitingJobs(cluster, demand, client).some(isWithinLimit))
       return true
   }
   const hasPassed = (each: Occupant) =>
