@@ -1,8 +1,10 @@
 /** The cluster of a bad year. Its methods type the commands of the manual, and nothing else. */
 import type { Host, Hosts } from '../support/hosts/index.ts'
+import { until } from '../support/wait.ts'
 
 export interface Server {
   readonly name: string
+  readonly address: string
   readonly status: string
   readonly leads: boolean
 }
@@ -111,6 +113,11 @@ export class Cluster {
     await first!.run(`meseta init --address ${first!.address}`)
     for (const host of others)
       await host.run(`meseta init --address ${host.address} --peers ${first!.address}`)
+    const areListed = async () => {
+      const listed = (await this.json<Server[]>('server ls')).map(({ address }) => address)
+      return this.servers.every(({ address }) => listed.includes(address))
+    }
+    await until(areListed, { what: 'the new addresses', timeoutMs: 60_000, intervalMs: 1000 })
     for (const host of this.agents) await this.rejoin(host)
   }
 
