@@ -14,6 +14,8 @@ import { type Ask, Interrupted, withRunner, withSimulator } from './runners.ts'
 import { seedOf, simulatorOf, worldOf } from './worlds.ts'
 
 const usageCode = 64
+/** The simulators that can reduce a failing plan. */
+const shrinking = ['cluster', 'queue'].map(simulatorOf)
 const signal = interruption()
 
 process.exitCode = await main().catch((error: Error) => {
@@ -66,7 +68,7 @@ function runOne(options: Options): Promise<number> {
     else {
       const replay = { seed, plan: options.plan, mutant: options.mutant }
       console.log(renderFailure(replay, trace ? { ...outcome, lines: [] } : outcome))
-      const canShrink = until === undefined && simulatorOf(world) === simulatorOf('cluster')
+      const canShrink = until === undefined && shrinking.includes(simulatorOf(world))
       if (canShrink && !options['no-shrink']) await ask({ seed, plan, shrink: failure })
     }
     return failure === undefined ? 0 : codeOf(failure.rule)

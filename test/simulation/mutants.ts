@@ -37,6 +37,7 @@ const root = join(import.meta.dirname, '..', '..')
 const lists = [
   { folder: '.', prefix: '' },
   { folder: 'offers', prefix: 'offers:' },
+  { folder: 'queue', prefix: 'queue:' },
   { folder: 'servers', prefix: 'servers:' },
   { folder: 'workloads', prefix: '' },
   { folder: 'entities', prefix: 'entities:' },

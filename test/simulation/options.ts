@@ -19,7 +19,7 @@ One run
   --seed SEED          such as 42, offers:7 or entities:split:1
   --plan NAME|FILE     a kept plan of a cluster
   --trace              print everything that happens
-  --no-shrink          do not reduce the plan of a cluster that fails
+  --no-shrink          do not reduce a failing plan of a cluster or a queue
   --mutant NAME        with this bug planted
 
 Planted bugs

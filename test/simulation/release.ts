@@ -14,6 +14,7 @@ export interface ReleaseRun {
 /** Minutes for new seeds of each world. `entities` and `work` also draw their variants. */
 const campaigns = {
   offers: { release: 3, soak: 60 },
+  queue: { release: 2, soak: 60 },
   small: { release: 3, soak: 60 },
   cluster: { release: 4, soak: 120 },
   reuse: { release: 1, soak: 30 },
@@ -24,8 +25,8 @@ const campaigns = {
   work: { release: 3, soak: 60 },
   data: { release: 2, soak: 60 },
   entities: { release: 4, soak: 120 },
-  storm: { release: 3, soak: 240 },
-  calm: { release: 3, soak: 360 },
+  storm: { release: 2, soak: 240 },
+  calm: { release: 2, soak: 300 },
 }
 
 /** Minutes for short runs in one process, so that the memory which it keeps of each adds up. */

@@ -12,7 +12,7 @@ export interface Order {
   readonly until?: number | undefined
   /** Prints the whole trace. */
   readonly trace?: boolean
-  /** Reduces a cluster's plan that has this failure, and prints the result. */
+  /** Reduces a plan that has this failure, and prints the result. */
   readonly shrink?: Failure
 }
 

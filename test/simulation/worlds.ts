@@ -14,6 +14,7 @@ const simulators: Readonly<Record<string, string>> = {
   reuse: 'simulator.ts',
   log: 'simulator.ts',
   offers: 'offers/simulator.ts',
+  queue: 'queue/simulator.ts',
   servers: 'servers/simulator.ts',
   work: 'workloads/simulator.ts',
   'work:calm': 'workloads/simulator.ts',

@@ -19,7 +19,7 @@ export interface WorkWorldOptions {
   readonly agents?: number
   readonly schedulers?: number
   /** For each agent. */
-  readonly resources?: string
+  readonly resources?: string | ((index: number) => string)
   readonly attributes?: (index: number) => string
   readonly seed?: number
   /** Options of the master, read at each of its starts. */
@@ -70,7 +70,7 @@ export class WorkWorld {
         this.#options
       await this.#host(name, agentModule, {
         work_dir: '/a',
-        resources,
+        resources: typeof resources === 'string' ? resources : resources(Number(name.slice(1))),
         hostname: name,
         ...this.#options.agent,
         attributes: attributes?.(Number(name.slice(1))) ?? '',

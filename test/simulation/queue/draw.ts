@@ -1,0 +1,195 @@
+/**
+ * Turns a seed into a plan. Each plan has only some of the features, so that the others meet often.
+ * A task costs far more CPU time than a second does, so the hosts are few and the tasks not very short.
+ */
+import { stream } from '../../../src/adapters/index.ts'
+import type { Random } from '../../../src/runtime/ports.ts'
+import { pick } from '../chance.ts'
+import { type Amounts, endlessS, type Host, type QueuePlan, type Role, type Work } from './plan.ts'
+
+/** The chance of each. */
+const features = {
+  arrays: 0.55,
+  gangs: 0.4,
+  services: 0.55,
+  frameworks: 0.3,
+  classes: 0.35,
+  owners: 0.4,
+  timeLimits: 0.5,
+  gpus: 0.35,
+  memory: 0.15,
+  models: 0.25,
+  guarantees: 0.3,
+  limits: 0.25,
+  weights: 0.15,
+  preemption: 0.2,
+}
+
+const hostMem = 4096
+const arrayTasks = 100
+/** A task of a higher class preempts after three minutes. */
+const endS = 320
+
+export function drawQueuePlan(seed: string): QueuePlan {
+  return new Drawing(stream(seed, 'plan')).plan()
+}
+
+class Drawing {
+  readonly #draw: Random
+  readonly #has: ReadonlySet<string>
+  readonly #hosts: readonly Host[]
+  readonly #roles: readonly Role[]
+
+  constructor(draw: Random) {
+    this.#draw = draw
+    const drawn = Object.entries(features).filter(([, chance]) => draw.next() < chance)
+    this.#has = new Set(drawn.map(([name]) => name))
+    this.#hosts = this.#drawHosts()
+    this.#roles = this.#drawRoles()
+  }
+
+  plan(): QueuePlan {
+    const draw = this.#draw
+    const arrays = this.#maybe('arrays') ? pick(draw, [1, 1, 2]) : 0
+    const small = 2 + draw.int(3) + (arrays > 0 ? 0 : 2 * this.#hosts.length)
+    const work = [
+      ...several(arrays, () => this.#array(arrayTasks / arrays)),
+      ...several(small, (index) => this.#small(index < small / 3 ? 0 : 10 + draw.int(100))),
+      ...several(pick(draw, [1, 1, 2, 3]), () => this.#large()),
+      ...several(this.#maybe('services') ? 1 + draw.int(2) : 0, () => this.#service()),
+    ]
+    return {
+      timing: draw.int(1_000_000),
+      hosts: this.#hosts,
+      roles: this.#roles,
+      work: work
+        .sort((a, b) => a.atS - b.atS)
+        .map((each, index) => ({ ...each, name: `${each.name}${index + 1}` })),
+      preemption: this.#maybe('preemption') ? pick(draw, ['guarantees', 'shares'] as const) : 'off',
+      isWatched: draw.next() < 0.8,
+      endS,
+    }
+  }
+
+  #maybe(feature: keyof typeof features, chance = 1): boolean {
+    return this.#has.has(feature) && this.#draw.next() < chance
+  }
+
+  #drawHosts(): Host[] {
+    const draw = this.#draw
+    const count = pick(draw, [1, 1, 2, 2, 3])
+    // The masters compare numbers and texts in different ways.
+    const models = pick(draw, [
+      ['24', '80'],
+      ['old', 'new'],
+    ])
+    return several(count, (index) => ({
+      name: `a${index + 1}`,
+      size: {
+        cpus: count < 3 ? pick(draw, [4, 4, 4, 8]) : 4,
+        mem: hostMem,
+        gpus: this.#maybe('gpus', index === 0 ? 1 : 0.4) ? pick(draw, [2, 4, 4]) : 0,
+      },
+      model: models[index % 2]!,
+    }))
+  }
+
+  /** All guarantees together fit into the cluster. */
+  #drawRoles(): Role[] {
+    const draw = this.#draw
+    const names = ['lab', 'shop', 'ops'].slice(0, pick(draw, [1, 2, 2, 3]))
+    const total = (name: keyof Amounts) =>
+      this.#hosts.reduce((sum, { size }) => sum + size[name], 0)
+    return names.map((name) => {
+      const resource = this.#maybe('gpus', 0.6) ? 'gpus' : 'cpus'
+      const part = Math.floor(total(resource) / Math.max(2, names.length))
+      const least = part > 0 && this.#maybe('guarantees', 0.5) ? 1 + draw.int(part) : 0
+      const most = Math.max(least, Math.ceil(total(resource) * pick(draw, [0.4, 0.5, 0.75])))
+      return {
+        name,
+        weight: this.#maybe('weights', 0.5) ? 2 : 1,
+        guarantee: least > 0 ? { [resource]: least } : {},
+        limit: this.#maybe('limits', 0.6) ? { [resource]: most } : {},
+      }
+    })
+  }
+
+  #array(count: number): Work {
+    const draw = this.#draw
+    const kind = this.#maybe('frameworks', 0.4) ? 'framework' : 'job'
+    const fields = { count, atS: pick(draw, [0, 0, draw.int(60)]), runS: pick(draw, [12, 16, 20]) }
+    return this.#work('array', kind, this.#smallSize(), fields)
+  }
+
+  #small(atS: number): Work {
+    const runS = pick(this.#draw, [5, 25, 50, 90, endlessS, endlessS])
+    return this.#work('small', 'job', this.#smallSize(), { count: 1, atS, runS })
+  }
+
+  #large(): Work {
+    const draw = this.#draw
+    const fields = { count: 1, atS: 3 + draw.int(30), runS: pick(draw, [10, 30, endlessS]) }
+    if (this.#maybe('gangs', 0.7)) {
+      const size = draw.int(2) === 0 ? this.#largeSize() : this.#smallSize()
+      return this.#work('gang', 'gang', size, { ...fields, count: pick(draw, [2, 2, 3]) })
+    }
+    if (this.#maybe('frameworks', 0.6))
+      return this.#work('command', 'framework', this.#largeSize(), fields)
+    const count = pick(draw, [1, 1, 1, 3])
+    return this.#work('large', 'job', this.#largeSize(), { ...fields, count })
+  }
+
+  #service(): Work {
+    const draw = this.#draw
+    const isLarge = draw.int(4) === 0
+    const atS = isLarge || draw.int(3) === 0 ? 5 + draw.int(80) : 0
+    const laterS = atS + 30 + draw.int(90)
+    return this.#work('service', 'service', isLarge ? this.#largeSize() : this.#smallSize(), {
+      ...{ count: isLarge ? 1 : pick(draw, [1, 1, 2]), atS, runS: endlessS },
+      ...pick(draw, [{}, { crashS: laterS }, { crashS: laterS }, { updateS: laterS }]),
+    })
+  }
+
+  #smallSize(): Amounts {
+    return {
+      cpus: pick(this.#draw, [1, 1, 1, 2]),
+      mem: this.#maybe('memory', 0.5) ? hostMem / 4 : 64,
+      gpus: this.#maybe('gpus', 0.5) ? 1 : 0,
+    }
+  }
+
+  /** Most or all of one resource of a host. */
+  #largeSize(): Amounts {
+    const draw = this.#draw
+    const { size } = pick(draw, this.#hosts)
+    if (size.gpus > 0 && draw.next() < 0.7)
+      return { cpus: pick(draw, [1, 2, 4]), mem: 64, gpus: size.gpus }
+    if (this.#maybe('memory', 0.6)) return { cpus: 1, mem: size.mem - 512, gpus: 0 }
+    return { cpus: size.cpus - draw.int(2), mem: 64, gpus: 0 }
+  }
+
+  #work(
+    name: string,
+    kind: Work['kind'],
+    size: Amounts,
+    fields: Pick<Work, 'count' | 'atS' | 'runS' | 'crashS' | 'updateS'>,
+  ): Work {
+    const draw = this.#draw
+    const hasClass = kind !== 'framework' && this.#maybe('classes', 0.5)
+    const hasLimit = (kind === 'job' || kind === 'gang') && this.#maybe('timeLimits', 0.8)
+    const hasModel = kind !== 'framework' && this.#maybe('models', 0.4)
+    const limitS = fields.runS === endlessS ? 3600 : fields.runS * pick(draw, [1, 1, 2]) + 2
+    return {
+      ...{ name, kind, size, ...fields },
+      role: pick(draw, this.#roles).name,
+      owner: this.#maybe('owners', 0.5) ? 'bob' : 'ann',
+      class: hasClass ? pick(draw, ['preferred', 'preferred', 'spare'] as const) : 'normal',
+      ...(hasLimit && { limitS, limitsRun: fields.count === 1 && draw.int(3) === 0 }),
+      ...(hasModel && { model: pick(draw, this.#hosts).model }),
+    }
+  }
+}
+
+function several<T>(length: number, make: (index: number) => T): T[] {
+  return Array.from({ length }, (_, index) => make(index))
+}

@@ -1,0 +1,104 @@
+/** Who may use reserved room, as `docs/share/teams.md` says. */
+import { isShownToReserve, type Moment, mayBeBefore, type Task, type Waiter } from './history.ts'
+import { type QueuePlan, rankOf, resources, roleOf, usedBy, type Work } from './plan.ts'
+import {
+  amountOf,
+  fits,
+  isOn,
+  type Placement,
+  readyOf,
+  reservableBy,
+  totalOf,
+  type Use,
+  useAfter,
+} from './room.ts'
+
+/** A job must pass only if its time limit ends this much sooner, because its start and its kill take time. */
+const backfillMarginS = 20
+
+/** The largest fraction that these uses have of any resource. */
+export function shareOf(plan: QueuePlan, uses: readonly Use[]): number {
+  return Math.max(...resources.map((name) => amountOf(uses, name) / (totalOf(plan, name) || 1)))
+}
+
+/** Classes count only among the services and jobs of one role. */
+export function outranks(one: Work, other: Work): boolean {
+  const areComparable = one.kind !== 'framework' && other.kind !== 'framework'
+  return areComparable && one.role === other.role && rankOf(one) > rankOf(other)
+}
+
+/** For each guaranteed resource that the work uses, whether it stays within the guarantee. */
+function guaranteesOf(plan: QueuePlan, work: Work, uses: readonly Use[]): boolean[] {
+  const { guarantee } = roleOf(plan, work)
+  return usedBy(work)
+    .filter((name) => guarantee[name] !== undefined)
+    .map((name) => useAfter(work, uses, name) <= guarantee[name]!)
+}
+
+export function isWithinGuarantee(plan: QueuePlan, work: Work, uses: readonly Use[]): boolean {
+  const all = guaranteesOf(plan, work, uses)
+  return all.length > 0 && all.every(Boolean)
+}
+
+/**
+ * Whether it may take the room of `holder`, however long it runs: as a higher class, within the
+ * guarantee of another role, or as a service that is not of a lower class.
+ */
+export function mayPass(plan: QueuePlan, work: Work, holder: Work, uses: readonly Use[]): boolean {
+  if (outranks(work, holder)) return true
+  if (work.role !== holder.role && isWithinGuarantee(plan, work, uses)) return true
+  return work.kind === 'service' && !outranks(holder, work)
+}
+
+/** The same, except that the masters may defend the room of work that is within a guarantee. */
+function mustPass(plan: QueuePlan, work: Work, holder: Work, uses: readonly Use[]): boolean {
+  if (outranks(work, holder)) return true
+  return mayPass(plan, work, holder, uses) && !isWithinGuarantee(plan, holder, uses)
+}
+
+/** Nothing backfills where the masters keep the room: for another framework, or beside its tasks. */
+function mustBackfill(
+  plan: QueuePlan,
+  work: Work,
+  placement: Placement,
+  { atS, running }: Moment,
+  earliestS: number,
+): boolean {
+  const isForeign = (task: Task) => task.work.kind === 'framework' && isOn(placement, task.host)
+  if (placement[0]!.work.kind === 'framework' || running.some(isForeign)) return false
+  const endS = atS + (work.limitS ?? Number.POSITIVE_INFINITY) + backfillMarginS
+  return endS < earliestS && Number.isFinite(readyOf(plan, placement, running))
+}
+
+/** For each other waiter that may keep room from this one, the places where it may do so. */
+export function reservationsAgainst(
+  plan: QueuePlan,
+  waiter: Waiter,
+  moment: Moment,
+): Placement[][] {
+  const { running, waiting } = moment
+  return waiting.flatMap((holder) => {
+    if (holder === waiter || mustPass(plan, waiter.work, holder.work, running)) return []
+    if (!isShownToReserve(holder)) {
+      if (!mayBeBefore(holder, waiter)) return []
+      // Without a known order, two waiters that fit would excuse each other.
+      if (mayBeBefore(waiter, holder) && fits(plan, holder.work, running)) return []
+    }
+    // The moments are a second apart.
+    const all = reservableBy(plan, holder, running, holder.beganS - 1)
+    const earliestS = Math.min(...all.map((each) => readyOf(plan, each, running)))
+    const kept = all.filter((each) => !mustBackfill(plan, waiter.work, each, moment, earliestS))
+    return kept.length > 0 ? [kept] : []
+  })
+}
+
+/** Whether the condition holds beside these uses, whichever place each of the others has reserved. */
+export function holdsBeside(
+  reservations: ReadonlyArray<readonly Placement[]>,
+  uses: readonly Use[],
+  condition: (uses: readonly Use[]) => boolean,
+): boolean {
+  if (!condition(uses)) return false
+  const [choices = [], ...others] = reservations
+  return choices.every((placement) => holdsBeside(others, [...uses, ...placement], condition))
+}
