@@ -77,6 +77,8 @@ channels:
         $ref: "#/components/messages/frameworkEvent.ERROR"
       HEARTBEAT:
         $ref: "#/components/messages/frameworkEvent.HEARTBEAT"
+      CALL_DROPPED:
+        $ref: "#/components/messages/frameworkEvent.CALL_DROPPED"
   offerEvent:
     address: "{cluster}.offers.{framework_id}"
     description: "A framework's offers, published to operators while WATCH_OFFERS lasts."
@@ -1161,6 +1163,13 @@ operations:
       $ref: "#/channels/frameworkEvent"
     messages:
       - $ref: "#/channels/frameworkEvent/messages/HEARTBEAT"
+  frameworkEvent.CALL_DROPPED:
+    action: "send"
+    summary: "The master has dropped a call or ignored a part of one. Only for a subscription with report_dropped_calls."
+    channel:
+      $ref: "#/channels/frameworkEvent"
+    messages:
+      - $ref: "#/channels/frameworkEvent/messages/CALL_DROPPED"
   offerEvent.OFFERS:
     action: "send"
     summary: "Offers resources to the framework."
@@ -3329,6 +3338,8 @@ components:
                     minimum: 1
                     maximum: 1073741824
                     default: 65536
+              report_dropped_calls:
+                type: "boolean"
     frameworkCall.SUBSCRIBE.reply:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."
@@ -4189,6 +4200,26 @@ components:
             maximum: 9007199254740991
           stream_id:
             type: "string"
+    frameworkEvent.CALL_DROPPED:
+      name: "CALL_DROPPED"
+      summary: "The master has dropped a call or ignored a part of one. Only for a subscription with report_dropped_calls."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "call_dropped"
+        properties:
+          type:
+            type: "string"
+            const: "CALL_DROPPED"
+          epoch:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          stream_id:
+            type: "string"
+          call_dropped:
+            $ref: "#/components/schemas/DroppedCall"
     offerEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -12339,6 +12370,30 @@ components:
             - "DRAINED"
         config:
           $ref: "#/components/schemas/DrainConfig"
+    DroppedCall:
+      type: "object"
+      required:
+        - "partial"
+        - "code"
+        - "message"
+        - "count"
+        - "time"
+      properties:
+        call:
+          type: "string"
+        partial:
+          type: "boolean"
+        code:
+          type: "string"
+        field:
+          type: "string"
+        message:
+          type: "string"
+        count:
+          type: "integer"
+          minimum: 1
+        time:
+          $ref: "#/components/schemas/TimeInfo"
     DurationInfo:
       type: "object"
       required:
@@ -12698,6 +12753,18 @@ components:
                 type: "string"
               time:
                 $ref: "#/components/schemas/TimeInfo"
+        dropped_calls:
+          type: "object"
+          required:
+            - "count"
+            - "latest"
+          properties:
+            count:
+              type: "integer"
+            latest:
+              type: "array"
+              items:
+                $ref: "#/components/schemas/DroppedCall"
     GetOfferGrants.Grant:
       type: "object"
       required:
@@ -13992,6 +14059,26 @@ components:
         - "call_subject"
         - "event_subject"
       properties:
+        type:
+          type: "string"
+          const: "SUBSCRIBED"
+        subscribed:
+          type: "object"
+          required:
+            - "framework_id"
+          properties:
+            framework_id:
+              $ref: "#/components/schemas/FrameworkID"
+            heartbeat_interval_seconds:
+              type: "number"
+            master_info:
+              $ref: "#/components/schemas/MasterInfo"
+            preemption:
+              enum:
+                - "guarantees"
+                - "shares"
+            preemption_optional:
+              type: "boolean"
         framework_id:
           $ref: "#/components/schemas/FrameworkID"
         stream_id:

@@ -8,6 +8,7 @@
 import Type, { type Static, type TProperties } from 'typebox'
 import { accepted } from './calls.ts'
 import { CompactOffers, CompactOffersCapability, OfferRanges } from './compact-offers.ts'
+import { DroppedCall } from './dropped-calls.ts'
 import { type AnyOf, type Member, member, validator } from './family.ts'
 import { Bytes, Double, Int32, named, Uint64 } from './schema.ts'
 import { MasterInfo } from './v1/agent.ts'
@@ -24,14 +25,16 @@ import {
   ExecutorId,
   FrameworkId,
   frameworkIdProblem,
-  idFieldsProblem,
   OfferId,
   OperationId,
   TaskId,
+  wrongIdField,
 } from './v1/ids.ts'
 import { InverseOffer, Offer, OfferOperation } from './v1/offer.ts'
 import { ResourceProviderId } from './v1/resources.ts'
 import { OperationStatus, TaskStatus } from './v1/status.ts'
+
+export { DroppedCall }
 
 // --- Calls ---
 
@@ -45,7 +48,21 @@ export const Accepted = accepted
  */
 const StreamId = Type.Optional(Type.String())
 
+const subscribed = Type.Object({
+  framework_id: FrameworkId,
+  /** How often the master sends HEARTBEAT. Subscribe again after three intervals without an event. */
+  heartbeat_interval_seconds: Type.Optional(Double),
+  master_info: Type.Optional(MasterInfo),
+  /** Meseta only. What the master preempts for; absent if it does not. */
+  preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
+  /** Meseta only, with `preemption`. The master obeys `never_preempts` in a request. */
+  preemption_optional: Type.Optional(Type.Boolean()),
+})
+
 const subscribeReply = Type.Object({
+  type: Type.Optional(Type.Literal('SUBSCRIBED')),
+  /** As in the event SUBSCRIBED. */
+  subscribed: Type.Optional(subscribed),
   framework_id: FrameworkId,
   stream_id: StreamId,
   /** Subject for all further calls. */
@@ -104,6 +121,8 @@ export const SubscribeCall = member(
       reuse_id: Type.Optional(Type.Boolean()),
       /** Meseta only: the subscriber can read `offers.compact`. */
       compact_offers: Type.Optional(CompactOffersCapability),
+      /** Meseta only: the subscriber wants the event CALL_DROPPED. */
+      report_dropped_calls: Type.Optional(Type.Boolean()),
     }),
   },
   SubscribeReply,
@@ -305,49 +324,52 @@ const uuidBytes = 16
 
 /** What is wrong with a call that has passed the check of its schema. */
 export function callProblem(call: Call): string | undefined {
+  return brokenRule(call)?.join(': ')
+}
+
+type BrokenRule = [field: string, expected: string]
+
+/** The same in two parts. */
+export function brokenRule(call: Call): BrokenRule | undefined {
   if (call.framework_id) {
     const problem = frameworkIdProblem(call.framework_id.value)
-    if (problem) return `framework_id.value: ${problem}`
+    if (problem) return ['framework_id.value', problem]
   }
   switch (call.type) {
     case 'SUBSCRIBE':
-      return sameIdProblem('subscribe', call.framework_id, call.subscribe.framework_info.id)
+      return otherId('subscribe', call.framework_id, call.subscribe.framework_info.id)
     case 'UPDATE_FRAMEWORK':
-      return sameIdProblem(
-        'update_framework',
-        call.framework_id,
-        call.update_framework.framework_info.id,
-      )
+      return otherId('update_framework', call.framework_id, call.update_framework.framework_info.id)
     case 'ACKNOWLEDGE':
-      if (call.acknowledge.uuid.length !== uuidBytes) {
-        return `acknowledge.uuid: must have ${uuidBytes} bytes`
-      }
-      return idFieldsProblem('acknowledge', call.acknowledge)
+      return (
+        wrongUuid('acknowledge', call.acknowledge) ?? wrongIdField('acknowledge', call.acknowledge)
+      )
     case 'ACKNOWLEDGE_OPERATION_STATUS':
-      if (call.acknowledge_operation_status.uuid.length !== uuidBytes) {
-        return `acknowledge_operation_status.uuid: must have ${uuidBytes} bytes`
-      }
-      return undefined
+      return wrongUuid('acknowledge_operation_status', call.acknowledge_operation_status)
     case 'KILL':
-      return idFieldsProblem('kill', call.kill)
+      return wrongIdField('kill', call.kill)
     case 'SHUTDOWN':
-      return idFieldsProblem('shutdown', call.shutdown)
+      return wrongIdField('shutdown', call.shutdown)
     case 'MESSAGE':
-      return idFieldsProblem('message', call.message)
+      return wrongIdField('message', call.message)
     default:
       // Invalid ids within ACCEPT fail task by task at the launch; other calls only look ids up.
       return undefined
   }
 }
 
-/** Both absent, or both present and equal. */
-function sameIdProblem(
+function wrongUuid(payload: string, { uuid }: { uuid: Uint8Array }): BrokenRule | undefined {
+  return uuid.length === uuidBytes ? undefined : [`${payload}.uuid`, `must have ${uuidBytes} bytes`]
+}
+
+/** Both must be absent, or present and equal. */
+function otherId(
   payload: string,
   outer: FrameworkId | undefined,
   inner: FrameworkId | undefined,
-): string | undefined {
+): BrokenRule | undefined {
   if (outer?.value === inner?.value) return undefined
-  return `${payload}.framework_info.id: must be the same as framework_id`
+  return [`${payload}.framework_info.id`, 'must be the same as framework_id']
 }
 
 // --- Events ---
@@ -365,15 +387,7 @@ function event<const Name extends string, Fields extends TProperties>(
 }
 
 export const SubscribedEvent = event('SUBSCRIBED', 'The framework is subscribed.', {
-  subscribed: Type.Object({
-    framework_id: FrameworkId,
-    heartbeat_interval_seconds: Type.Optional(Double),
-    master_info: Type.Optional(MasterInfo),
-    /** Meseta only. What the master preempts for; absent if it does not. */
-    preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
-    /** Meseta only, with `preemption`. The master obeys `never_preempts` in a request. */
-    preemption_optional: Type.Optional(Type.Boolean()),
-  }),
+  subscribed,
 })
 
 export const OffersEvent = event('OFFERS', 'Offers resources to the framework.', {
@@ -444,7 +458,13 @@ export const HeartbeatEvent = event(
   {},
 )
 
-/** All events. */
+export const CallDroppedEvent = event(
+  'CALL_DROPPED',
+  'The master has dropped a call or ignored a part of one. Only for a subscription with report_dropped_calls.',
+  { call_dropped: DroppedCall },
+)
+
+/** The events that every subscription gets. */
 export const schedulerEvents = [
   SubscribedEvent,
   OffersEvent,
@@ -459,7 +479,11 @@ export const schedulerEvents = [
   HeartbeatEvent,
 ] as const
 
-/** Any event; `type` tells which. */
+/** With those that a subscription must ask for. */
+export const allSchedulerEvents = [...schedulerEvents, CallDroppedEvent] as const
+export type AnyEvent = AnyOf<typeof allSchedulerEvents>
+
+/** An event that every subscription gets; `type` tells which. */
 export type Event = AnyOf<typeof schedulerEvents>
 
 /** The event of one type: `EventOf<'OFFERS'>`. */

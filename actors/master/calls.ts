@@ -1,15 +1,17 @@
 /**
  * Handles incoming calls: decodes and validates them, passes them to their handlers, and answers in
- * the format of the call. An invalid call is refused and changes nothing.
+ * the format of the call. An invalid call is refused and changes nothing. What a framework's call fails to
+ * do is reported to its author (faults/).
  */
 
 import { personOf } from '../../protocol/audit.ts'
 import { answerFormat, decode, decodeLimits, type Format } from '../../protocol/codec.ts'
+import type { CallFault } from '../../protocol/dropped-calls.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { type Call, callProblem, schedulerCalls, validateCall } from '../../protocol/scheduler.ts'
 import { schemaReader } from '../../protocol/schema-reader.ts'
-import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
+import { abridged, clipped, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
 import type { Context } from '../../src/runtime/index.ts'
@@ -18,7 +20,11 @@ import { auditedForFramework } from './access/audit.ts'
 import { validatePrincipal, withPrincipal } from './access/principals.ts'
 import { refusalOfNewId, reserveSchedulerId } from './access/reserved-ids.ts'
 import { count, counterNames } from './books/counters.ts'
+import { listDrop, logDrop, reportDrop } from './books/dropped-calls.ts'
 import type { Framework, MasterState } from './books/state.ts'
+import { dropped } from './faults/fields.ts'
+import { ignoredParts } from './faults/ignored-parts.ts'
+import { invalid, refused, unreadable } from './faults/refusals.ts'
 import { disconnectFramework, removeFramework } from './frameworks/end.ts'
 import { requestResources } from './frameworks/requests.ts'
 import { setSuppression, subscribe, updateFramework } from './frameworks/subscription.ts'
@@ -40,7 +46,7 @@ const callCounter = counterNames((type) => `master/calls/${type}`)
 const readUsualCall = schemaReader(schedulerCalls, callProblem)
 
 const REFUSAL_BYTES_MAX = 64 * 1024
-const MALFORMED_EVERY_MS = 5000
+const INVALID_OPERATOR_CALL = dropped(undefined, undefined, 'send it as a request to learn why')
 const limits = Object.freeze({ ...decodeLimits, bytesMax: sizeLimits.message })
 
 export function serveCall(state: MasterState, raw: RawCall, cx: Context): undefined {
@@ -50,35 +56,55 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): undefi
       count(state, 'master/calls_refused')
       cx.log('debug', 'call refused', { subject: raw.subject, code: outcome.error.code })
     }
-    if (raw.reply === undefined) {
-      if (!outcome.ok) warnOfMalformed(state, raw, outcome.error, cx)
-      return
-    }
+    if (raw.reply === undefined) return
     const body = outcome.ok ? outcome.value : refusalReply(outcome.error)
     cx.publish(raw.reply, encodeAnswer(body, format, cx), { lane: laneOf(state.subjects, raw) })
   }
   const isOfOperator = raw.subject === state.subjects.masterCall
   const usual = isOfOperator ? undefined : readUsualCall(raw.data)
-  if (usual !== undefined) return serveFramework(state, raw, usual, usual, format, answer, cx)
+  if (usual !== undefined) return serveFramework(state, raw, usual, undefined, format, answer, cx)
   const decoded = decode(raw.data, limits)
-  if (!decoded.ok) return answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
+  if (!decoded.ok) {
+    reportRefusal(state, raw, undefined, unreadable(raw.data, decoded.error), cx)
+    return answer(err(failure('INVALID_MESSAGE', { problem: decoded.error })))
+  }
   const { value } = decoded.value
   if (isOfOperator) {
     const caller = raw.caller ?? forPrincipalOf(value)
-    return void handleOperatorCall(state, value, caller, raw.caller_tags, format, answer, cx)
+    const tell: Answer = (outcome) => {
+      if (!outcome.ok && outcome.error.code === 'INVALID_MESSAGE')
+        reportRefusal(state, raw, value, INVALID_OPERATOR_CALL, cx)
+      return answer(outcome)
+    }
+    return void handleOperatorCall(state, value, caller, raw.caller_tags, format, tell, cx)
   }
   const call = validateCall(value)
-  return call.ok ? serveFramework(state, raw, call.value, value, format, answer, cx) : answer(call)
+  if (call.ok) return serveFramework(state, raw, call.value, value, format, answer, cx)
+  reportRefusal(state, raw, value, invalid(value, call.error), cx)
+  return answer(call)
 }
 
-/** The sender of a published call gets no answer, so only the log tells why nothing happened. */
-function warnOfMalformed(state: MasterState, raw: RawCall, refusal: Failure, cx: Context): void {
-  if (refusal.code !== 'INVALID_MESSAGE' || cx.monotonic() < state.nextMalformedMs) return
-  state.nextMalformedMs = cx.monotonic() + MALFORMED_EVERY_MS
-  // Without the reason, which may quote a secret.
-  cx.log('warn', 'dropped an invalid call: send it as a request to learn why', {
-    subject: raw.subject,
-  })
+/**
+ * The sender of a published call gets no answer, so it must learn the reason elsewhere. Another login
+ * may publish on a framework's subject, but must not add to its reports.
+ */
+function reportRefusal(
+  state: MasterState,
+  { subject, reply, caller }: RawCall,
+  value: unknown,
+  fault: CallFault,
+  cx: Context,
+): void {
+  const id = state.subjects.parseFrameworkCall(subject)
+  const framework = state.frameworks.get(id ?? '')
+  const login = caller ?? forPrincipalOf(value)
+  if (
+    framework !== undefined &&
+    (login === undefined || login === (framework.info.principal ?? id))
+  ) {
+    if (reply === undefined) reportDrop(state, framework, fault, cx)
+    else listDrop(state, framework, fault, cx)
+  } else if (reply === undefined) logDrop(state, { subject: clipped(subject) }, fault, false, cx)
 }
 
 /** Refusals quote the call, which may have megabytes. */
@@ -88,16 +114,29 @@ function refusalReply(refusal: Failure): ErrorReply {
   return fits(reply) ? reply : abridged(reply, fits)
 }
 
-/** @param value the call as it was sent, with the fields that only a gateway or the command adds */
+/**
+ * @param value the call as it was sent, with the fields that only a gateway or the command adds.
+ * Undefined if `readUsualCall` took it as it was.
+ */
 function serveFramework(
   state: MasterState,
-  { subject, caller }: RawCall,
+  raw: RawCall,
   call: Call,
   value: unknown,
   format: Format,
-  tell: Answer,
+  reply: Answer,
   cx: Context,
 ): undefined {
+  const { subject, caller } = raw
+  const tell: Answer = (outcome) => {
+    // Offers end at any time, and the statuses of the tasks say so.
+    if (!outcome.ok && outcome.error.code !== 'OFFER_STALE')
+      reportRefusal(state, raw, value, refused(call, outcome.error), cx)
+    return reply(outcome)
+  }
+  const reportIgnored = (framework: Framework) => {
+    for (const fault of ignoredParts(call, value, raw.data)) reportDrop(state, framework, fault, cx)
+  }
   count(state, callCounter(call.type))
   const problem = subjectProblem(state, subject, call)
   if (problem !== undefined) return tell(err(failure('INVALID_MESSAGE', { problem })))
@@ -121,12 +160,14 @@ function serveFramework(
     }
     const subscribed = subscribe(state, subscription.value, format, cx)
     if (subscribed.ok && (caller ?? speaker) === undefined) reserveSchedulerId(state, info, cx)
+    if (subscribed.ok) reportIgnored(state.frameworks.get(subscribed.value.framework_id.value)!)
     return answer(subscribed)
   }
   const framework = frameworkOf(state, call)
   if (!framework.ok) return answer(framework)
   const principalError = refusalFor(framework.value)
   if (principalError !== undefined) return answer(err(principalError))
+  reportIgnored(framework.value)
   serveInOrder(state, framework.value, call, answer, cx)
 }
 
@@ -182,6 +223,10 @@ function frameworkOf(
   }
   if (framework.phase === 'disconnected' || framework.phase === 'recovered') {
     return err(failure('NOT_SUBSCRIBED', details))
+  }
+  if (stream_id === '') {
+    const problem = 'stream_id: is empty; take it from the answer to SUBSCRIBE, or leave it out'
+    return err(failure('INVALID_MESSAGE', { problem, field: 'stream_id' }))
   }
   if (stream_id !== undefined && stream_id !== framework.streamId) {
     return err(failure('FRAMEWORK_FAILED_OVER'))

@@ -13,10 +13,10 @@ import { GetNames, NamesChanged } from '../../protocol/names.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { workEvents } from '../../protocol/routes.ts'
 import {
+  allSchedulerEvents,
   OffersEvent,
   RescindEvent,
   schedulerCalls,
-  schedulerEvents,
 } from '../../protocol/scheduler.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from '../../protocol/subjects.ts'
 import { GetTaskLogins } from '../../protocol/task-logins.ts'
@@ -71,7 +71,7 @@ function channels(): Channel[] {
       description:
         'Events for a framework. The framework is connected while it subscribes to this subject.',
       action: 'send',
-      messages: schedulerEvents,
+      messages: allSchedulerEvents,
     },
     {
       name: 'offerEvent',

@@ -144,10 +144,18 @@ export function frameworkIdProblem(id: string): string | undefined {
  * be ...'
  */
 export function idFieldsProblem(payloadName: string, payload: object): string | undefined {
+  return wrongIdField(payloadName, payload)?.join(': ')
+}
+
+/** The same in two parts. */
+export function wrongIdField(
+  payloadName: string,
+  payload: object,
+): [field: string, expected: string] | undefined {
   for (const name in payload) {
     if (name !== 'task_id' && name !== 'executor_id' && name !== 'agent_id') continue
     const problem = idProblem((payload as Record<string, { value: string }>)[name]!.value)
-    if (problem) return `${payloadName}.${name}.value: ${problem}`
+    if (problem) return [`${payloadName}.${name}.value`, problem]
   }
   return undefined
 }

@@ -1,5 +1,6 @@
 /** Documents for operators: frameworks, agents, roles, files, metrics. */
 import Type, { type Static } from 'typebox'
+import { DroppedCall } from '../dropped-calls.ts'
 import { Double, Int32, mapOf, named, Uint32, Uint64 } from '../schema.ts'
 import { AgentCapability, AgentInfo, DrainInfo } from './agent.ts'
 import { ExecutorInfo } from './command.ts'
@@ -78,6 +79,14 @@ const frameworkState = Type.Object({
   /** Meseta only: its last ten operations without an id that failed, oldest first. */
   failed_operations: Type.Optional(
     Type.Array(Type.Object({ type: OperationType, message: Type.String(), time: TimeInfo })),
+  ),
+  /** Meseta only: its calls that this leader has dropped, or has ignored in part. */
+  dropped_calls: Type.Optional(
+    Type.Object({
+      count: Type.Integer(),
+      /** The last ten kinds, oldest first. */
+      latest: Type.Array(DroppedCall),
+    }),
   ),
 })
 /** A framework as the master sees it. */

@@ -1,4 +1,5 @@
 /** The interface between a scheduler and the author of a framework. */
+import type { DroppedCall } from '../../protocol/dropped-calls.ts'
 import type { MasterInfo } from '../../protocol/v1/agent.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer } from '../../protocol/v1/offer.ts'
@@ -53,6 +54,11 @@ export interface SchedulerCallbacks {
   message?(from: { agentId: string; executorId: string; data: Uint8Array }, driver: Driver): void
   /** An executor ended, or an agent was lost (without `executorId`). */
   failure?(what: { agentId?: string; executorId?: string; status?: number }, driver: Driver): void
+  /**
+   * The master has dropped a call, or has ignored a part of one, such as a misspelt field. The
+   * framework goes on. Without this callback, only `meseta framework info` and the master's log tell.
+   */
+  callDropped?(dropped: DroppedCall, driver: Driver): void
   /** The master is unreachable, and the framework tries to subscribe again. */
   disconnected?(reason: string, driver: Driver): void
   /** The framework has ended: it was removed, replaced by another instance, or refused. */

@@ -1,7 +1,7 @@
 /** Passes the master's events on to the callbacks of a framework. */
 
 import { advice } from '../../protocol/errors.ts'
-import type { Event } from '../../protocol/scheduler.ts'
+import type { AnyEvent } from '../../protocol/scheduler.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { defined } from '../base/defined.ts'
 import type { Context } from '../runtime/index.ts'
@@ -15,7 +15,7 @@ import { repeatQuestions, watchHeartbeat } from './upkeep.ts'
 
 const MESSAGE_FAILED_OVER = 'Framework failed over'
 
-export function handle(state: SchedulerState, event: Event, cx: Context): void {
+export function handle(state: SchedulerState, event: AnyEvent, cx: Context): void {
   const { driver } = state
   const { callbacks } = state.options
   switch (event.type) {
@@ -84,6 +84,9 @@ export function handle(state: SchedulerState, event: Event, cx: Context): void {
       callbacks.failure?.(what, driver)
       break
     }
+    case 'CALL_DROPPED':
+      callbacks.callDropped?.(event.call_dropped, driver)
+      break
     case 'ERROR': {
       const { message, code = codeOf(message) } = event.error
       cx.raise({ type: 'FATAL', error: new CallError(code, message, advice(code)) })

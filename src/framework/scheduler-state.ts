@@ -1,6 +1,6 @@
 /** The state that the parts of a scheduler share. */
 
-import type { Event } from '../../protocol/scheduler.ts'
+import type { AnyEvent } from '../../protocol/scheduler.ts'
 import type { SchedulerOptions } from './callbacks.ts'
 import type { WholeOffers } from './compact-offers.ts'
 import type { Driver } from './driver.ts'
@@ -20,7 +20,7 @@ export interface SchedulerState {
   /** Highest epoch so far. */
   epoch: number
   /** Events that arrived before the answer with our stream id; at most `EARLY_MAX`. */
-  early: Event[]
+  early: AnyEvent[]
   /** The stream that has begun with SUBSCRIBED. */
   begunStream: string | undefined
   /** The parts of compact offers that the current subscription has been sent. */

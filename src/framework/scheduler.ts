@@ -9,9 +9,10 @@
 import { assign, setup } from 'xstate'
 import { decode, encode } from '../../protocol/codec.ts'
 import { advice, type ErrorReply } from '../../protocol/errors.ts'
+import { validator } from '../../protocol/family.ts'
 import { ok, type Result } from '../../protocol/result.ts'
-import type { Call, Event, SubscribeReply } from '../../protocol/scheduler.ts'
-import { schedulerEvents, validateEvent } from '../../protocol/scheduler.ts'
+import type { AnyEvent, Call, SubscribeReply } from '../../protocol/scheduler.ts'
+import { allSchedulerEvents } from '../../protocol/scheduler.ts'
 import { schemaReader } from '../../protocol/schema-reader.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
@@ -288,6 +289,7 @@ function subscribe(state: SchedulerState, cx: Context): void {
       suppressed_roles: state.driver.idleRoles ?? [...(state.options.suppressedRoles ?? [])],
       ...(requests.length > 0 && { requests }),
       ...(cache_size !== 0 && { compact_offers: cache_size === undefined ? {} : { cache_size } }),
+      ...(state.options.callbacks.callDropped && { report_dropped_calls: true }),
       // Later, it would undo a teardown by an operator.
       ...(state.options.reuseId === true && state.epoch === 0 && { reuse_id: true }),
     },
@@ -352,9 +354,10 @@ function retryLater(state: SchedulerState, cx: Context): void {
   )
 }
 
-const readUsualEvent = schemaReader(schedulerEvents)
+const readUsualEvent = schemaReader(allSchedulerEvents)
+const validateEvent = validator(allSchedulerEvents, { noun: 'event' })
 
-function readEvent(data: Uint8Array): Result<Event, unknown> {
+function readEvent(data: Uint8Array): Result<AnyEvent, unknown> {
   const usual = readUsualEvent(data)
   if (usual !== undefined) return ok(usual)
   const decoded = decode(data)
@@ -373,7 +376,7 @@ function receive(state: SchedulerState, data: Uint8Array, cx: Context): void {
 }
 
 /** Handles an event of this subscription, unless it comes from a deposed master. */
-function take(state: SchedulerState, event: Event, cx: Context): void {
+function take(state: SchedulerState, event: AnyEvent, cx: Context): void {
   const { driver } = state
   const { epoch = state.epoch, stream_id } = event
   if (driver.ended || epoch < state.epoch || stream_id !== driver.streamId) return

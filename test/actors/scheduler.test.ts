@@ -442,6 +442,25 @@ test('it ends when it is permanently refused or replaced, and makes no callbacks
   await w.stop()
 })
 
+test('it asks for reports of dropped calls only if a callback takes them, and goes on after one', async () => {
+  const plain = await setUp()
+  await plain.w.settle()
+  assert.is(plain.master.of('SUBSCRIBE')[0].subscribe.report_dropped_calls, undefined)
+  await plain.w.stop()
+
+  const reports: unknown[] = []
+  const { w, master, told } = await setUp({
+    callbacks: { callDropped: (dropped) => void reports.push(dropped) },
+  })
+  await w.settle()
+  assert.is(master.of('SUBSCRIBE')[0].subscribe.report_dropped_calls, true)
+  const fault = { call: 'KILL', partial: false, code: 'INVALID_MESSAGE', message: 'why' }
+  const call_dropped = { ...fault, count: 1, time: { nanoseconds: 1 } }
+  await master.say({ type: 'CALL_DROPPED', call_dropped })
+  assert.equal([reports, told], [[call_dropped], ['subscribed']])
+  await w.stop()
+})
+
 test('it ends when the master had to drop its calls', async () => {
   const { w, master, told } = await setUp()
   await w.settle()

@@ -151,6 +151,7 @@ function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): 
       ],
       offered_resources: [],
       ...(index === 1 && { lending: { offers_lent: 12, offers_taken: 40, taken } }),
+      ...(index === 1 && { dropped_calls: { count: 3, latest: [droppedCall(nanoseconds(5000))] } }),
     }),
   )
   return {
@@ -390,4 +391,10 @@ function historyOf(state: MasterState, prefix: string, nowMs: number): History {
     history.hear(encode({ ...event, timestamp: nowMs / 1000 }), 'task', nowMs)
   }
   return history
+}
+
+function droppedCall(time: { nanoseconds: number }) {
+  const message = 'acknowledge.<b>uuid</b>: must be bytes, but is a list of 16 items'
+  const fault = { call: 'ACKNOWLEDGE', partial: false, code: 'INVALID_MESSAGE', message }
+  return { ...fault, count: 3, time }
 }

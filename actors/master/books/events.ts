@@ -5,7 +5,7 @@
 
 import { encode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { Event } from '../../../protocol/scheduler.ts'
+import type { AnyEvent } from '../../../protocol/scheduler.ts'
 import { seriesEncoder } from '../../../protocol/series/index.ts'
 import { abridged, excessText } from '../../../protocol/sizes.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'
@@ -26,7 +26,7 @@ const sentCounter = counterNames((type) => `master/events_sent/${type}`)
 export function sendEvent(
   state: MasterState,
   framework: Framework,
-  event: Event,
+  event: AnyEvent,
   cx: Context,
   reply?: string,
 ): void {
@@ -38,15 +38,15 @@ export function sendEvent(
     cx.log('warn', `the event ${event.type} is too large for the broker`, fields)
     // A part of an executor's message is of no use.
     if (event.type === 'MESSAGE') return
-    const fits = (shorter: Event) => encode(shorter, framework.format).length <= cx.maxPayload
-    data = encode(abridged<Event>(withNotice(whole, data.length, cx), fits), framework.format)
+    const fits = (shorter: AnyEvent) => encode(shorter, framework.format).length <= cx.maxPayload
+    data = encode(abridged<AnyEvent>(withNotice(whole, data.length, cx), fits), framework.format)
   }
   cx.publish(framework.eventSubject, data, { reply })
   count(state, sentCounter(event.type))
 }
 
 /** A status says that parts of it are missing. */
-function withNotice(event: Event, size: number, { maxPayload }: Context): Event {
+function withNotice(event: AnyEvent, size: number, { maxPayload }: Context): AnyEvent {
   if (event.type !== 'UPDATE') return event
   const { status } = event.update
   const notice = `(shortened: the status has ${excessText(size, maxPayload)})`

@@ -62,6 +62,9 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     offersTaken: 0,
     losses: [],
     failedOperations: [],
+    drops: { count: 0, latest: new Map() },
+    reportsDrops: false,
+    dropEvents: { endMs: 0, count: 0 },
     acquiring: undefined,
     probe: undefined,
     rounds: 0,
@@ -126,6 +129,7 @@ export function subscribeFramework(
   framework.answerMs = 0
   const { compact_offers } = subscription
   framework.compact = compact_offers && new CompactWriter(state.offers, compact_offers.cache_size)
+  framework.reportsDrops = subscription.report_dropped_calls === true
   framework.streamId = `${state.epoch}-${++open(state).nextStream}`
   describe(framework, subscription)
   if (known === undefined) addToAllocator(state, framework, cx)

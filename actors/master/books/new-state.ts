@@ -105,7 +105,8 @@ export function newState(
     awaitsOverdue: false,
     backlogUntilMs: 0,
     offersWatchedUntilMs: 0,
-    nextMalformedMs: 0,
+    dropLines: { info: { endMs: 0, count: 0 }, warn: { endMs: 0, count: 0 } },
+    misacknowledged: new WeakMap(),
     lists: noLists(),
     surveys: { underWay: false, waiting: [] },
     metering: {

@@ -11,6 +11,7 @@ import type { LRUCache } from 'lru-cache'
 import type { Share } from '../../../protocol/allocator.ts'
 import type { Format } from '../../../protocol/codec.ts'
 import type { AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
+import type { DroppedCall } from '../../../protocol/dropped-calls.ts'
 import type { AgentHealth, HealthReport } from '../../../protocol/operator/index.ts'
 import type { Fields } from '../../../protocol/splice.ts'
 import type { Subjects } from '../../../protocol/subjects.ts'
@@ -127,6 +128,12 @@ export interface FailedOperation {
   readonly timeMs: number
 }
 
+/** Counts what has happened until `endMs`, on the monotonic clock. */
+export interface RateWindow {
+  endMs: number
+  count: number
+}
+
 /** The offers of one event, before they are booked. Their ids count from `Offers.nextSerial`. */
 export interface OfferBatch {
   readonly framework: Framework
@@ -238,6 +245,11 @@ export interface Framework {
   readonly losses: readonly Loss[]
   /** Its last operations without an id that failed, oldest first. */
   readonly failedOperations: readonly FailedOperation[]
+  /** Its calls that were dropped or ignored in part, and the last kinds of those, oldest first. */
+  readonly drops: { readonly count: number; readonly latest: ReadonlyMap<string, DroppedCall> }
+  /** Whether its subscription has asked for CALL_DROPPED. */
+  readonly reportsDrops: boolean
+  readonly dropEvents: RateWindow
   /** Its ACCEPT that waits for the allocator, and its calls since then. Owned by offers/acquisition.ts. */
   acquiring: { readonly agent: Agent; calls: Array<() => void> } | undefined
   /** The event that checks whether it listens. Owned by frameworks/liveness.ts. */
@@ -352,8 +364,10 @@ export interface MasterState {
   backlogUntilMs: number
   /** operator/offers.ts: end of the operators' watch of offers, on the monotonic clock. */
   offersWatchedUntilMs: number
-  /** calls.ts: when the log may tell of another invalid call, on the monotonic clock. */
-  nextMalformedMs: number
+  /** books/dropped-calls.ts: lines in the log, by level. */
+  readonly dropLines: Record<'info' | 'warn', RateWindow>
+  /** tasks/statuses.ts: the uuid of a task's status, if an ACKNOWLEDGE has named another one. */
+  readonly misacknowledged: WeakMap<Task, Uint8Array>
   /** operator/calls.ts: lists that operators are reading page by page. */
   readonly lists: OpenLists
   /** operator/usage.ts */

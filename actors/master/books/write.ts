@@ -5,6 +5,7 @@
 
 import type { LRUCache } from 'lru-cache'
 import type { Share } from '../../../protocol/allocator.ts'
+import type { DroppedCall } from '../../../protocol/dropped-calls.ts'
 import type {
   ExecutorInfo,
   Operation as OperationDocument,
@@ -43,6 +44,7 @@ export interface OpenFramework extends Writable<Framework> {
   completed: FairMap<Task, Task>
   acknowledged: Map<string, Task>
   operations: Map<string, Operation>
+  drops: { count: number; latest: Map<string, DroppedCall> }
   offers: Chain<Offer>
 }
 

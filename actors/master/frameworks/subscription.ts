@@ -17,29 +17,25 @@ import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { askerOf, refusalOf } from '../access/index.ts'
 import { permissionsForSubscription } from '../access/permissions.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import { sendEvent } from '../books/events.ts'
 import * as books from '../books/frameworks.ts'
 import { endInverseOffersOf } from '../books/inverse-offers.ts'
 import { endOffers } from '../books/offers.ts'
 import type { Framework, MasterState } from '../books/state.ts'
+import { ignored } from '../faults/fields.ts'
 import { noteFramework } from '../intake/intake.ts'
 import { awaitListener, subscribedOf } from './liveness.ts'
 import { requestsProblem } from './requests.ts'
 import { stopTimers } from './timers.ts'
 import { changeProblem, rolesOf, subscriptionProblem } from './validation.ts'
 
-/** The answer to a SUBSCRIBE: Mesos' event SUBSCRIBED, and the subjects. */
-export interface Subscribed extends SubscribeReply {
-  readonly type: 'SUBSCRIBED'
-  readonly subscribed: object
-}
-
 export function subscribe(
   state: MasterState,
   { subscribe: subscription }: CallOf<'SUBSCRIBE'>,
   format: Format,
   cx: Context,
-): Result<Subscribed, Failure> {
+): Result<SubscribeReply, Failure> {
   const { framework_info: info, requests = [] } = subscription
   const problem = subscriptionProblem(subscription) ?? requestsProblem(rolesOf(info), requests)
   if (problem !== undefined) return fail('INVALID_FRAMEWORK', { problem })
@@ -62,6 +58,10 @@ export function subscribe(
   if (known !== undefined) tellAgents(state, framework, cx)
   noteFramework(framework, true, cx)
   awaitListener(state, framework, cx)
+  for (const field of changedFields(framework, info)) {
+    const problem = 'must not change; tear the framework down to change it'
+    reportDrop(state, framework, ignored('SUBSCRIBE', `subscribe.${field}`, problem), cx)
+  }
   return ok(answer(state, framework))
 }
 
@@ -99,7 +99,7 @@ function* roundOfAgents(
   }
 }
 
-function answer(state: MasterState, framework: Framework): Subscribed {
+function answer(state: MasterState, framework: Framework): SubscribeReply {
   const framework_id = { value: framework.id }
   return {
     type: 'SUBSCRIBED',
@@ -119,10 +119,11 @@ export function updateFramework(
   cx: Context,
 ): Failure | undefined {
   const { framework_info: info } = update
+  const [changed] = changedFields(framework, info)
   const problem =
     subscriptionProblem(update) ??
     changeProblem(framework.info, info) ??
-    fixedProblem(framework, info)
+    (changed && `${changed}: must not change`)
   if (problem !== undefined) return failure('INVALID_FRAMEWORK', { problem })
   const refusal = refusalOf(state, askerOf(framework), permissionsForSubscription(info), cx)
   if (refusal !== undefined) return refusal
@@ -130,10 +131,13 @@ export function updateFramework(
   return undefined
 }
 
-function fixedProblem({ info: former }: Framework, next: FrameworkInfo): string | undefined {
-  if (former.user !== next.user) return 'framework_info.user: must not change'
-  if ((former.checkpoint ?? false) === (next.checkpoint ?? false)) return undefined
-  return 'framework_info.checkpoint: must not change'
+/** The fields that differ although they are fixed. */
+function changedFields({ info: former }: Framework, next: FrameworkInfo): string[] {
+  const isSameCheckpoint = (former.checkpoint ?? false) === (next.checkpoint ?? false)
+  return [
+    ...(former.user === next.user ? [] : ['framework_info.user']),
+    ...(isSameCheckpoint ? [] : ['framework_info.checkpoint']),
+  ]
 }
 
 /** REVIVE and SUPPRESS. If the call names no roles, all roles of the framework. */

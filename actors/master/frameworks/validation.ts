@@ -11,6 +11,7 @@ export interface Subscription {
   readonly suppressed_roles?: readonly string[]
   readonly offer_constraints?: OfferConstraints
   readonly compact_offers?: { readonly cache_size?: number }
+  readonly report_dropped_calls?: boolean
 }
 
 /** Maximum number of seconds in an int64 of nanoseconds. */

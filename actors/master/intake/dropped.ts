@@ -12,9 +12,11 @@ import type { Payload } from '../../../protocol/message.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import { sendEvent } from '../books/events.ts'
 import { rescindOffers } from '../books/offers.ts'
 import type { Framework, MasterState } from '../books/state.ts'
+import { dropped } from '../faults/fields.ts'
 import type { CallsDropped } from './messages.ts'
 
 /** An offer that is still pending this long after a drop was probably answered by a lost call. */
@@ -31,6 +33,8 @@ export function callsDropped(
     count(state, 'master/dropped_messages', calls)
     const framework = state.frameworks.get(state.subjects.parseFrameworkCall(subject) ?? '')
     if (framework === undefined) continue
+    const reason = capacity === undefined ? 'too many calls were waiting' : 'over the rate limit'
+    reportDrop(state, framework, dropped(undefined, undefined, reason, 'RATE_LIMITED'), cx, calls)
     if (capacity === undefined) {
       withdrawLater(state, framework, cx)
       continue

@@ -23,7 +23,7 @@ import {
   type MasterState,
   toTimeInfo,
 } from '../books/state.ts'
-import { refuseSeconds } from './making.ts'
+import { refuseSeconds, reportForeignId } from './making.ts'
 
 /**
  * Maximum number of inverse offers in one event: about 300 bytes each, within the limit of every
@@ -94,7 +94,10 @@ export function answerInverseOffers(
   answer: { inverse_offer_ids?: OfferId[]; filters?: Filters },
   cx: Context,
 ): undefined {
-  const own = (answer.inverse_offer_ids ?? []).flatMap(({ value }) => {
+  const { inverse_offer_ids: ids = [] } = answer
+  const call = `${status}_INVERSE_OFFERS`
+  reportForeignId(state, framework, call, `${call.toLowerCase()}.inverse_offer_ids`, ids, cx)
+  const own = ids.flatMap(({ value }) => {
     const offer = state.inverseOffers.get(value)
     return offer?.framework === framework ? [offer] : []
   })

@@ -2,10 +2,11 @@
 import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
-import type { Filters } from '../../../protocol/v1/index.ts'
+import type { Filters, OfferId } from '../../../protocol/v1/index.ts'
 import { contains, isShared, resources } from '../../../src/resources/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import {
   canSplice,
   encodeCompactOffers,
@@ -31,6 +32,7 @@ import {
   type Offer,
   type OfferBatch,
 } from '../books/state.ts'
+import { ignored, mismatch } from '../faults/fields.ts'
 import { awaitOverdue, recentWaitOf } from './lending.ts'
 
 /** Maximum number of offers in one event: a few milliseconds of work. */
@@ -184,7 +186,25 @@ export function decline(
   { decline: { offer_ids = [], offer_ranges = [], filters } }: CallOf<'DECLINE'>,
   cx: Context,
 ): undefined {
+  const before = state.offers.size
   declineOffers(state, framework, offer_ids, offer_ranges, refuseSeconds(filters), cx)
+  if (before - state.offers.size < offer_ids.length)
+    reportForeignId(state, framework, 'DECLINE', 'decline.offer_ids', offer_ids, cx)
+}
+
+/** An answer may cross the end of its offer, so only an id that no master has made is a mistake. */
+export function reportForeignId(
+  state: MasterState,
+  framework: Framework,
+  call: string,
+  field: string,
+  ids: readonly OfferId[],
+  cx: Context,
+): void {
+  const index = ids.findIndex(({ value }) => !/-O\d+$/.test(value))
+  if (index < 0) return
+  const problem = mismatch('must be the id of an offer', ids[index]!.value)
+  reportDrop(state, framework, ignored(call, `${field}[${index}].value`, problem), cx)
 }
 
 /**

@@ -85,6 +85,7 @@ export function* frameworksDocument(
       ...heldOffers(state, seenOffers(framework.offers, may), nowMs),
       ...lendingOf(framework, may),
       ...failedOperationsOf(framework, may),
+      ...droppedCallsOf(framework),
       ...(!paged && {
         offers: seenOffers(framework.offers, may).map(offerDocument),
         inverse_offers: inverse.get(framework) ?? [],
@@ -143,6 +144,11 @@ function failedOperationsOf(
     time: toTimeInfo(timeMs),
   }))
   return { failed_operations }
+}
+
+function droppedCallsOf({ drops }: Framework): Pick<FrameworkState, 'dropped_calls'> {
+  const { count, latest } = drops
+  return count === 0 ? {} : { dropped_calls: { count, latest: [...latest.values()] } }
 }
 
 const NOTHING: Holdings = { allocated_resources: [], offered_resources: [] }

@@ -3,7 +3,7 @@
 import { Measure } from '../../../protocol/allocator.ts'
 import { encode } from '../../../protocol/codec.ts'
 import { masterCalls } from '../../../protocol/operator/index.ts'
-import { schedulerCalls, schedulerEvents } from '../../../protocol/scheduler.ts'
+import { allSchedulerEvents, schedulerCalls } from '../../../protocol/scheduler.ts'
 import {
   type AgentInfo,
   type Metric,
@@ -73,10 +73,10 @@ const zeros: Readonly<Record<string, number>> = Object.fromEntries(
       ...['status_update', 'operation_status_update', 'exited_executor', 'executor_to_framework'],
     ].map((name) => `messages_${name}`),
     ...['offers_made', 'offers_declined', 'offers_rescinded', 'tasks_preempted'],
-    ...['offers_lent', 'offers_taken', 'accepts_conflicted'],
+    ...['offers_lent', 'offers_taken', 'accepts_conflicted', 'dropped_calls'],
     ...['started', 'killed', 'released', 'withdrawn'].map((step) => `preemptions_${step}`),
     ...schedulerCalls.map(({ name }) => `calls/${name}`),
-    ...schedulerEvents.map(({ name }) => `events_sent/${name}`),
+    ...allSchedulerEvents.map(({ name }) => `events_sent/${name}`),
     ...masterCalls.map(({ name }) => `operator_calls/${name}`),
     ...['RESERVE', 'UNRESERVE', 'CREATE', 'DESTROY', 'GROW_VOLUME', 'SHRINK_VOLUME'].map(
       (name) => `operations/${name}`,

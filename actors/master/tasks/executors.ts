@@ -10,9 +10,11 @@ import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import { sendEvent } from '../books/events.ts'
 import { endExecutor, hasExecutor } from '../books/executors.ts'
 import type { Agent, Framework, MasterState } from '../books/state.ts'
+import { dropped } from '../faults/fields.ts'
 
 /** EXITED_EXECUTOR of a registered agent. The framework is notified once. */
 export function onExecutorExited(
@@ -66,6 +68,7 @@ export function toExecutor(
   count(state, `master/${agent?.connected ? 'valid' : 'invalid'}_framework_to_executor_messages`)
   if (agent === undefined) return failure('UNKNOWN_AGENT', { agent_id: agent_id.value })
   if (!agent.connected) return failure('AGENT_DISCONNECTED', { agent_id: agent_id.value })
+  reportUnknownExecutor(state, framework, agent, 'MESSAGE', executor_id.value, cx)
   const framework_id = { value: framework.id }
   cx.send(agent.pid, FrameworkMessage, { epoch: state.epoch, framework_id, executor_id, data })
   return undefined
@@ -80,7 +83,24 @@ export function shutdownExecutor(
 ): Failure | undefined {
   const agent = state.agents.get(agent_id.value)
   if (agent === undefined) return failure('UNKNOWN_AGENT', { agent_id: agent_id.value })
+  reportUnknownExecutor(state, framework, agent, 'SHUTDOWN', executor_id.value, cx)
   const framework_id = { value: framework.id }
   cx.send(agent.pid, ShutdownExecutor, { epoch: state.epoch, framework_id, executor_id })
   return undefined
+}
+
+/** The agent will drop such a call. The executor of a command task has the id of its task. */
+function reportUnknownExecutor(
+  state: MasterState,
+  framework: Framework,
+  agent: Agent,
+  call: 'MESSAGE' | 'SHUTDOWN',
+  id: string,
+  cx: Context,
+): void {
+  if (hasExecutor(agent, framework.id, id)) return
+  if (framework.tasks.get(id)?.agent_id.value === agent.id) return
+  const field = `${call.toLowerCase()}.executor_id`
+  const problem = 'the framework has no such executor on this agent'
+  reportDrop(state, framework, dropped(call, field, problem, 'UNKNOWN_EXECUTOR'), cx)
 }

@@ -14,8 +14,10 @@ import {
 } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { isRoleOfTeam, rolesOfFramework } from '../../../src/security/acl/index.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import type { Agent, Framework, MasterState, Task } from '../books/state.ts'
 import { referenceTo } from '../books/statuses.ts'
+import { dropped } from '../faults/fields.ts'
 import { reconcileTask } from './reconcile.ts'
 import { type Unit, unitsOn } from './units.ts'
 
@@ -34,6 +36,9 @@ export function kill(
   const task = active ?? framework.unreachable.get(task_id.value)
   if (task !== undefined && (agent_id === undefined || agent_id.value === task.agent_id.value)) {
     killTask(state, task, kill_policy, cx)
+  } else if (task !== undefined) {
+    const problem = 'must be the agent of the task, or absent'
+    reportDrop(state, framework, dropped('KILL', 'kill.agent_id', problem), cx)
   }
   if (active === undefined) reconcileTask(state, framework, task_id.value, agent_id, cx)
 }

@@ -8,9 +8,11 @@ import { isTerminal, type TaskStatus } from '../../../protocol/v1/index.ts'
 import { extended } from '../../../src/base/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
+import { reportDrop } from '../books/dropped-calls.ts'
 import { sendStatus } from '../books/events.ts'
-import type { Agent, Framework, MasterState } from '../books/state.ts'
+import type { Agent, Framework, MasterState, Task } from '../books/state.ts'
 import { acknowledgeEnd, reportTask } from '../books/tasks.ts'
+import { dropped } from '../faults/fields.ts'
 import { shutDownFramework } from './kill.ts'
 
 /** STATUS_UPDATE of a registered agent: forwards it to the framework, then updates the books. */
@@ -39,7 +41,27 @@ export function updateStatus(
   const task = framework.tasks.get(status.task_id.value)
   count(state, task === undefined ? 'master/invalid_status_updates' : 'master/valid_status_updates')
   if (task?.agent_id.value !== agent.id) return
+  reportWrongAcknowledgement(state, framework, task, status, cx)
   reportTask(state, task, status, latest_state, forwarded, cx)
+}
+
+/**
+ * An ACKNOWLEDGE with another uuid may only repeat an earlier one. It counts as a mistake once the
+ * agent has to repeat the status.
+ */
+function reportWrongAcknowledgement(
+  state: MasterState,
+  framework: Framework,
+  task: Task,
+  { uuid }: TaskStatus,
+  cx: Context,
+): void {
+  const awaited = state.misacknowledged.get(task)
+  if (awaited === undefined || uuid === undefined) return
+  state.misacknowledged.delete(task)
+  if (!sameBytes(awaited, uuid)) return
+  const problem = 'must have the agent_id and uuid of the latest update, which is now repeated'
+  reportDrop(state, framework, dropped('ACKNOWLEDGE', 'acknowledge', problem), cx)
 }
 
 /** ACKNOWLEDGE: informs the agent. A task whose end is acknowledged becomes completed. */
@@ -59,6 +81,11 @@ export function acknowledge(
   if (agent === undefined) return failure('UNKNOWN_AGENT', { agent_id: agent_id.value })
   if (!agent.connected) return failure('AGENT_DISCONNECTED', { agent_id: agent_id.value })
   const task = framework.tasks.get(task_id.value)
+  if (task?.status_update_uuid !== undefined) {
+    const isRight = task.agent_id.value === agent.id && sameBytes(task.status_update_uuid, uuid)
+    if (isRight) state.misacknowledged.delete(task)
+    else state.misacknowledged.set(task, task.status_update_uuid)
+  }
   if (task?.agent_id.value === agent.id) {
     const { status_update_state: told, status_update_uuid: toldUuid } = task
     // A previous master forwarded this status. The agent will send it again, and this master will

@@ -27,6 +27,7 @@ import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
 import { runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
+import { droppedCallFacts } from '../../terminal/dropped-calls.ts'
 import { failureFacts, lendingFacts } from '../../terminal/lending.ts'
 import { type Listing, printFacts, renderJson, renderListing } from '../../terminal/listing.ts'
 import { grantFacts } from '../../terminal/offer-grants.ts'
@@ -86,6 +87,8 @@ const info = clusterCommand({
   name: 'info',
   operands: '<id>',
   summary: 'Show one framework and its tasks.',
+  about:
+    'If the master has dropped calls of the framework, or ignored parts of them, it also says why.',
   examples: [['meseta framework info 3f', 'the framework whose id begins with 3f']],
   shared: outputSettings,
   async run({ client, options, operands, terminal }) {
@@ -111,6 +114,7 @@ const info = clusterCommand({
       ...grantFacts(await grantsOf(client, idOf(row))),
       ...lendingFacts(framework),
       ...failureFacts(framework),
+      ...droppedCallFacts(framework),
       ['tasks', tasks.map(({ task_id, state }) => `${task_id.value} ${state}`).join('\n') || '-'],
     ])
   },
@@ -121,7 +125,7 @@ const why = clusterCommand({
   operands: '<id>',
   summary: 'Explain why agents are or are not offered to a framework.',
   about:
-    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. It also shows its grants of exclusive offers, which of its offers others have taken, and which of its operations without an id have failed.',
+    'Shows for each agent and each role of the framework, as of the last allocation cycle, what prevents an offer: a filter and its remaining time, a quota, suppression, another framework that came first, and so on. It also shows its grants of exclusive offers, which of its offers others have taken, which of its operations without an id have failed, and which of its calls the master has dropped.',
   examples: [
     ['meseta framework why 3f', 'all agents'],
     ['meseta framework why 3f --agent host7', 'one agent'],
@@ -151,6 +155,7 @@ const why = clusterCommand({
       ...grantFacts(await grantsOf(client, id)),
       ...lendingFacts(row.framework, agent_id?.value),
       ...failureFacts(row.framework),
+      ...droppedCallFacts(row.framework),
     ]
     if (forPeople && facts.length > 0) {
       terminal.out('\n')

@@ -13,6 +13,7 @@ import { count, duration, percent, plural, sentence, stateLabel } from '../forma
 import { href } from '../location.ts'
 import { Time } from '../times.tsx'
 import type { FrameworkView } from '../view-models/index.ts'
+import { DroppedCalls } from './dropped-calls.tsx'
 import { activeTasks } from './framework-list.tsx'
 import { WhyPanel } from './offer-reasons.tsx'
 import { TakenOffers } from './taken-offers.tsx'
@@ -82,6 +83,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
               ),
               ['Offers lent', !isOver && view.offersLent > 0 && count(view.offersLent)],
               ['Offers taken', view.offersTaken > 0 && count(view.offersTaken)],
+              ['Calls dropped', view.callsDropped > 0 && count(view.callsDropped)],
               ['Constraints', constraints.join('; ')],
               ['Failover time', duration(view.failoverSeconds * 1000)],
             ]}
@@ -107,6 +109,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
           {!view.foreign && <InTerminal commands={[`meseta framework why ${id}`]} />}
         </aside>
       </div>
+      <DroppedCalls rows={view.dropped} />
       <TakenOffers rows={view.taken} />
     </>
   )

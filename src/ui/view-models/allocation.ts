@@ -44,6 +44,16 @@ export interface FrameworkView extends FrameworkRow {
   readonly offersLent: number
   readonly offersTaken: number
   readonly taken: readonly TakenOffer[]
+  /** Its calls that this leader has dropped or ignored in part, and the last kinds, latest first. */
+  readonly callsDropped: number
+  readonly dropped: readonly DroppedCallRow[]
+}
+
+export interface DroppedCallRow {
+  readonly summary: string
+  readonly message: string
+  readonly count: number
+  readonly at: number
 }
 
 /** An offer that a slow framework has lost. */

@@ -128,6 +128,12 @@ if (chromium === undefined) {
     }
   })
 
+  test("a framework's page says which of its calls were dropped, and why", slow, async () => {
+    const { page } = await open(at('/frameworks/f-1'))
+    const row = page.getByRole('table', { name: 'Calls dropped' }).locator('tbody tr')
+    assert.match(await row.textContent(), /^Dropped ACKNOWLEDGE.*<b>uuid<\/b>: must be .* items3/)
+  })
+
   test('the tasks of an agent or framework stay clear of the side column', slow, async () => {
     const { page } = await open(at('/'))
     for (const address of ['/agents/a-1', '/frameworks/f-1']) {

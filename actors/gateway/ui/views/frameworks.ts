@@ -1,5 +1,6 @@
 /** The list of frameworks, and one framework. */
 
+import { summaryOf } from '../../../../protocol/dropped-calls.ts'
 import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
 import { defined } from '../../../../src/base/defined.ts'
@@ -77,6 +78,15 @@ export function frameworkView({ path, contents, context }: Page): FrameworkView 
     offersLent: lending?.offers_lent ?? 0,
     offersTaken: lending?.offers_taken ?? 0,
     taken: takenOffers([framework]),
+    callsDropped: framework.dropped_calls?.count ?? 0,
+    dropped: (framework.dropped_calls?.latest ?? [])
+      .map((each) => ({
+        summary: summaryOf(each),
+        message: each.message,
+        count: each.count,
+        at: each.time.nanoseconds / 1e6,
+      }))
+      .reverse(),
     ...defined({
       host: info.hostname || undefined,
       principal: info.principal,
