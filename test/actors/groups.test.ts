@@ -167,15 +167,15 @@ test('a singleton that cannot start ends each node that tries', async () => {
   assert.equal(await failuresWith(fail), ['a crashed', 'b crashed'])
 })
 
-test('a singleton with a back-off keeps trying', async () => {
-  assert.equal(await failuresWith(failSoon, { backoff: { minMs: 100, maxMs: 5000 } }), [])
+test('a singleton with a back-off keeps trying, however short that is', async () => {
+  assert.equal(await failuresWith(failSoon, { backoff: { minMs: 100, maxMs: 500 } }), [])
 })
 
 test('a singleton with a back-off also keeps trying if it cannot start', async () => {
   let starts = 0
-  const init = () => (++starts < 4 ? fail() : undefined)
-  assert.equal(await failuresWith(init, { backoff: { minMs: 100, maxMs: 5000 } }), [])
-  assert.is(starts, 4)
+  const init = () => (++starts < 40 ? fail() : undefined)
+  assert.equal(await failuresWith(init, { backoff: { minMs: 100, maxMs: 500 } }), [])
+  assert.is(starts, 40)
 })
 
 test('a singleton without a kind of restart runs again after a crash', async () => {

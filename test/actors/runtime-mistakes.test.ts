@@ -1,4 +1,5 @@
 /** Mistakes that the compiler would find, as authors make them in JavaScript. */
+import { inspect } from 'node:util'
 import Type from 'typebox'
 import { message } from '../../protocol/message.ts'
 import { type Context, child, pid, supervisor, table } from '../../src/runtime/index.ts'
@@ -67,6 +68,128 @@ test('a timer without an id throws at the call', async () => {
   const children = [actor((cx) => Reflect.apply(cx.after, cx, [10, () => {}]))]
   const probe = await w.probe(await w.start('n', { children }))
   assert.match(JSON.stringify(await probe.ask(address, Do, {})), 'cx.after(id, delayMs, run)')
+})
+
+const reasons: Array<[unknown, object]> = [
+  ['shutdown', { kind: 'shutdown' }],
+  ['crashed', { kind: 'crashed' }],
+  [null, { kind: 'normal' }],
+  [new RangeError('no'), { kind: 'crashed', detail: 'RangeError: no' }],
+  ['done', { kind: 'shutdown', detail: 'done' }],
+  [0, { kind: 'shutdown', detail: '0' }],
+  [{ code: 7 }, { kind: 'shutdown', code: 7 }],
+]
+
+for (const [given, reason] of reasons)
+  test(`links, monitors and the supervisor learn of a stop with ${inspect(given).split('\n')[0]}`, async () => {
+    const spec = {
+      ...actor((cx) => cx.stop(cx.self, given as never)),
+      restart: 'permanent' as const,
+    }
+    const notices: unknown[] = []
+    const hear = (_state, notice) => void notices.push(notice.reason)
+    const init = (_args, cx: Context) => [cx.link(address), cx.monitor(address)]
+    const behaviour = table({
+      label: 'w',
+      messages: [],
+      handlers: {},
+      init,
+      exited: hear,
+      down: hear,
+    })
+    const node = await w.start('n', { children: [spec, child({ id: 'w', behaviour })] })
+    const other = await w.start('other', { children: [child({ id: 'w', behaviour })] })
+    await (await w.probe(other)).send(address, Do, {})
+    await w.until(() => notices.length === 4)
+    assert.equal([notices, node.cell('a').restarts], [Array(4).fill(reason), 1])
+  })
+
+test('a reason without a kind ends no parent, and terminate gets it as it was written', async () => {
+  const seen: unknown[] = []
+  const init = (_args, cx: Context) => cx.after('end', 1, () => cx.stop(cx.self, 'done' as never))
+  const terminate = (_state, reason) => void seen.push(reason)
+  const behaviour = table({ label: 'b', messages: [], handlers: {}, init, terminate })
+  const node = await w.start('n', { children: [actor((cx) => cx.spawn({ id: 'b', behaviour }))] })
+  await (await w.probe(node)).send(address, Do, {})
+  await w.advance(10)
+  assert.equal([seen, node.cell('a')?.phase, node.cell('b')], [['done'], 'active', undefined])
+  assert.match(troubles(), 'a reason without a kind counts as shutdown')
+})
+
+const nothing = () => {}
+const vanishing: Array<[keyof Context, unknown[], string]> = [
+  ['after', ['t', '5s', nothing], 'the delay of cx.after must be a number, but is a string'],
+  ['after', [undefined, 5, nothing], 'the id of cx.after must be a string'],
+  ['cancel', [undefined], 'the id of cx.cancel must be a string'],
+  ['ask', [pid('x', 'n'), Do, {}, { timeout: 1 }, nothing], "unknown option 'timeout' of cx.ask"],
+  ['ask', [pid('x', 'n'), Do, {}, 1000, nothing], 'the options of cx.ask must be { timeoutMs'],
+  ['request', ['s', '', { timeoutMs: '1s' }, nothing], 'timeoutMs must be a number'],
+  ['subscribe', ['s', nothing, { group: 'g' }], "unknown option 'group' of cx.subscribe"],
+  ['unsubscribe', [undefined], 'the subject of cx.unsubscribe must be a string'],
+  ['publish', ['s', '', 'inbox'], 'the options of cx.publish must be { reply, lane }'],
+  ['demonitor', [address], 'the argument of cx.demonitor'],
+  ['fence', ['f', new Date(0)], 'the time of cx.fence must be a number'],
+  ['whenRefused', [nothing], 'the second argument of cx.whenRefused must be a function'],
+  ['whenReconnected', [undefined], 'the argument of cx.whenReconnected must be a function'],
+  ['log', ['warning', 'text'], 'the first argument of cx.log must be one of'],
+  ['stop', [pid('a', 'other')], 'cx.stop has no effect on an actor of another node'],
+]
+
+for (const [call, args, warning] of vanishing)
+  test(`a node warns once that ${warning}`, async () => {
+    const node = await w.start('n', { children: [actor((cx) => cx[call as string](...args))] })
+    const probe = await w.probe(node)
+    for (let round = 0; round < 2; round++) await probe.send(address, Do, {})
+    assert.equal([w.troubles('n').length, node.cell('a')?.phase], [1, 'active'])
+    assert.match(troubles(), warning)
+  })
+
+test('a line without a level is logged, and so is an error in place of the fields', async () => {
+  const { cx } = await escapedContext()
+  const error = new Error('why')
+  Reflect.apply(cx.log, cx, ['hello'])
+  cx.log('info', 'failed', error as never)
+  assert.equal(w.ports('n').log.lines.slice(-2), [
+    { level: 'info', message: 'hello', fields: { actor: 'a' } },
+    { level: 'info', message: 'failed', fields: { actor: 'a', error } },
+  ])
+})
+
+test('fields of a child that have no effect get warnings', async () => {
+  const spec = (id: string, more: object) => ({ ...actor(nothing), id, ...more })
+  const children = [
+    spec('a', { backOff: {}, shutdownMs: '5s' }),
+    spec('b', { restart: 'permanent', backoff: 1000 }),
+    spec('c', { backoff: { minMs: 1, maxMs: 2 } }),
+  ]
+  await w.start('n', { children })
+  assert.match(
+    troubles(),
+    /'backOff'.*shutdownMs must be.*of b must be \{ minMs.*of c has no effect/,
+  )
+})
+
+function crashing(options: object) {
+  const init = (_args, cx: Context) => cx.after('fail', 0, () => assert.unreachable('down'))
+  const behaviour = table({ label: 'a', messages: [], handlers: {}, init })
+  const backoff = { minMs: 100, maxMs: 1000 }
+  const spec = child({ id: 'a', behaviour, restart: 'permanent', backoff })
+  return { children: [{ ...supervisor('s', [spec], options), restart: 'temporary' as const }] }
+}
+
+test('a supervisor warns at its start if its limit lets no back-off grow', async () => {
+  await w.start('n', crashing({}))
+  assert.match(w.troubles('n')[0].message, /1 in 5000 ms ends the back-off of a.* at least 8,/)
+})
+
+test('a supervisor that ends a back-off names the lowest limit that would keep it going', async () => {
+  const [low, enough] = await Promise.all(
+    [7, 8].map((intensity) => w.start(`n${intensity}`, crashing({ intensity }))),
+  )
+  await w.advance(60_000)
+  assert.equal([low.cell('s')?.phase, enough.cell('s')?.phase], [undefined, 'active'])
+  assert.match(JSON.stringify(w.troubles('n7')), 'set intensity to at least 8')
+  assert.not.match(JSON.stringify(w.troubles('n8')), 'set intensity')
 })
 
 async function escapedContext() {

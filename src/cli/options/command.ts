@@ -13,7 +13,7 @@ import { resolveSettings, type Sources, section, type Values } from '../../setti
 import { configSetting } from '../../settings/shared-settings.ts'
 import { renderJson } from '../../terminal/listing.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
-import { warnOfIneffective, warnOfRepeated } from './ignored-flags.ts'
+import { warnOfGarbled, warnOfIneffective, warnOfRepeated } from './ignored-flags.ts'
 import { recorded } from './recorded.ts'
 import { addShortHelp, type Highlights, SettingOption, sharedHeading } from './short-help.ts'
 import { fullName, type OptionHint, refusal, withExample } from './usage-errors.ts'
@@ -131,6 +131,7 @@ export function command<
         try {
           given = invocation(flagsFor(built))
           warnOfRepeated(built, host.terminal)
+          warnOfGarbled(built, host.terminal)
           warnOfIneffective(given, [...own.settings, ...shared.settings], given.options)
           host.exit(
             (await recorded(fullName(built), given, (own) => spec.run(own))) ?? exitCodes.ok,

@@ -53,6 +53,22 @@ export function warnOfRepeated(parsed: Command, { note }: Typed['terminal']): vo
       note(`warning: ${option.long} takes one value, so all but the last are ignored`)
 }
 
+/** A list takes one item for each flag, although its variable, and flags such as --replicas, take commas. */
+export function warnOfCommas({ sources, terminal }: Typed, settings: readonly Setting[]): void {
+  for (const { flag, kind } of settings) {
+    const items = sources.flags.get(flag)
+    if (kind === 'list' && Array.isArray(items) && items.some((item) => item.includes(',')))
+      terminal.note(`warning: ${flag} takes a value with commas as one item; repeat it for several`)
+  }
+}
+
+/** Node has replaced the bytes of its arguments that are not UTF-8. */
+export function warnOfGarbled(parsed: Command, { note }: Typed['terminal']): void {
+  const words = [...parsed.args, ...Object.values(parsed.opts()).flat()]
+  if (words.some((word) => typeof word === 'string' && word.includes('\uFFFD')))
+    note('warning: an argument is not UTF-8, so it is used with U+FFFD in place of some bytes')
+}
+
 function hasValue(value: unknown, word: string | undefined): boolean {
   if (word === undefined) return Boolean(value)
   return String(value)

@@ -16,6 +16,7 @@ import { call, type Envelope, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
 import { Mailbox } from './mailbox.ts'
 import { MailboxMemory } from './mailbox-memory.ts'
+import { asSpelled } from './mistakes.ts'
 
 const MAILBOX_MAX = 100_000
 
@@ -264,7 +265,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     this.#terminated = true
     this.inTurn = true
     try {
-      this.watch(hook(this.snapshot, reason, this))
+      this.watch(hook(this.snapshot, asSpelled(reason), this))
       this.flush()
     } catch (error) {
       this.discardEffects()

@@ -102,7 +102,10 @@ export interface Context {
    * @throws TypeError for an invalid id, unless this actor handles `exited`, which then reports the child
    */
   spawn<A>(spec: ChildSpec<A>): Pid
-  /** Stops this actor, after all other effects of the turn, or a child: children first, last started first. */
+  /**
+   * Stops this actor, after all other effects of the turn, or a child: children first, last started first.
+   * In JavaScript, the reason may also be its kind alone, or an Error.
+   */
   stop(target?: Pid, reason?: ExitReason): void
 
   /**

@@ -42,6 +42,7 @@ import {
 } from './envelope.ts'
 import { type ExitReason, NORMAL } from './exit.ts'
 import type { Mailbox } from './mailbox.ts'
+import * as mistakes from './mistakes.ts'
 import { Timers } from './timers.ts'
 
 export const ASK_TIMEOUT_MS = 5000
@@ -208,7 +209,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   log(level: LogLevel, message: string, fields?: Record<string, unknown>): void {
-    this.owner.ports.log.write(level, message, { actor: this.id, ...fields })
+    mistakes.writeLine(this, level, message, fields)
   }
 
   send<M extends Message>(to: Pid, message: M, body: Payload<M>): void {
@@ -217,7 +218,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   #undeclared(call: string): void {
-    this.log('warn', `the second argument of cx.${call} must be a declaration from message()`)
+    mistakes.warn(this, `the second argument of cx.${call} must be a declaration from message()`)
   }
 
   reply(body: unknown): void {
@@ -273,6 +274,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     then: (outcome: Outcome<Reply<M>>) => void,
   ): void {
     if (message.name === undefined) this.#undeclared('ask')
+    mistakes.checkRequest(this, 'ask', options, then)
     const ask = ++this.#nextAsk
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
     const { router, onOutcome } = this.owner
@@ -294,10 +296,14 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     if (run === undefined && (typeof delayMs === 'function' || typeof id === 'function'))
       throw new TypeError('a timer needs an id: cx.after(id, delayMs, run)')
     if (Number.isNaN(delayMs)) throw new RangeError(`the delay of timer '${id}' is not a number`)
+    if (id === undefined) mistakes.expect(this, 'string', id, 'the id of cx.after')
+    mistakes.expectNumber(this, delayMs, 'the delay of cx.after')
+    mistakes.checkOptions(this, 'after', options)
     this.#record(() => this.ownTimers.set(id, delayMs, run, options))
   }
 
   cancel(id: string): void {
+    if (id === undefined) mistakes.expect(this, 'string', id, 'the id of cx.cancel')
     this.#record(() => this.ownTimers.cancel(id))
   }
 
@@ -311,15 +317,19 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     return exactPid(spec.id, this.node, this.owner.incarnation, serial)
   }
 
-  stop(target: Pid = this.self, reason: ExitReason = NORMAL): void {
+  stop(target: Pid = this.self, given: ExitReason = NORMAL): void {
+    const reason = mistakes.reasonOf(this, given)
     // Linked actors on other nodes get it as a message, when a throw could crash nobody.
-    if (reason !== NORMAL) writeValues([{ reason }])
+    if (reason !== NORMAL) writeValues([{ reason: mistakes.asSpelled(reason) }])
     if (target !== this.self && target !== nameOf(this.self))
       this.#record(() => this.owner.registry.stopChild(this.cell, target, reason))
     else if (this.inTurn || this.#isFlushing || this.#wake()) this.#stopReason ??= reason
   }
 
-  fence(name: string, untilMs: number, { pauses = false } = {}): void {
+  fence(name: string, untilMs: number, options: { readonly pauses?: boolean } = {}): void {
+    const { pauses = false } = options
+    mistakes.expectNumber(this, untilMs, 'the time of cx.fence')
+    mistakes.checkOptions(this, 'fence', options)
     this.#record(() => {
       this.owner.fences.set(name, untilMs)
       this.owner.turns.resume(name, pauses)
@@ -341,6 +351,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   demonitor(ref: number): void {
+    mistakes.expectNumber(this, ref, 'the argument of cx.demonitor, from cx.monitor,')
     this.#record(() => {
       const target = this.monitors.get(ref)
       if (target === undefined) return
@@ -379,8 +390,10 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   subscribe(
     subject: string,
     handle: (delivery: Delivery) => void,
-    { queue, lane, urgent = false }: RawSubscribe = {},
+    options: RawSubscribe = {},
   ): void {
+    const { queue, lane, urgent = false } = options
+    mistakes.checkOptions(this, 'subscribe', options)
     const deliver = ({ subject, reply, caller, callerTags, noResponders, data }: Delivery) => {
       const size = sizeOf(data)
       if (!this.cell.mailbox.fits(size)) return this.#refuseDelivery(subject, reply, lane)
@@ -412,6 +425,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   unsubscribe(subject: string): void {
+    mistakes.expect(this, 'string', subject, 'the subject of cx.unsubscribe')
     this.#record(() => {
       this.#subscriptions.get(subject)?.close()
       this.#subscriptions.delete(subject)
@@ -419,6 +433,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   whenRefused(subject: string, then: (error: AskError) => void): void {
+    mistakes.expect(this, 'function', then, 'the second argument of cx.whenRefused')
     this.#record(() => this.#whenRefused.set(subject, then))
   }
 
@@ -429,6 +444,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   whenReconnected(then: () => void): void {
+    mistakes.expect(this, 'function', then, 'the argument of cx.whenReconnected')
     this.#record(() => {
       this.#whenReconnected = then
     })
@@ -440,6 +456,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
+    mistakes.checkOptions(this, 'publish', options)
     const bytes = payloadOf(data)
     this.#record(() => this.owner.router.publish(this.cell, subject, bytes, options))
   }
@@ -450,6 +467,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     options: AskOptions,
     then: (outcome: Outcome<Uint8Array>) => void,
   ): void {
+    mistakes.checkRequest(this, 'request', options, then)
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
     const bytes = payloadOf(data)
     this.#record(() => {
@@ -462,6 +480,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   raise(event: { readonly type: string } & Record<string, unknown>): void {
+    mistakes.expect(this, 'string', event?.type, 'the field "type" of the event of cx.raise')
     if (this.inTurn || this.#wake()) this.raised.push(event)
   }
 }

@@ -11,6 +11,7 @@ import type { ChildSpec } from './context.ts'
 import { Envelope, REPLY, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
 import * as links from './links.ts'
+import { checkSpec, warn } from './mistakes.ts'
 import { stopOrder } from './stop-order.ts'
 import { earlierVersion } from './versions.ts'
 
@@ -79,6 +80,7 @@ export class Registry {
     const mismatch = earlierVersion(spec.behaviour)
     if (mismatch !== undefined) return this.#refuse(spec, mismatch)
     const cell = new Cell(node, spec, serial, parent, restarts)
+    checkSpec(cell, spec)
     this.#cells.set(cell.id, cell)
     if (parent !== undefined) {
       parent.children.add(cell)
@@ -113,6 +115,10 @@ export class Registry {
 
   /** Implements `cx.stop(child)`. */
   stopChild(by: Cell, target: Pid, reason: ExitReason): void {
+    if (this.#node.router.isRemote(target)) {
+      warn(by, 'cx.stop has no effect on an actor of another node. Send it a message instead')
+      return
+    }
     const cell = this.find(target)
     if (cell === undefined) return
     if (cell.parent !== by) {

@@ -7,10 +7,12 @@
 import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
 import { parsePid } from '../pid.ts'
+import { adviceOnLimit, isPausing, nextWaitMs } from './backoff.ts'
 import { table } from './behaviour.ts'
 import type { Cell } from './cell.ts'
 import type { Behaviour, ChildSpec, Context, RestartKind } from './context.ts'
 import { type ExitReason, isOrderly, SHUTDOWN } from './exit.ts'
+import { expectNumber, warn } from './mistakes.ts'
 
 /**
  * The reaction to the death of a child: `one_for_one` restarts it. `one_for_all` stops all others
@@ -88,13 +90,14 @@ export function supervisor(
   return spec as ChildSpec
 }
 
-/** A supervisor of one child. With a `backoff`, it treats a failure of the first start like any other. */
+/** A supervisor of one child. With a `backoff`, it has no limit, and treats a failure of the first start like any other. */
 export function supervisorOf(
   id: string,
   spec: ChildSpec,
   options: Partial<SupervisorOptions>,
 ): ChildSpec {
-  const plain = supervisor(id, [spec], options)
+  const limit = isPausing(spec.backoff) && { intensity: Number.POSITIVE_INFINITY }
+  const plain = supervisor(id, [spec], { ...options, ...limit })
   const retriesStart = spec.backoff !== undefined && (spec.restart ?? 'temporary') !== 'temporary'
   return { ...plain, args: { ...(plain.args as Args), retriesStart } }
 }
@@ -120,9 +123,11 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
     for (const name of Object.keys(options))
       warnIfUnknown('option', name, Object.keys(defaults), 'it is ignored', cx)
     warnIfUnknown('strategy', options.strategy, strategies, `any restart crashes ${cx.id}`, cx)
+    for (const name of ['intensity', 'periodMs'] as const)
+      expectNumber(cellOf(cx), options[name], `${name} of a supervisor`)
     const state: State = { options, children: [], restarts: [], group: new Set() }
     for (const spec of children) {
-      const child = newChild(spec, cx)
+      const child = newChild(spec, options, cx)
       state.children.push(child)
       const error = startChild(child, cellOf(cx))
       if (error === undefined) continue
@@ -137,7 +142,7 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
         cx.refuse({ code: 'DENIED', message: 'only actors on the same node can start children' })
         return
       }
-      const child = newChild(spec as ChildSpec, cx)
+      const child = newChild(spec as ChildSpec, state.options, cx)
       const error = startChild(child, cellOf(cx))
       if (error !== undefined) cx.refuse({ code: 'START_FAILED', message: String(error) })
       else {
@@ -196,9 +201,22 @@ function warnIfUnknown(
   cx.log('warn', `unknown ${what} '${String(given)}': ${effect}. Use one of ${known.join(', ')}`)
 }
 
-function newChild(spec: ChildSpec, cx: Context): Child {
+function newChild(spec: ChildSpec, options: SupervisorOptions, cx: Context): Child {
+  if (spec.backoff !== undefined) checkBackoff(spec, options, cellOf(cx))
   warnIfUnknown('restart', spec.restart ?? 'temporary', restartKinds, `${spec.id} is transient`, cx)
   return { spec, cell: undefined, restarts: 0, startedMs: 0, backoffMs: 0 }
+}
+
+function checkBackoff(spec: ChildSpec, options: SupervisorOptions, parent: Cell): void {
+  if ((spec.restart ?? 'temporary') === 'temporary')
+    warn(parent, `the backoff of ${spec.id} has no effect, because it is temporary. Set restart`)
+  else if (!isPausing(spec.backoff))
+    warn(parent, `the backoff of ${spec.id} must be { minMs, maxMs }, both above 0`)
+  // It would never wait twice. A higher limit may be meant, so that is explained when it is reached.
+  else if (options.intensity <= 1) {
+    const advice = adviceOnLimit(spec, options)
+    if (advice !== undefined) warn(parent, advice)
+  }
 }
 
 /** Returns the exception of its init. */
@@ -218,6 +236,8 @@ function restart(state: State, child: Child, reason: ExitReason, cx: Context): v
   while ((state.restarts[0] ?? now) < now - periodMs) state.restarts.shift()
   if (state.restarts.length > intensity) {
     const detail = `${state.restarts.length} failures in ${periodMs} ms, the last one of ${child.spec.id}`
+    const advice = adviceOnLimit(child.spec, state.options)
+    if (advice !== undefined) warn(cellOf(cx), advice)
     cx.log('error', detail)
     cx.stop(undefined, { kind: 'intensity', detail })
     return
@@ -234,12 +254,8 @@ function restartTimer(id: string): string {
 
 function backoffOf(child: Child, now: number): number {
   const { backoff } = child.spec
-  if (backoff === undefined) return 0
-  const livedLong = now - child.startedMs >= backoff.maxMs
-  child.backoffMs =
-    child.backoffMs === 0 || livedLong
-      ? backoff.minMs
-      : Math.min(child.backoffMs * 2, backoff.maxMs)
+  if (backoff !== undefined)
+    child.backoffMs = nextWaitMs(backoff, child.backoffMs, now - child.startedMs)
   return child.backoffMs
 }
 

@@ -27,6 +27,14 @@ const app = file('app.json', { id: '/web', cmd: 'true' })
 const backup = join(folder, 'backup')
 writeFileSync(backup, encodeBackup({ cluster: 'shop', saved: '2030-01-01T00:00:00Z', parts: [] }))
 
+const peers = join(folder, 'peers.mjs')
+const options = { type: 'object', properties: { peers: { type: 'array', default: [] } } }
+const failing = "children() { throw new Error('enough') }"
+writeFileSync(
+  peers,
+  `export default { name: 'p', summary: '', options: ${JSON.stringify(options)}, ${failing} }`,
+)
+
 /** Each command ends at once, for lack of a broker or for a mistake in its line. */
 const cases: Readonly<Record<string, RegExp>> = {
   [`service update ${file('both.json', { service, job })}`]:
@@ -41,6 +49,8 @@ const cases: Readonly<Record<string, RegExp>> = {
     /host1, --proxy are ignored with the token of a login/,
   'spark submit --supervise missing.jar': /--supervise is ignored without --deploy-mode cluster/,
   'run --health-retries 5': /--health-retries is ignored without --health/,
+  [`start ${peers} --peers a,b`]: /--peers takes a value with commas as one item/,
+  'job run x -- cat caf\uFFFD': /an argument is not UTF-8/,
   'run -o json': /--output is ignored without --plan/,
   [`run --shell --file ${folder}/none`]: /--shell is ignored with --file/,
   'job run --print-id -o json x -- true': /--output is ignored with --print-id/,

@@ -27,7 +27,12 @@ import {
   flagsOf,
   type Invocation,
 } from '../../options/command.ts'
-import { warnOfIgnored, warnOfIneffective, warnOfRepeated } from '../../options/ignored-flags.ts'
+import {
+  warnOfCommas,
+  warnOfIgnored,
+  warnOfIneffective,
+  warnOfRepeated,
+} from '../../options/ignored-flags.ts'
 import { highlightsOf } from '../../options/module-help.ts'
 import { withExample } from '../../options/usage-errors.ts'
 
@@ -149,6 +154,8 @@ async function nodeOf(
     const { terminal } = invocation
     warnOfRepeated(parser, terminal)
     warnOfIneffective({ sources: { flags }, terminal }, own.settings, options)
+    if (!builtInModules.some((name) => name === given))
+      warnOfCommas({ sources: { flags }, terminal }, own.settings)
     if (settings.nats_discovery)
       warnOfIgnored({ sources, terminal }, ['--nats-fallback'], 'without --no-nats-discovery')
     return { module, options, settings, explain }
