@@ -127,6 +127,10 @@ export const DescribeHost = message(
         keeps_given_up: Type.Optional(Type.Boolean()),
       }),
     ),
+    /** Only while its instance has never been healthy: the types that it leaves to other hosts, and `types` lacks. */
+    withheld: Type.Optional(
+      Type.Array(Type.Object({ label: Type.String(), version: Type.Integer() })),
+    ),
     /** Its node is not a task of a service. */
     is_by_hand: Type.Optional(Type.Boolean()),
     /** The number of entities in its memory. */
@@ -171,6 +175,8 @@ export const ListStuck = message(
     more: Type.Boolean(),
     /** The host has not read all its entities yet, so it may find more. */
     is_checking: Type.Boolean(),
+    /** It has found more than it can list. */
+    is_cut: Type.Optional(Type.Boolean()),
   }),
 )
 

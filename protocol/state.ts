@@ -85,12 +85,16 @@ export const ListVariables = message(
     counts: Type.Optional(Type.Boolean()),
     /** With `counts`, also asks for `room`. Releases up to 0.7 ignore it. */
     measures: Type.Optional(Type.Boolean()),
+    /** Without `counts`, also asks for `restored`. Releases up to 0.8 ignore it. */
+    tells_restore: Type.Optional(Type.Boolean()),
   }),
   Type.Object({
     names: Type.Array(Name),
     more: Type.Optional(Type.Boolean()),
     count: Type.Optional(Type.Integer()),
     room: Type.Optional(Room),
+    /** The position in the log at which the last restore has ended, or 0 if the server has seen none. */
+    restored: Type.Optional(Type.Integer()),
   }),
 )
 

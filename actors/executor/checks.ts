@@ -15,6 +15,7 @@ import { type ContainerPaths, type Program, probe, runCheck } from '../container
 import { CheckFailureFile, type Failed } from './check-failure.ts'
 import { argvOf, commandVariables } from './environment.ts'
 import { applyCheckResult, type Health, isInGrace } from './health.ts'
+import { healthyMarker } from './healthy-mark.ts'
 
 const defaults = { delay_seconds: 15, interval_seconds: 10, timeout_seconds: 20 }
 /** A task that ends makes its check fail, and that result can arrive before its exit status. */
@@ -58,12 +59,14 @@ export function startChecks(checked: CheckedTask, cx: Context): void {
     const health: Health = { sinceMs: cx.monotonic(), healthy: undefined, failures: 0 }
     results.health = health
     const file = new CheckFailureFile(checked.run.sandbox, task.task_id.value, cx)
+    const markHealthy = healthyMarker(task, checked.run.sandbox, cx)
     let isUnhealthy = false
     const isOver = () => isUnhealthy || checked.isOver()
     repeat('health', { ...checked, isOver }, health_check, cx, (attempt) => {
       const succeeded = isHealthy(attempt.found, health_check)
       const nowMs = cx.monotonic()
       const verdict = applyCheckResult(health, succeeded, nowMs, health_check, attempt.isUnready)
+      if (succeeded) markHealthy()
       if (succeeded) file.passed()
       else file.failed(failureOf(attempt, health_check), verdict.kill)
       if (verdict.tell) checked.tell('health')

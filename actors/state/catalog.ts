@@ -3,6 +3,7 @@
  * never wrong, only behind. A node that becomes the writer therefore reads only what it has not seen yet.
  */
 import { LRUCache } from 'lru-cache'
+import { RESTORING } from '../../protocol/state.ts'
 import { applySplice, type Entry, recordsOf, type Single } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { Garbage, UNKNOWN_MS } from './garbage.ts'
@@ -46,6 +47,8 @@ export class Catalog {
   liveBytes = 0
   /** Nodes of releases before 0.5 cannot read a log with batches, so compaction never writes the first one. */
   hasBatches = false
+  /** The position at which the last restore has ended, if the catalog has taken that. */
+  restored = 0
   /** The highest epoch so far: see protocol/state-records.ts. */
   #epoch = 0
   #takenBytes = 0
@@ -122,6 +125,7 @@ export class Catalog {
       return true
     }
     this.incomplete.delete(name)
+    if (record.type === 'EXPUNGE' && name === RESTORING) this.restored = position
     if (before !== undefined) {
       this.variables.delete(name)
       this.liveBytes -= RECORD_BYTES + name.length + before.bytes

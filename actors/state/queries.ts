@@ -50,7 +50,8 @@ export const queries: Handlers<StateActor, Queries> = {
     })
   },
 
-  LIST_VARIABLES(state, { limit = Number.POSITIVE_INFINITY, counts, measures, ...range }, cx) {
+  LIST_VARIABLES(state, body, cx) {
+    const { limit = Number.POSITIVE_INFINITY, counts, measures, tells_restore, ...range } = body
     const request = new Request(state, cx)
     request.whenSettled([], () => {
       const counted = () => ({ names: [], count: countOf(state.catalog, range.prefix) })
@@ -61,9 +62,8 @@ export const queries: Handlers<StateActor, Queries> = {
       }
       if (counts) return request.answer(counted())
       const names = pageOf(namesIn(state.catalog, range), () => 0, limit + 1)
-      request.answer(
-        names.length > limit ? { names: names.slice(0, limit), more: true } : { names },
-      )
+      const page = names.length > limit ? { names: names.slice(0, limit), more: true } : { names }
+      request.answer(tells_restore ? { ...page, restored: state.catalog.restored } : page)
     })
   },
 

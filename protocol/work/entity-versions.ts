@@ -18,3 +18,11 @@ export const ENTITY_VERSIONS_FILE = '.entity-versions'
  */
 export const AWAITS_UPDATE = 'awaits-update'
 export const UPDATED_FILE = '.updated'
+
+/**
+ * Variables of a node that an update starts. With the first, other instances can host its entities until it is healthy.
+ * Its agent then creates the directory in its sandbox. With the second, the update changes what the node runs.
+ */
+export const ON_TRIAL = 'MESETA_ON_TRIAL'
+export const HEALTHY_MARK = '.healthy'
+export const HAS_NEW_PROGRAM = 'MESETA_HAS_NEW_PROGRAM'

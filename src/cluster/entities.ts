@@ -77,8 +77,9 @@ export interface Repairs {
     isWanted?: (item: Omit<Stuck, 'reason'>) => boolean,
   ): Promise<{ readonly items: StuckItem[]; readonly gaps: string[] }>
   notices(): Promise<TypeNotice[]>
-  retry(items: readonly Stuck[]): Promise<void>
-  discard(items: readonly Stuck[]): Promise<void>
+  /** These two call `progress` with each number of items that they have handled. */
+  retry(items: readonly Stuck[], progress?: (count: number) => void): Promise<void>
+  discard(items: readonly Stuck[], progress?: (count: number) => void): Promise<void>
   resume(address: EntityAddress): Promise<void>
 }
 

@@ -222,7 +222,7 @@ test('a retry ends the pause of a promise, and an update can remove the limit th
 test('limits must name an invocation, and be whole numbers', () => {
   const typeWith = (invokes) => () => caller(async () => {}, { invokes })
   assert.throws(typeWith({ other: { runningMax: 1 } }), /invokes.other must name a promise/)
-  for (const call of [{ runningMax: 0 }, { attempts: 3 }, 3])
+  for (const call of [{ runningMax: 0 }, { attemptsPerSecondMax: 0 }, { attempts: 3 }, 3])
     assert.throws(typeWith({ call }), /invokes.call takes attemptsMax and runningMax/)
 })
 
@@ -272,6 +272,68 @@ test('the log tells of a late event, a failed async action, a listener and an em
     'emit called',
   ])
     assert.match(logOf(e), line)
+  await e.w.stop()
+})
+
+test('a promise that was given up stays listed under a higher version, until it starts again', async () => {
+  let calls = 0
+  const options = { onDone: 'idle', invokes: { call: { attemptsMax: 1 } } }
+  const e = await entityWorld([caller(() => Promise.reject(new Error('refused')), options)])
+  await e.ask('x', Call)
+  await e.w.advance(1_000)
+  await e.restart('a', [caller(async () => calls++, { ...options, version: 2 })])
+  await e.w.advance(120_000)
+  const items = await e.stuck()
+  assert.equal(
+    [calls, items.map(({ reason }) => reason)],
+    [0, ['hook was given up at attempt 1: refused']],
+  )
+  await e.w.run(e.repairs.retry(items))
+  await e.w.advance(1_000)
+  assert.equal([calls, await e.stuck()], [1, []])
+  await e.w.stop()
+})
+
+for (const [rate, seconds] of [
+  [20, 3],
+  [0.5, 60],
+])
+  test(`attemptsPerSecondMax: ${rate} spaces the attempts of all entities, also after a restart`, async () => {
+    const times = []
+    const call = async () => {
+      times.push(e.w.clock.monotonic())
+      throw new Error('the provider is down')
+    }
+    const e = await entityWorld([
+      caller(call, { invokes: { call: { attemptsPerSecondMax: rate } } }),
+    ])
+    await e.w.run(Promise.all(Array.from({ length: 200 }, (_, id) => e.get(`${id}`).ask(Call, {}))))
+    for (const _ of [1, 2]) {
+      await e.w.advance(3_000)
+      times.length = 0
+      await e.w.advance(1_000 * seconds)
+      assert.ok(Math.abs(times.length - rate * seconds) <= 1, `${times.length} attempts`)
+      assert.ok(times.slice(1).every((ms, index) => ms - times[index] >= 900 / rate))
+      await e.restart()
+    }
+    await e.w.stop()
+  })
+
+test('equal failures share a line of the log, with their count', async () => {
+  let calls = 0
+  const call = async ({ input }) => {
+    calls++
+    throw new Error(input === '0' ? 'another cause' : 'the provider is down')
+  }
+  const e = await entityWorld([caller(call, { invokes: { call: { attemptsMax: 2 } } })])
+  await e.w.run(Promise.all(Array.from({ length: 50 }, (_, id) => e.get(`${id}`).ask(Call, {}))))
+  await e.w.advance(60_000)
+  const lines = logOf(e).split('\n')
+  assert.is(calls, 100)
+  assert.match(logOf(e), /^caller\/0 threw in .*: another cause$/m)
+  assert.match(logOf(e), /^97 more times: caller threw in .*: the provider is down$/m)
+  assert.is(lines.filter((line) => line.includes('the provider is down')).length, 2)
+  assert.is(lines.filter((line) => line.includes('gave up hook')).length, 2)
   await e.w.stop()
 })
 

@@ -3,7 +3,8 @@ import { createMachine, fromPromise, setup } from 'xstate'
 import { cxOf, entity } from '../../actors/entities/index.ts'
 import { decodeRecord, encodeStored } from '../../actors/entities/store/record.ts'
 import { Positions } from '../../protocol/log.ts'
-import { CommitVariables, FetchVariable } from '../../protocol/state.ts'
+import { CommitVariables, FetchVariable, RESTORING } from '../../protocol/state.ts'
+import { HAS_NEW_PROGRAM } from '../../protocol/work/entity-versions.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -104,19 +105,68 @@ test('in a service, nothing is retimed until the scheduler says that the update 
   await e.w.stop()
 })
 
-test('an upgrade from release 0.7 fires no timer, but the next update does', async () => {
-  const e = await shop(cart(1, 100))
-  await e.w.advance(2 * HOUR)
-  for (const name of await e.variables('@entity/')) {
+async function storeAsRelease7(e, names?: string[]) {
+  for (const name of names ?? (await e.variables('@entity/'))) {
     const { format, ...record } = decodeRecord((await e.askState(FetchVariable, { name })).value)
     await e.askState(CommitVariables, { store: [{ name, value: encodeStored(record) }] })
   }
+}
+
+test('an upgrade from release 0.7 fires no timer, but the next update does', async () => {
+  const e = await shop(cart(1, 100))
+  await e.w.advance(2 * HOUR)
+  await storeAsRelease7(e)
   for (const _ of [1, 2]) await e.update(cart(2, 1))
   assert.is(await e.open(), 3)
   await e.update(cart(3, 1))
   assert.is(await e.open(), 0)
   await e.w.stop()
 })
+
+test('an update that brings the new release and a new machine at once fires the timers', async () => {
+  const e = await shop(cart(1, 100))
+  await e.w.advance(2 * HOUR)
+  await storeAsRelease7(e)
+  e.w.ports('a').host.env = () => ({ [HAS_NEW_PROGRAM]: '1' })
+  await e.update(cart(1, 1))
+  assert.is(await e.open(), 0)
+  await e.w.stop()
+})
+
+test('an update that brings the new release and keeps the machine fires none', async () => {
+  const e = await shop(cart(1, 100))
+  await e.w.advance(2 * HOUR)
+  await storeAsRelease7(e)
+  await e.update(cart(1, 1))
+  await e.outcome(e.get('later').create())
+  await storeAsRelease7(e, ['@entity/cart/later'])
+  await e.askState(CommitVariables, { expunge: ['@upgraded/cart'] })
+  e.w.ports('a').host.env = () => ({ [HAS_NEW_PROGRAM]: '1' })
+  await e.update(cart(1, 1))
+  assert.is(await e.open(), 4)
+  await e.w.stop()
+})
+
+for (const [what, saved, running, open, stuck] of [
+  ['gives older entities their new timers', cart(1, 100), cart(2, 1), 0, 0],
+  ['lists the entities that are unreadable', cart(2, 100), cart(1, 100), 3, 3],
+  ['of what the same code wrote adds no timer', cart(1, 100), cart(1, 100), 3, 0],
+])
+  test(`a restore into running nodes ${what}`, async () => {
+    const old = await shop(saved)
+    const store = []
+    for (const name of await old.variables('@'))
+      store.push({ name, value: (await old.askState(FetchVariable, { name })).value })
+    await old.w.stop()
+    const e = await shop(running, {}, [])
+    await e.w.advance(2 * HOUR)
+    await e.askState(CommitVariables, { store: [{ name: RESTORING, value: new Uint8Array() }] })
+    await e.askState(CommitVariables, { store })
+    await e.askState(CommitVariables, { expunge: [RESTORING] })
+    await e.w.advance(10_000)
+    assert.equal([await e.open(), (await e.stuck()).length], [open, stuck])
+    await e.w.stop()
+  })
 
 test('new timers leave room for requests in a state that is nearly full', async () => {
   const e = await shop(cart(1), { variablesMax: 40 }, [...'abcdefghijklmnop'])

@@ -294,7 +294,10 @@ async function mortalWorld() {
   e.w.ports('a').openCrashNote = () => {
     const during = (text, run) => {
       running = text
-      return run()
+      const result = run()
+      // Nothing runs after the end of a process.
+      if (previous !== undefined) throw new Error('the process has ended')
+      return result
     }
     const note = { previous, during, close() {} }
     previous = undefined

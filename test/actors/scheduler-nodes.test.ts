@@ -105,6 +105,36 @@ test('nodes with storage keep their names, and know who may have data', async ()
   assert.is(nodes()[0]?.env.MESETA_STATE_NODES, 'shop-0,shop-1,shop-2')
 })
 
+test('a node that an update starts is on trial until its agent has seen it healthy', async () => {
+  const flags = () =>
+    nodes().map(({ env }) => [env.MESETA_ON_TRIAL, env.MESETA_HAS_NEW_PROGRAM].join())
+  const marks = () =>
+    Promise.all(
+      agents.map(w.world.ports).flatMap(({ disk, processes }) =>
+        processes
+          .running()
+          .filter(({ options }) => options.args.includes('--name'))
+          .map(({ options }) => w.world.run(disk.stat(`${options.env.MESOS_SANDBOX}/.healthy`))),
+      ),
+    ).then((found) => found.filter(Boolean).length)
+  await run(stateful(3, 3))
+  assert.equal([flags(), await marks()], [[',', ',', ','], 0])
+  const changed = { ...stateful(3, 3), files: { 'shop.mjs': { content: 'two' } } }
+  await run(changed)
+  assert.equal([flags(), await marks()], [['1,1', '1,1', '1,1'], 3])
+  await run({ ...changed, mem: 300 })
+  assert.equal(flags(), ['1,', '1,', '1,'])
+})
+
+test('the only node of a service is not put on trial', async () => {
+  await run(stateful(1, 1))
+  await run({ ...stateful(1, 1), args: ['--new'] })
+  assert.equal(
+    [nodes()[0]?.env.MESETA_ON_TRIAL, nodes()[0]?.env.MESETA_HAS_NEW_PROGRAM],
+    [undefined, '1'],
+  )
+})
+
 test('a node is told the size of its volume, which a new document does not change', async () => {
   await run(stateful(1, 1))
   assert.is(nodes()[0]?.env.MESETA_STATE_STORAGE_MB, '10')

@@ -1,5 +1,5 @@
 /** What the commands say about a replicated state that is at risk, and whether their advice works. */
-import { writeFileSync } from 'node:fs'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RunningUp } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -100,6 +100,32 @@ test('a new after reaches an idle entity once the update is complete', slow, asy
     intervalMs: 1000,
     timeoutMs: 120_000,
   })
+})
+
+test('a failed update tells how many entities its revert has left unreadable', slow, async () => {
+  // Only the first instance that the update replaces becomes healthy.
+  const health = {
+    command: `mkdir ${folder}/first && touch passed; test -e passed`,
+    interval: '1s',
+    grace: '10m',
+  }
+  chmodSync(folder, 0o777)
+  const path = shop(4, { health, update: { healthy_after: '1s', deadline: '30s' } })
+  const update = up.run('service', 'update', path)
+  let [created, newer] = [0, 0]
+  await until(
+    async () => {
+      const id = `new-${created++}`
+      await run(`entity create order ${id} ${ask}`)
+      if ((await json(`entity get order ${id} ${ask}`)).version === 4) newer++
+      return newer > 0
+    },
+    { what: 'an order on the healthy instance', timeoutMs: 120_000 },
+  )
+  const { code, stdout, stderr } = await update
+  assert.match(stdout, 'the revert has left 1 order entity unreadable')
+  assert.match(stderr, 'correct version')
+  assert.is(code, 1)
 })
 
 test.run()

@@ -184,7 +184,7 @@ export class Caller {
       call.end({ ok: false, error: { code: 'AMBIGUOUS', message } })
       return undefined
     }
-    const able = hosts.filter(({ versions }) => versions.get(call.to.entity)! >= call.versionMin)
+    const able = this.#placement.hostsFor(call.to.entity, call.versionMin)
     const alive = able.filter(({ isSilent }) => !isSilent)
     return this.#placement.hostOf(call.to, alive.length > 0 ? alive : able)
   }
@@ -219,6 +219,7 @@ export class Caller {
     call.isInDoubt ||= call.attempt !== undefined
     Object.assign(call, { attempt, sentMs: request.sent_ms })
     cx.ask(host.pid, AskEntity, request, { timeoutMs: ATTEMPT_MS }, (outcome) => {
+      if (outcome.ok) host.heardMs = cx.monotonic()
       // The answer to an earlier attempt does not count, because the later one may still take effect.
       if (call.attempt !== attempt) return
       call.attempt = undefined
@@ -235,6 +236,8 @@ export class Caller {
     const version = versionNeeded(call, outcome)
     if (version > call.versionMin) {
       call.versionMin = version
+      // No attempt has had an effect, so the next one needs no receipt.
+      if (!call.isInDoubt) call.sentMs = undefined
       if (this.#hostOf(call) !== undefined) return void this.#send(call)
     }
     // A refusal would say that the request has had no effect, but a newer node may still take it.

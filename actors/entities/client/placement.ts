@@ -5,7 +5,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { DescribeHost, type EntityAddress } from '../../../protocol/entities.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload, Reply } from '../../../protocol/message.ts'
 import { type Context, type GroupChanged, type Pid, parsePid } from '../../../src/runtime/index.ts'
 import { nameOf } from '../store/record.ts'
 
@@ -19,9 +19,14 @@ export interface Host {
   readonly codes: ReadonlyMap<string, string | undefined>
   /** The labels of the types with `keepGivenUp`. */
   readonly keeping: ReadonlySet<string>
+  /** Its instance has never been healthy (host/trial.ts). It has these further types, which it does not write. */
+  readonly isOnTrial: boolean
+  readonly withheld: ReadonlyMap<string, number>
   readonly seed: number
   /** It is still in the group, but has not answered. */
   isSilent: boolean
+  /** Monotonic: when it has last answered a request. */
+  heardMs: number
 }
 
 export class Placement {
@@ -39,7 +44,9 @@ export class Placement {
   }
 
   /** Takes a change of the group. */
-  follow({ joined, left }: Payload<typeof GroupChanged>): void {
+  follow({ members, joined }: Payload<typeof GroupChanged>): void {
+    // A host that joins again does not hear who has left meanwhile.
+    const left = [...this.#members.keys()].filter((pid) => !members.includes(pid))
     for (const pid of left) this.#members.delete(pid)
     for (const pid of joined) {
       this.#members.set(pid, undefined)
@@ -58,15 +65,12 @@ export class Placement {
       const known = this.#members.get(pid)
       if (!outcome.ok) this.#cx.after(`check ${pid}`, DESCRIBE_MS / 4, () => this.check(pid))
       if (known !== undefined) {
-        if (known.isSilent !== outcome.ok) return
-        known.isSilent = !outcome.ok
+        // One that still answers requests is only busy. A second copy of its entities would double their work.
+        const isSilent = !outcome.ok && this.#cx.monotonic() - known.heardMs > DESCRIBE_MS / 2
+        if (known.isSilent === isSilent) return
+        known.isSilent = isSilent
       } else if (outcome.ok) {
-        const { service, types } = outcome.value
-        const versions = new Map(types.map(({ label, version }) => [label, version]))
-        const codes = new Map(types.map(({ label, code }) => [label, code]))
-        const keeping = new Set(types.flatMap((type) => (type.keeps_given_up ? type.label : [])))
-        const seed = crc32(parsePid(pid).node)
-        this.#members.set(pid, { pid, service, versions, codes, keeping, seed, isSilent: false })
+        this.#members.set(pid, hostOf(pid, outcome.value))
       }
       this.#changed()
     })
@@ -82,9 +86,19 @@ export class Placement {
   }
 
   hostsOf(label: string): Host[] {
+    return this.#hosts.filter(({ versions }) => versions.has(label))
+  }
+
+  /** The hosts that take a request which needs this version. One that is on trial does so only if no other can. */
+  hostsFor(label: string, versionMin: number): Host[] {
+    const able = this.hostsOf(label).filter(({ versions }) => versions.get(label)! >= versionMin)
+    if (able.length > 0 || versionMin === 0) return able
+    return this.#hosts.filter(({ withheld }) => (withheld.get(label) ?? 0) >= versionMin)
+  }
+
+  get #hosts(): Host[] {
     return [...this.#members.values()].filter(
-      (host): host is Host =>
-        !!host?.versions.has(label) && (this.service ?? host.service) === host.service,
+      (host): host is Host => host !== undefined && (this.service ?? host.service) === host.service,
     )
   }
 
@@ -96,6 +110,21 @@ export class Placement {
       if (weight > highest) [best, highest] = [host, weight]
     }
     return best
+  }
+}
+
+function hostOf(pid: Pid, { service, types, withheld }: Reply<typeof DescribeHost>): Host {
+  return {
+    pid,
+    service,
+    versions: new Map(types.map(({ label, version }) => [label, version])),
+    codes: new Map(types.map(({ label, code }) => [label, code])),
+    keeping: new Set(types.flatMap((type) => (type.keeps_given_up ? type.label : []))),
+    isOnTrial: withheld !== undefined,
+    withheld: new Map(withheld?.map(({ label, version }) => [label, version])),
+    seed: crc32(parsePid(pid).node),
+    isSilent: false,
+    heardMs: Number.NEGATIVE_INFINITY,
   }
 }
 

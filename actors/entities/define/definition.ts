@@ -136,6 +136,8 @@ export interface InvokeLimits {
   readonly attemptsMax?: number
   /** Each node runs at most this many at once. */
   readonly runningMax?: number
+  /** Each node starts at most this many attempts a second, first ones included. It may be a fraction. */
+  readonly attemptsPerSecondMax?: number
 }
 
 /** The options of every machine. */

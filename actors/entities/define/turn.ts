@@ -22,7 +22,7 @@ import { encodeBody, encodeData, fitErrors, STANDS_FOR } from '../store/data.ts'
 import { type Identity, sum } from '../store/receipts.ts'
 import { type EntityRecord, idProblem, nameOf, type Timer } from '../store/record.ts'
 import type { Command, Sent } from '../xstate/exchange.ts'
-import type { EntityContext, HeldRequest } from './definition.ts'
+import type { EntityContext, HeldRequest, InvokeLimits } from './definition.ts'
 import {
   type Declarations,
   encodeFor,
@@ -63,13 +63,15 @@ export interface Logic {
   adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void
   /** Of the definition of a machine. */
   readonly checksum?: number
-  /** Only if some invocations have a `runningMax`. Each such limit is a pool (store/queue.ts). */
+  /** Whether a machine with this checksum has stored a state. */
+  hasStored?(snapshot: Uint8Array): boolean
+  /** Only if some invocations have a `runningMax` or an `attemptsPerSecondMax`. Those that share them are a pool (store/queue.ts). */
   readonly pools?: Pools | undefined
 }
 
 export interface Pools {
-  /** The `runningMax` of each. */
-  readonly limits: ReadonlyMap<string, number>
+  /** By pool. */
+  readonly limits: ReadonlyMap<string, InvokeLimits>
   /** The pool of each run in a state, if it has one. */
   of(turn: Turn): Map<string, string | undefined>
 }
@@ -105,6 +107,10 @@ export interface Surroundings {
   readonly ask: EntityContext['ask']
   /** Is called once a given-up message is stored. */
   readonly gaveUp: () => void
+  /** The log for failures that have no caller. */
+  readonly failures: {
+    write(entity: string, message: string, fields?: Record<string, unknown>): void
+  }
 }
 
 export class LimitError extends Error {}

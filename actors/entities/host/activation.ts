@@ -15,69 +15,51 @@ import {
   WATCH,
 } from '../../../protocol/entities.ts'
 import { invariant } from '../../../src/base/invariant.ts'
-import type { AskError, Pid } from '../../../src/runtime/index.ts'
-import type { Placement } from '../client/placement.ts'
+import type { AskError } from '../../../src/runtime/index.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'
 import { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
-import { ticketOf } from '../store/queue.ts'
 import { type Attempt, sum } from '../store/receipts.ts'
 import { dueName, ENTITY_PREFIX, type FailingRun, messageIdOf, nameOf } from '../store/record.ts'
 import { isExpired } from '../store/state-index.ts'
-import type { Commit, Loaded, Storage } from '../store/storage.ts'
+import type { Commit, Loaded } from '../store/storage.ts'
 import { writeRecord } from '../store/writing.ts'
 import type { Command } from '../xstate/exchange.ts'
+import { Alarm, HORIZON_MS } from './alarm.ts'
 import { endPauses, keepFailing } from './attempts.ts'
-import { type AnswerBudget, turnedAway } from './back-pressure.ts'
+import { turnedAway } from './back-pressure.ts'
 import type { Deliveries } from './deliveries.ts'
 import { Erasure } from './erasure.ts'
+import type { Home } from './home.ts'
+import { Inbox, type Item, laneOf } from './inbox.ts'
 import { inspect, troublesOf } from './inspection.ts'
 import type { Instance, Served } from './instance.ts'
 import { Invocations } from './invocations.ts'
-import type { Mail, Mailbox } from './mailbox.ts'
-import { type Opener, openEntity } from './opening.ts'
+import { type Mail, sizeOfMail } from './mailbox.ts'
+import { openEntity } from './opening.ts'
 import { isRemoval } from './operations.ts'
 import { type Request, Requests } from './requests.ts'
-import type { Slots } from './slots.ts'
-import { Watchers, type WatchersHome } from './watchers.ts'
+import type { Lane, TurnTaker } from './turn-queue.ts'
+import { Watchers } from './watchers.ts'
 
-/** Timers further ahead are found again by a sweep. */
-export const HORIZON_MS = 5_000
-const QUEUE_MAX = 10_000
-
-/** What the host does for its activations. */
-export interface Home extends Opener, WatchersHome {
-  /** By the name of their entity. */
-  readonly mailboxes: Map<string, Mailbox>
-  readonly state: Pid
-  readonly storage: Storage
-  readonly slots: Slots
-  readonly answers: AnswerBudget
-  readonly placement: Placement
-  /** The size of the activations, of the requests that they have not answered, and of their uncommitted mail. */
-  readonly bytes: { active: number; requests: number; mail: number }
-  /** Makes the host read the records of its entities again. */
-  hasNewShare: boolean
-  owns(address: EntityAddress): boolean
-  mailStored(to: EntityAddress): void
-  mailTaken(): void
-  /** An entity has answers that must leave its record even if it stays idle. */
-  sawOldAnswers(): void
-  dropped(activation: Activation): void
-}
-
-export class Activation {
+export class Activation implements TurnTaker {
   readonly address: EntityAddress
   readonly name: string
   /** Monotonic. */
   usedMs = Number.NEGATIVE_INFINITY
   readonly #home: Home
-  /** Undefined while it loads. */
+  /** From its load until its first turn. */
+  #loaded: Loaded | undefined
+  /** Undefined until its first turn. */
   #instance: Instance | undefined
   #deliveries!: Deliveries
   #version = ''
+  /** The version of its type in that record, when it was loaded. */
+  #storedVersion = 0
   #bytes = 0
-  #queue: Array<Request | Mail | InvocationEvent> = []
+  readonly #inbox = new Inbox()
+  /** When it has last taken an item from there. */
+  #servedMs: number
   readonly #requests: Requests
   /** The size of the messages from the state that are not committed yet. */
   #mailBytes = 0
@@ -88,17 +70,16 @@ export class Activation {
   /** What the turns of the last commit have done to invocations. */
   #commands: Command[] = []
   #watchers: Watchers | undefined
-  /** For the first request in the queue. */
+  /** For the first request in the inbox. */
   #erasure: Erasure | undefined
   /** The stamp of the record that it has last read or written. */
   #revision = 0
   #needsWrite = false
   /** The tickets for which it was loaded, until its next commit shows whether they are current. */
-  #calls: string[] | undefined
+  readonly #calls: string[] = []
   /** The failures whose pauses end with its next commit. */
   #resumed: readonly FailingRun[] | undefined
-  /** What it has set a timer for. */
-  #armed: 'timer' | 'pause' | undefined
+  readonly #alarm: Alarm
   #isDropped = false
 
   constructor(address: EntityAddress, home: Home) {
@@ -106,7 +87,16 @@ export class Activation {
     this.name = nameOf(address)
     this.#home = home
     this.#requests = new Requests(this.name, home)
-    home.storage.load(address, (loaded) => this.#loaded(loaded))
+    this.#servedMs = home.cx.now()
+    this.#alarm = new Alarm(home.cx, this.name, () => {
+      this.#open()
+      this.#wait('timers')
+    })
+    home.storage.load(address, (loaded) => {
+      if (typeof loaded === 'string') return this.drop(loaded)
+      this.#loaded = loaded
+      this.#waitForAll()
+    })
   }
 
   /** The version of the record that it has last read or written. */
@@ -114,9 +104,14 @@ export class Activation {
     return this.#version
   }
 
-  /** Whether turns are under way. */
+  /** Whether it has taken turns that are not stored yet. */
+  get hasChanges(): boolean {
+    return this.#isCommitting || !!this.#change
+  }
+
+  /** Whether turns are under way, or wait. */
   get isBusy(): boolean {
-    return !this.#instance || this.#isCommitting || !!this.#change || this.#queue.length > 0
+    return !this.#instance || this.hasChanges || this.#inbox.size > 0
   }
 
   /** Whether it can be dropped unnoticed. */
@@ -126,7 +121,8 @@ export class Activation {
       this.#requests.parked.length === 0 &&
       this.#invocations?.areWaiting !== false &&
       !this.#watchers?.size &&
-      this.#armed !== 'timer'
+      this.#alarm.reason !== 'timer' &&
+      !this.#home.turns.has(this)
     )
   }
 
@@ -136,19 +132,21 @@ export class Activation {
 
   ask(request: Request): void {
     this.#requests.add(request)
-    if (this.#queue.length >= QUEUE_MAX)
+    const earlier = this.#inbox.replace(request)
+    if (earlier !== undefined) this.#requests.supersede(earlier)
+    else if (this.#inbox.isFull)
       this.#requests.refuse(request, turnedAway(this.name, 'it is too busy'))
-    else this.#enqueue([request])
+    else this.#enqueue(request)
   }
 
   deliver(mail: readonly Mail[]): void {
     this.#countMail(sum(mail, sizeOfMail))
-    this.#enqueue(mail)
+    for (const each of mail) this.#enqueue(each)
   }
 
   /** @param due the name of the variable that says so. Without it, the entity only proves that it is current */
   wake(due?: string): void {
-    if (this.#instance === undefined) return
+    if (this.#instance === undefined) return void this.#wait('timers')
     const { record, problem } = this.#instance
     const dueMs = record.due_ms ?? -1
     const isKnown = due === dueName(dueMs, this.name)
@@ -156,12 +154,12 @@ export class Activation {
     if (!isKnown || (dueMs <= this.#home.cx.now() && !this.#invocations?.size)) this.#open()
     // It is outdated, or has lost its record. The commit fails if that is not so.
     if (!isKnown && due !== undefined && !problem) this.#open().expunge(due)
-    this.#pump()
+    this.#wait('timers')
   }
 
   /** One of its tickets has a slot, or belongs to a limit that is gone. */
   call(ticket: string): void {
-    this.#calls = [...(this.#calls ?? []), ticket]
+    this.#calls.push(ticket)
     if (this.#instance !== undefined) this.#open()
   }
 
@@ -181,6 +179,7 @@ export class Activation {
     if (this.#watchers?.isDeserted) this.#watchers = undefined
     this.#watchers?.flush()
     this.#requests.expire(nowMs)
+    this.#requests.timeOut(this.#inbox.takeExpired(nowMs))
   }
 
   /** What was not committed may or may not be stored. Its callers ask again, and find out. */
@@ -191,21 +190,35 @@ export class Activation {
     this.#watchers?.refuseAll(typeof why === 'string' ? why : why.message)
     if (this.#needsWrite && typeof why === 'string') this.#home.hasNewShare = true
     this.abortInvocations()
-    for (const ticket of this.#calls ?? []) this.#home.slots.abandon(ticket)
-    if (this.#armed) this.#home.cx.cancel(`due ${this.name}`)
+    for (const ticket of this.#calls) this.#home.slots.abandon(ticket)
+    this.#alarm.cancel()
     this.#home.bytes.active -= this.#bytes
     this.#countMail(-this.#mailBytes)
-    this.#home.dropped(this)
+    this.#home.dropped(this.name)
   }
 
   abortInvocations(): void {
     this.#invocations?.endAll()
   }
 
-  #loaded(loaded: Loaded | string): void {
+  takeTurns(lane: Lane): void {
     if (this.#isDropped) return
-    if (typeof loaded === 'string') return void this.drop(loaded)
+    const { cx, turns } = this.#home
+    const inbox = this.#inbox
+    if (turns.isBehind) {
+      inbox.prefer(lane, cx.monotonic())
+      this.#requests.timeOut(inbox.takeExpired(cx.monotonic()))
+      if (lane === 'requests' && inbox.hasOnlyLate) return void this.#wait('late')
+    }
+    if (lane === 'late') inbox.admitLate()
+    if (this.#loaded !== undefined) this.#openEntity(this.#loaded)
+    this.#pump(true)
+  }
+
+  #openEntity(loaded: Loaded): void {
+    this.#loaded = undefined
     this.#version = loaded.version
+    this.#storedVersion = loaded.record.version
     this.#revision = loaded.record.stamp
     const { instance, deliveries } = openEntity(this.address, loaded, this.#home, (turn, change) =>
       this.#taken(turn, change),
@@ -217,13 +230,21 @@ export class Activation {
     const [first] = deliveries.misfits.values()
     if (first) this.#log('error', `${this.name} cannot take a stored message: ${first.misfit}`)
     this.#open()
-    this.#pump()
   }
 
-  #enqueue(items: ReadonlyArray<Request | Mail | InvocationEvent>): void {
+  #enqueue(item: Item): void {
     invariant(!this.#isDropped, 'a dropped activation gets no more work')
-    this.#queue.push(...items)
-    this.#pump()
+    this.#inbox.push(item)
+    this.#wait(laneOf(item))
+  }
+
+  #wait(lane: Lane): void {
+    if (this.#instance ?? this.#loaded) this.#home.turns.add(lane, this)
+  }
+
+  #waitForAll(): void {
+    for (const lane of this.#inbox.lanes) this.#wait(lane)
+    if (this.#inbox.size === 0) this.#wait(this.#calls.length > 0 ? 'promises' : 'timers')
   }
 
   #open(): Change {
@@ -237,17 +258,20 @@ export class Activation {
   }
 
   /** Overdue timers come first, so that no request sees a state that has expired. */
-  #pump(): void {
+  #pump(isEntitled = false): void {
     const instance = this.#instance
     if (instance === undefined || this.#isDropped || this.#erasure?.isSearching) return
     const { record } = instance
     const nowMs = this.#home.cx.now()
     if (isExpired(instance, nowMs)) instance.expire(this.#open())
     const overdue = this.#deliveries.timersUntil(nowMs)
-    while (this.#change?.hasRoom !== false) {
+    // Timers that keep setting each other must not use up every slice.
+    let owesItem = false
+    for (let isFirst = isEntitled; this.#change?.hasRoom !== false; isFirst = false) {
+      if (!isFirst && !owesItem && !this.#home.turns.hasTime) return void this.#waitForAll()
       if (instance.mayUndefer && !instance.problem && this.#undefer(instance)) continue
       // In a full state, a timer that adds variables would fail each attempt to make room.
-      const due = isRemoval(attemptOf(this.#queue[0])?.message) ? undefined : overdue.shift()
+      const due = isRemoval(this.#inbox.nextAttempt?.message) ? undefined : overdue.shift()
       if (due !== undefined) {
         // An earlier turn may have cancelled it, or replaced it by a copy.
         const timer = record.timers.find(({ event }) => event === due.event)
@@ -255,27 +279,32 @@ export class Activation {
           this.#run(`${timer.at_ms}`, `its timer ${timer.id}`, (change) =>
             this.#deliveries.fire(timer, change),
           )
+        owesItem ||= this.#inbox.size > 0 && due.set_ms > this.#servedMs
         continue
       }
       if (!this.#mayGoOn(instance)) break
-      const next = this.#queue.shift()
+      if (this.#inbox.hasOnlyLate) this.#wait('late')
+      const next = this.#inbox.shift()
       if (next === undefined) break
       if ('attempt' in next) this.#serve(instance, next)
       else if ('run' in next) this.#hear(instance, next)
       else this.#takeMail(instance, next)
+      this.#servedMs = this.#home.cx.now()
+      owesItem = false
     }
-    this.#arm(nowMs)
+    const near = this.#deliveries.timersUntil(nowMs + HORIZON_MS)
+    this.#alarm.set(nowMs, near, this.#invocations?.dueMs, this.hasChanges)
   }
 
   /** An erasure gets its turn when the rest of the entity is gone. The end of its search or of a commit leads here again. */
   #mayGoOn(instance: Instance): boolean {
-    const attempt = attemptOf(this.#queue[0])
+    const attempt = this.#inbox.nextAttempt
     if (attempt?.message !== ERASE) return true
     if (this.#erasure === undefined) {
       if (!instance.isNew(attempt)) return true
-      if (this.#isCommitting || this.#change !== undefined) return false
+      if (this.hasChanges) return false
       this.#erasure = new Erasure(instance, this.#home, (failure) =>
-        failure === undefined ? this.#pump() : this.drop(failure),
+        failure === undefined ? this.#waitForAll() : this.drop(failure),
       )
       return false
     }
@@ -346,8 +375,7 @@ export class Activation {
     invariant(!mailbox.held.has(name), 'a held message waits until all holds of its mailbox end')
     if (instance.problem) {
       // It stays in the state, and so must those behind it.
-      this.#countMail(-sum([mail, ...this.#queue.filter((item) => 'value' in item)], sizeOfMail))
-      this.#queue = this.#queue.filter((item) => !('value' in item))
+      this.#countMail(-sum([mail, ...this.#inbox.takeMail()], sizeOfMail))
       return
     }
     const change = this.#open()
@@ -396,23 +424,7 @@ export class Activation {
     this.#home.cx.log(level, message, { entity: this.name })
   }
 
-  #arm(nowMs: number): void {
-    const { cx } = this.#home
-    const times = this.#deliveries.timersUntil(nowMs + HORIZON_MS).map(({ at_ms }) => at_ms!)
-    const dueMs = Math.min(this.#invocations?.dueMs ?? Number.POSITIVE_INFINITY, ...times)
-    // While a commit is under way, its end leads here again.
-    const isNear = dueMs <= nowMs + HORIZON_MS && !(this.isBusy && dueMs <= nowMs)
-    if (isNear)
-      cx.after(`due ${this.name}`, Math.max(0, dueMs - nowMs), () => {
-        this.#armed = undefined
-        this.#open()
-        this.#pump()
-      })
-    else if (this.#armed) cx.cancel(`due ${this.name}`)
-    this.#armed = isNear ? (times.length > 0 ? 'timer' : 'pause') : undefined
-  }
-
-  #commit(): Commit {
+  #commit(): Commit | undefined {
     invariant(!this.#isCommitting, 'an entity commits only when its last commit has succeeded')
     const [change, instance] = [this.#change!, this.#instance!]
     const variable = ENTITY_PREFIX + this.name
@@ -425,6 +437,8 @@ export class Activation {
     change.isWrite ||= this.#needsWrite
     if (instance.problem === undefined)
       writeRecord(instance, variable, change, this.#home.slots.nextPlace)
+    if (change.isWrite && !this.#home.trial.mayWrite(this.address.entity, this.#storedVersion))
+      return void this.drop('only an instance that has never been healthy takes this request')
     const record = { ...instance.record }
     const isNew = this.#version === ''
     return {
@@ -436,28 +450,33 @@ export class Activation {
           this.#home.troubles.note(this.name, [{ kind: 'failing', reason: why.message }])
         this.drop(why)
       },
-      done: (version) => {
-        invariant(this.#isCommitting, 'the effects of a commit happen only once')
-        if (change.isWrite) this.#version = change.stored.has(variable) ? version : ''
-        if (change.isWrite) this.#needsWrite = false
-        this.#revision = record.stamp
-        this.#isCommitting = false
-        if (this.#isDropped) return
-        if (this.#change !== undefined) this.#offer()
-        for (const effect of change.effects) effect()
-        this.#watchers?.committed(record)
-        this.#invoke(instance, record)
-        if (this.#calls) this.#endCalls(instance, record)
-        this.#pump()
-        this.#settle(instance, change)
-      },
+      done: (version) => this.#home.turns.addFirst(() => this.#committed(change, record, version)),
     }
+  }
+
+  #committed(change: Change, record: Instance['record'], version: string): void {
+    invariant(this.#isCommitting, 'the effects of a commit happen only once')
+    const instance = this.#instance!
+    if (change.isWrite) this.#version = change.stored.has(ENTITY_PREFIX + this.name) ? version : ''
+    if (change.isWrite) this.#needsWrite = false
+    this.#revision = record.stamp
+    this.#isCommitting = false
+    if (this.#isDropped) return
+    if (this.#change !== undefined) this.#offer()
+    for (const effect of change.effects) effect()
+    this.#watchers?.committed(record)
+    this.#invoke(instance, record)
+    for (const ticket of this.#home.slots.endCalls(this.#calls.splice(0), record, this.name))
+      if (!instance.problem) this.#open().expunge(ticket)
+    if (this.#home.turns.isBehind) this.#waitForAll()
+    else this.#pump()
+    this.#settle(instance, change)
   }
 
   #invoke(instance: Instance, record: Instance['record']): void {
     invariant(!this.#isCommitting, 'invocations start only after their commit')
     if (!this.#invocations?.size && this.#commands.length + record.running.length === 0) return
-    const { cx, crashes, slots } = this.#home
+    const { cx, crashes, slots, failures } = this.#home
     const commands = this.#commands.splice(0)
     if (instance.problem || !this.#home.owns(this.address)) return void this.abortInvocations()
     const guard = (run: string, code: () => void) =>
@@ -465,30 +484,19 @@ export class Activation {
     this.#invocations ??= new Invocations({
       cx,
       slots,
+      failures,
       guard,
       entity: this.name,
       restore: (committed) => instance.restore(committed),
       hear: (heard) => {
         if (this.#isDropped) return
-        if (this.#queue.length < QUEUE_MAX) this.#queue.push(heard)
+        if (!this.#inbox.isFull) this.#inbox.push(heard)
         else
           keepFailing(instance.record, this.#invocations?.fail(heard.run, 'too many events wait'))
-        crashes.outside(() => cx.after(`heard ${this.name}`, 0, () => this.#pump()))
+        crashes.outside(() => cx.after(`heard ${this.name}`, 0, () => this.#wait('promises')))
       },
     })
     guard(record.running.at(-1) ?? '', () => this.#invocations?.follow(record, commands))
-  }
-
-  /** Frees the slots that no invocation has taken, and removes the tickets that are outdated. */
-  #endCalls({ problem }: Instance, { queued = [] }: Instance['record']): void {
-    const { slots } = this.#home
-    const untaken = this.#calls!.filter((ticket) => !slots.isTaken(ticket))
-    this.#calls = undefined
-    for (const ticket of untaken) {
-      slots.end(ticket)
-      const isCurrent = queued.some((each) => ticketOf(each, this.name) === ticket)
-      if (!isCurrent && !problem) this.#open().expunge(ticket)
-    }
   }
 
   #settle(instance: Instance, change: Change): void {
@@ -504,12 +512,4 @@ export class Activation {
     if (change.isWrite && owner !== undefined) cx.send(owner.pid, EntityChanged, this.address)
     if (!this.isBusy) this.drop('it belongs to another node')
   }
-}
-
-function attemptOf(next: Request | Mail | InvocationEvent | undefined): Attempt | undefined {
-  return next !== undefined && 'attempt' in next ? next.attempt : undefined
-}
-
-function sizeOfMail({ value }: Mail): number {
-  return value.length + 500
 }

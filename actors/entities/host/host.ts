@@ -28,6 +28,7 @@ import { Storage } from '../store/storage.ts'
 import { Activation } from './activation.ts'
 import { AnswerBudget, turnedAway } from './back-pressure.ts'
 import { Crashes } from './crashes.ts'
+import { FailureLog } from './failure-log.ts'
 import { markNextWork } from './idle-time.ts'
 import { mailSweep } from './mail-sweep.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -40,13 +41,16 @@ import type { Request } from './requests.ts'
 import { codeOf, Rollout } from './rollout.ts'
 import { Slots } from './slots.ts'
 import { type Sweep, type Swept, TicketSweep, timerSweep } from './sweeps.ts'
+import { Trial } from './trial.ts'
 import { Troubles } from './troubles.ts'
+import { TurnQueue } from './turn-queue.ts'
 
 const TICK_MS = 2_000
 /** After a change of the group, the host waits before it takes over timers, mail and invocations. */
 const LISTEN_MS = 500
 /** Nodes that have only lost their broker are back in the group by then. */
 const UNREACHABLE_MS = 3_500
+const REJOIN_MS = 250
 /** How exactly it knows when an entity was last used. */
 const USED_MS = 500
 /** How often it reads again what is stuck, in case it has missed a change. */
@@ -75,6 +79,7 @@ class EntityHost implements Swept {
   readonly types: HostArgs['types']
   readonly state: Pid
   readonly storage: Storage
+  readonly turns: TurnQueue = new TurnQueue(this)
   readonly answers: AnswerBudget
   readonly placement: Placement
   readonly caller: Caller
@@ -84,6 +89,8 @@ class EntityHost implements Swept {
   readonly troubles: Troubles
   readonly overflow: Overflow
   readonly rollout: Rollout
+  readonly trial: Trial
+  readonly failures: FailureLog
   readonly mailboxes = new Map<string, Mailbox>()
   readonly bytes = { active: 0, requests: 0, mail: 0 }
   /** By name, least recently used first. */
@@ -105,6 +112,8 @@ class EntityHost implements Swept {
   polls = 0
   /** The size of the activations after the last search for idle ones. */
   searchedBytes = 0
+  /** Where in the log the last restore has ended. Undefined until its first sweep. */
+  #restored: number | undefined
 
   constructor(args: HostArgs, cx: Context) {
     this.cx = cx
@@ -128,6 +137,8 @@ class EntityHost implements Swept {
     this.troubles = new Troubles(this)
     this.overflow = new Overflow(this, args.reservedMax)
     this.rollout = new Rollout(this, args.replicas)
+    this.trial = new Trial(this, () => rejoin(this, cx))
+    this.failures = new FailureLog(cx)
   }
 
   readonly gaveUp = (): void => this.overflow.request()
@@ -138,7 +149,8 @@ class EntityHost implements Swept {
     )
 
   owns(address: EntityAddress): boolean {
-    return !this.isStopping && this.placement.hostOf(address)?.pid === this.cx.self
+    if (this.isStopping || this.trial.withholds(address.entity)) return false
+    return this.placement.hostOf(address)?.pid === this.cx.self
   }
 
   /** Like `owns`, but one node also answers for a type that no node hosts any more. */
@@ -176,13 +188,21 @@ class EntityHost implements Swept {
     this.activate(address).call(ticket)
   }
 
-  dropped({ name }: Activation): void {
+  dropped(name: string): void {
     this.activations.delete(name)
   }
 
   mailStored(to: EntityAddress): void {
     const receiver = this.placement.hostOf(to)
     if (receiver !== undefined) this.receivers.add(receiver.pid)
+  }
+
+  sawRestore(position: number): void {
+    const known = this.#restored ?? position
+    this.#restored = Math.max(known, position)
+    if (position <= known) return
+    this.hasNewShare = true
+    this.refresh()
   }
 
   sawOldAnswers(): void {
@@ -199,9 +219,11 @@ class EntityHost implements Swept {
 
   /** Drops the entities of other nodes. Those with turns under way leave after their commit. */
   release(): void {
-    for (const activation of this.activations.values())
-      if (!activation.isBusy && !this.owns(activation.address))
-        activation.drop('it moves to another node')
+    for (const activation of this.activations.values()) {
+      // After a long wait, its turns would conflict with those on the other node.
+      const stays = this.turns.isBehind ? activation.hasChanges : activation.isBusy
+      if (!stays && !this.owns(activation.address)) activation.drop('it moves to another node')
+    }
   }
 
   /** Drops the entities that were last used before a time, and more while they need too much memory. */
@@ -259,22 +281,30 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       }
       host.activate(to).ask(request)
     },
-    DESCRIBE_ENTITY_HOST({ placement, types, activations }, _body, cx) {
-      const versions = [...types.values()].map((type) => ({
-        label: type.label,
-        version: type.version,
-        code: codeOf(type),
-        keeps_given_up: type.keepGivenUp,
-      }))
+    DESCRIBE_ENTITY_HOST({ placement, types, trial, activations }, _body, cx) {
+      const all = [...types.values()]
+      const withheld = all.flatMap(({ label, version }) =>
+        trial.withholds(label) ? { label, version } : [],
+      )
+      const versions = all
+        .filter(({ label }) => !trial.withholds(label))
+        .map((type) => ({
+          label: type.label,
+          version: type.version,
+          code: codeOf(type),
+          keeps_given_up: type.keepGivenUp,
+        }))
       const service = placement.service ?? ''
       const is_by_hand = cx.host.env().MESETA_SERVICE === undefined
-      cx.reply({ service, types: versions, is_by_hand, active: activations.size })
+      const description = { service, types: versions, is_by_hand, active: activations.size }
+      cx.reply(trial.isOver ? description : { ...description, withheld })
     },
     LIST_STUCK_ENTITIES({ troubles, hasNewShare, records }, { offset }, cx) {
       const all = [...troubles.list()]
       const end = offset + STUCK_PAGE_LENGTH
       const is_checking = hasNewShare || records.isRunning
-      cx.reply({ stuck: all.slice(offset, end), more: all.length > end, is_checking })
+      const page = { stuck: all.slice(offset, end), more: all.length > end, is_checking }
+      cx.reply(troubles.isFull ? { ...page, is_cut: true } : page)
     },
     REFRESH_STUCK_ENTITIES(host, _body, cx) {
       const held = cx.hold()
@@ -297,6 +327,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     },
   },
   settled(host, cx) {
+    host.turns.run()
     host.storage.flush()
     host.answers.flush()
     for (const receiver of host.receivers) cx.send(receiver, MailStored, {})
@@ -311,6 +342,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
     if (host.membership !== undefined) cx.stop(host.membership)
     host.release()
   },
+  terminate: (host) => host.failures.flush(),
 })
 
 function objectionOf(host: EntityHost, { entity }: EntityAddress): string | undefined {
@@ -331,6 +363,15 @@ function join(host: EntityHost, cx: Context): void {
       else if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
     })
   })
+}
+
+/** Callers ask a host for its types only when it joins. They must first have heard that it has left. */
+function rejoin(host: EntityHost, cx: Context): void {
+  if (host.membership === undefined) return
+  cx.stop(host.membership)
+  host.membership = undefined
+  host.release()
+  cx.after('join', REJOIN_MS, () => join(host, cx))
 }
 
 function tick(host: EntityHost, cx: Context): void {

@@ -60,7 +60,7 @@ export class Instance {
   problem: AskError | undefined
   /** The state has changed since the deferred messages were last offered. */
   mayUndefer = true
-  /** An update has added invocations, whose inputs must be stored before they start. */
+  /** An update has added or resumed invocations, which must be stored before they start. */
   hasNewRuns = false
   /** The erasure under way has found answers or mail. */
   hadRemains = false
@@ -167,7 +167,7 @@ export class Instance {
         this.receipts.addKey({ key, checksum: checksumOf(attempt), answer }, turn.nowMs, change)
       return { answer, hasEffect: hasEffect || isKept }
     } catch (error) {
-      const refused = this.#failureOf(error, type)
+      const refused = this.#failureOf(error, type, true)
       const isMisfit = error instanceof Refusal && !isRefusedByState(error.code)
       if (!isMisfit || (version ?? 0) <= this.type.version)
         return { answer: refusal(refused), hasEffect: false }
@@ -370,7 +370,7 @@ export class Instance {
     for (const held of this.receipts.held) turn.answers.push([held, removed])
   }
 
-  #failureOf(error: unknown, turn: string): AskError {
+  #failureOf(error: unknown, turn: string, hasCaller = false): AskError {
     const entity = this.name
     const reason = reasonOf(error)
     if (error instanceof Refusal) return { code: error.code, message: reason }
@@ -378,7 +378,8 @@ export class Instance {
     const described = failure(code, { entity, turn, reason })
     // The message names the limit, and a stack for each refused request would flood the log.
     const fields = code === 'ENTITY_LIMIT' ? { entity } : { entity, stack: (error as Error)?.stack }
-    this.around.cx.log('error', described.message, fields)
+    if (hasCaller) this.around.cx.log('error', described.message, fields)
+    else this.around.failures.write(entity, described.message, fields)
     return described
   }
 }

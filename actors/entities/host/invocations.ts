@@ -1,8 +1,8 @@
 /** The promises, callbacks and observables of one entity. They run only once the state that invokes them is stored. */
 import type { Context } from '../../../src/runtime/index.ts'
 import type { InvokeLimits } from '../define/definition.ts'
-import { type InvocationEvent, ITEMS_MAX } from '../define/turn.ts'
-import { ticketOf } from '../store/queue.ts'
+import { type InvocationEvent, ITEMS_MAX, type Surroundings } from '../define/turn.ts'
+import { needsTicket, ticketOf } from '../store/queue.ts'
 import type { EntityRecord, FailingRun } from '../store/record.ts'
 import type { Command, Sent, StandIn } from '../xstate/exchange.ts'
 import { type Event, INIT, STOP } from '../xstate/internals.ts'
@@ -19,9 +19,9 @@ interface Run {
   failures: number
   /** Its last failure, until that is committed. */
   failure?: FailingRun | undefined
-  /** Set while one without a `runningMax` pauses after a failure. */
+  /** Set while one that needs no ticket pauses after a failure. */
   againMs?: number | undefined
-  /** Set while one with a `runningMax` has a slot or waits for one. */
+  /** Set while one that needs a ticket has a slot or waits for one. */
   ticket?: string | undefined
   actor?: Outside | undefined
 }
@@ -29,6 +29,7 @@ interface Run {
 export interface InvocationsHome {
   readonly cx: Context
   readonly slots: Slots
+  readonly failures: Surroundings['failures']
   /** The name of the entity. */
   readonly entity: string
   /** Returns its machine, only for reading. */
@@ -89,14 +90,14 @@ export class Invocations {
   fail(key: string, error: string, isFinal = false): FailingRun | undefined {
     const run = this.#runs.get(key)
     if (run?.actor === undefined) return undefined
-    const { cx } = this.#home
+    const { cx, entity } = this.#home
     this.#abort(run)
     const failures = ++run.failures
     const is_given_up = isFinal || failures >= (run.limits?.attemptsMax ?? Number.POSITIVE_INFINITY)
     if (is_given_up)
-      this.#log(
-        'error',
-        `gave up ${run.id} at attempt ${failures}. Remove the cause, and run meseta entity retry`,
+      this.#home.failures.write(
+        entity,
+        `${entity}: gave up ${run.id} at attempt ${failures}. Remove the cause, and run meseta entity retry`,
       )
     run.failure = {
       run: key,
@@ -165,7 +166,7 @@ export class Invocations {
     if (run.failure !== undefined && run.failure !== failure) return
     run.failure = undefined
     run.failures = failure?.failures ?? 0
-    if (run.limits?.runningMax === undefined) {
+    if (!needsTicket(run.limits)) {
       const againMs = failure?.again_ms ?? 0
       run.againMs = againMs > cx.now() ? againMs : undefined
       if (run.againMs === undefined) this.#start(key, run, standIn)
@@ -217,7 +218,7 @@ export class Invocations {
     this.#runs.delete(key)
   }
 
-  #log(level: 'info' | 'warn' | 'error', message: string): void {
+  #log(level: 'info' | 'warn', message: string): void {
     const { cx, entity } = this.#home
     cx.log(level, `${entity}: ${message}`, { entity })
   }

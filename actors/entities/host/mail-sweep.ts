@@ -1,14 +1,22 @@
 /** Brings the mail in the state to the entities of this node. */
 import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
+import { mebibyte } from '../../../src/base/bytes.ts'
 import { MAIL_PREFIX, mailboxOf, nameOf, receiverOfMail } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
 import { type Mail, Mailbox } from './mailbox.ts'
-import { PAGE_LENGTH, Sweep, type Swept } from './sweeps.ts'
+import { BACKLOG_MAX, PAGE_LENGTH, RETRY_MS, Sweep, type Swept } from './sweeps.ts'
+
+const MAIL_BYTES_MAX = 16 * mebibyte
+/** A state that has just taken over reads each message from its log. So a read gets as many as fit into about this time. */
+const READ_MS = 1_000
+const READ_LENGTH_MIN = 32
 
 export function mailSweep(host: Swept): Sweep {
   const seen = new Set<Mailbox>()
+  const reader = new MailReader(host)
   return new Sweep(host, {
     range: () => ({ prefix: MAIL_PREFIX }),
+    isAhead: () => host.bytes.mail > MAIL_BYTES_MAX || host.turns.lengthOf('mail') > BACKLOG_MAX,
     visit: (page, then) =>
       extend(host, page, (listed) => {
         const wanted: Wanted[] = []
@@ -16,7 +24,7 @@ export function mailSweep(host: Swept): Sweep {
           seen.add(mailbox)
           for (const name of select(host, mailbox, names)) wanted.push({ name, mailbox })
         }
-        deliver(host, wanted, (cut) => {
+        reader.deliver(wanted, (cut) => {
           // An entity's mail is read from its beginning, since an earlier message may have been stored meanwhile.
           const last = receiverOfMail(cut ?? page.at(-1)!)
           then(`${mailboxOf(last)}~`, cut !== undefined)
@@ -76,20 +84,42 @@ function select(host: Swept, mailbox: Mailbox, names: readonly string[]): readon
   return []
 }
 
-/** Many or large messages come a few at a time: `then` gets the last name. Taking those leads to another sweep. */
-function deliver(host: Swept, wanted: readonly Wanted[], then: (cut?: string) => void): void {
-  if (wanted.length === 0) return void then()
-  const names = wanted.slice(0, PAGE_LENGTH).map(({ name }) => name)
-  host.cx.ask(host.state, FetchVariables, { names }, stateOptions, (outcome) => {
-    const variables = outcome.ok ? outcome.value.variables : []
-    const batches = new Map<Mailbox, Mail[]>()
-    for (const [index, { version, value }] of variables.entries()) {
-      const { name, mailbox } = wanted[index]!
-      if (value === undefined) continue
-      if (!batches.has(mailbox)) batches.set(mailbox, [])
-      batches.get(mailbox)!.push({ name, mailbox, version, value })
-    }
-    for (const [{ address }, mail] of batches) host.activate(address).deliver(mail)
-    then(variables.length < wanted.length ? names[variables.length - 1] : undefined)
-  })
+class MailReader {
+  readonly #host: Swept
+  #length = PAGE_LENGTH / 2
+
+  constructor(host: Swept) {
+    this.#host = host
+  }
+
+  /** Many or large messages come a few at a time: `then` gets the last name. Taking those leads to another sweep. */
+  deliver(wanted: readonly Wanted[], then: (cut?: string) => void, mayRepeat = true): void {
+    if (wanted.length === 0) return void then()
+    const host = this.#host
+    const { cx } = host
+    const names = wanted.slice(0, this.#length).map(({ name }) => name)
+    const startMs = cx.monotonic()
+    cx.ask(host.state, FetchVariables, { names }, stateOptions, (outcome) => {
+      const isFast = outcome.ok && cx.monotonic() - startMs < READ_MS
+      const length = isFast ? 2 * this.#length : Math.floor(this.#length / 4)
+      this.#length = Math.max(READ_LENGTH_MIN, Math.min(length, PAGE_LENGTH))
+      if (!outcome.ok) {
+        cx.log('warn', `could not read mail, and tries again: ${outcome.error.message}`)
+        // The next sweep returns to these, so mail that cannot be read does not stop the rest.
+        return cx.after('read mail', RETRY_MS, () =>
+          mayRepeat ? this.deliver(wanted, then, false) : then(),
+        )
+      }
+      const { variables } = outcome.value
+      const batches = new Map<Mailbox, Mail[]>()
+      for (const [index, { version, value }] of variables.entries()) {
+        const { name, mailbox } = wanted[index]!
+        if (value === undefined || !host.owns(mailbox.address)) continue
+        if (!batches.has(mailbox)) batches.set(mailbox, [])
+        batches.get(mailbox)!.push({ name, mailbox, version, value })
+      }
+      for (const [{ address }, mail] of batches) host.activate(address).deliver(mail)
+      then(variables.length < wanted.length ? names[variables.length - 1] : undefined)
+    })
+  }
 }

@@ -29,6 +29,10 @@ export interface Mail {
   readonly mailbox: Mailbox
 }
 
+export function sizeOfMail({ value }: Mail): number {
+  return value.length + 500
+}
+
 /** All times are monotonic, unless their name says otherwise. */
 export class Mailbox {
   readonly address: EntityAddress

@@ -6,6 +6,7 @@ import type { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import { nameOf, plannedOf } from '../store/record.ts'
 import type { Loaded } from '../store/storage.ts'
+import { wantedRuns } from './attempts.ts'
 import { type Crashes, reasonOfCrash } from './crashes.ts'
 import { Deliveries } from './deliveries.ts'
 import { Instance } from './instance.ts'
@@ -62,7 +63,10 @@ function fit(instance: Instance, stored: Uint8Array): void {
   if (bytesOf(turn) > MIGRATION_SLACK * STATE_BYTES_MAX)
     throw new Error(`its migrated state has ${bytesOf(turn)} bytes, of at most ${STATE_BYTES_MAX}`)
   const { snapshot, timers, running } = turn
+  const wanted = wantedRuns(record)
   if (record.version < version) delete record.failing
-  instance.hasNewRuns = running.some((run) => !record.running.includes(run))
+  instance.hasNewRuns = wantedRuns({ ...record, running: [...running] }).some(
+    (run) => !wanted.includes(run),
+  )
   Object.assign(record, { version, snapshot, timers, running })
 }

@@ -1,13 +1,13 @@
 /**
- * Reads each entity of this node once, after its share has changed. So an update or a revert that leaves entities
- * unreadable shows in `meseta status`, even if nobody asks them. It also applies a changed index of states, `keysMs`
- * or `after`, removes old answers from idle entities, and ends the pauses of promises after a restart.
+ * Reads each entity of this node once, whenever they may have met other code: after its share has changed, and after a
+ * restore. So what is unreadable or given up shows in `meseta status`, even if nobody asks. It also applies a changed
+ * index of states, `keysMs` or `after`, removes old answers from idle entities, and ends the pauses of promises
+ * after a restart.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { FetchVariables, type Variable } from '../../../protocol/state.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { Hosted } from '../define/turn.ts'
-import { accessTo } from '../store/listing.ts'
 import { hasOldAnswers, withoutExpired } from '../store/old-answers.ts'
 import {
   addressOf,
@@ -21,14 +21,17 @@ import {
 import { isIndexOutdated } from '../store/state-index.ts'
 import { type Loaded, stateOptions } from '../store/storage.ts'
 import { amendment } from '../store/writing.ts'
-import { HORIZON_MS } from './activation.ts'
+import { HORIZON_MS } from './alarm.ts'
+import { keepFailing } from './attempts.ts'
 import { troublesOf } from './inspection.ts'
 import { openEntity } from './opening.ts'
-import { isUpdatedSinceUpgrade, retimed } from './retiming.ts'
+import { retimed, Upgrade } from './retiming.ts'
 import type { Rollout } from './rollout.ts'
 import { Sweep, type Swept } from './sweeps.ts'
 
 const BATCH_LENGTH = 100
+/** Slow migrations end a batch early. */
+const BATCH_MS = 50
 /** After a batch, the sweep rests for this multiple of the time that it took, so that requests hardly notice it. */
 const REST_FACTOR = 9
 const REST_MS_MAX = 2_000
@@ -52,6 +55,7 @@ type Found = readonly [EntityAddress, Loaded]
 export class RecordSweep {
   readonly #host: Host
   readonly #sweep: Sweep
+  readonly #upgrade: Upgrade
   #resumedCount = 0
   #isRechecking = false
   #willRetry = false
@@ -59,6 +63,7 @@ export class RecordSweep {
 
   constructor(host: Host) {
     this.#host = host
+    this.#upgrade = new Upgrade(host)
     this.#sweep = new Sweep(host, {
       range: () => ({ prefix: ENTITY_PREFIX }),
       visit: (variables, then) => {
@@ -113,15 +118,18 @@ export class RecordSweep {
       )
       this.#findUpdated(found, (updated) => {
         if (updated === undefined) return rest(0)
-        for (const [address, loaded] of found) this.#check(address, loaded, updated)
-        rest(found.length)
+        const untilMs = cx.monotonic() + BATCH_MS
+        let done = 0
+        do this.#check(...found[done++]!, updated)
+        while (done < found.length && cx.monotonic() < untilMs)
+        rest(done)
       })
     })
   }
 
   /** Finds the types whose records of an earlier release may be retimed. Undefined if the state does not answer. */
   #findUpdated(found: readonly Found[], then: (updated?: ReadonlySet<Hosted>) => void): void {
-    const { cx, state, types } = this.#host
+    const { cx, types } = this.#host
     const older = found.filter(([, { record }]) => record.snapshot && record.format === undefined)
     const machines = new Set(
       older.flatMap(([{ entity }]) => (types.get(entity)?.machine ? types.get(entity)! : [])),
@@ -129,7 +137,7 @@ export class RecordSweep {
     if (machines.size === 0) return void then(machines)
     const ask = async () => {
       for (const type of machines)
-        if (!(await isUpdatedSinceUpgrade(accessTo(state, cx), type))) machines.delete(type)
+        if (!(await this.#upgrade.isUpdatedSince(type))) machines.delete(type)
     }
     cx.job(ask, ({ ok }) => then(ok ? machines : undefined))
   }
@@ -157,6 +165,8 @@ export class RecordSweep {
     }
     // A busy copy reports by itself, after its commit.
     if (isBusy) return
+    // A higher version forgets failures only when the entity is used, and its promises start again.
+    if (stored.failing) keepFailing(Object.assign(record, { failing: stored.failing }))
     host.troubles.note(instance.name, troublesOf(instance, deliveries))
     if (active?.version !== loaded.version) active?.wake()
   }

@@ -65,7 +65,7 @@ export class Requests {
     if (former !== undefined) {
       // A new attempt takes the place of the earlier one.
       this.#parked = this.#parked.flatMap((each) => (each !== former ? each : waits ? request : []))
-      if (former !== request) this.refuse(former, this.#unavailable('it was sent again'))
+      if (former !== request) this.supersede(former)
     }
     if (served === 'held') change.effects.push(() => (request.wasHeld = true))
     if (served instanceof Uint8Array) {
@@ -91,10 +91,18 @@ export class Requests {
     this.#parked = this.#parked.filter((request) => !isFor(request))
   }
 
-  /** Forgets the requests whose callers no longer wait. */
+  /** Forgets the parked requests whose callers no longer wait. */
   expire(nowMs: number): void {
-    for (const request of this.#parked.filter(({ untilMs }) => untilMs <= nowMs))
+    this.timeOut(this.#parked.filter(({ untilMs }) => untilMs <= nowMs))
+  }
+
+  timeOut(requests: readonly Request[]): void {
+    for (const request of requests)
       this.refuse(request, this.#unavailable('it has not answered in time'))
+  }
+
+  supersede(earlier: Request): void {
+    this.refuse(earlier, this.#unavailable('it was sent again'))
   }
 
   refuseAll(why: string | AskError): void {
@@ -145,6 +153,6 @@ function sizeOf({ attempt }: Request): number {
   return attempt.body.length + 1_000
 }
 
-function isSameRequest(a: Identity, b: Identity): boolean {
+export function isSameRequest(a: Identity, b: Identity): boolean {
   return a.caller === b.caller && a.number === b.number
 }

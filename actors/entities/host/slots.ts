@@ -1,18 +1,27 @@
 /**
- * Keeps each `runningMax` among all entities of a node. It holds only their tickets (store/queue.ts), in order, and
- * loads an entity when its ticket gets a slot.
+ * Keeps each `runningMax` and `attemptsPerSecondMax` among all entities of a node. It holds only their tickets
+ * (store/queue.ts), in order, and loads an entity when its ticket gets a slot.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { SortedNames } from '../../state/index.ts'
 import type { Hosted } from '../define/turn.ts'
-import { LEAD_MS, limitOfTicket, readyMsOf } from '../store/queue.ts'
-import { receiverOfDue } from '../store/record.ts'
+import { LEAD_MS, limitOfTicket, readyMsOf, ticketOf } from '../store/queue.ts'
+import { type EntityRecord, receiverOfDue } from '../store/record.ts'
+
+/** A timer may be this late, and the attempts that it has missed still start. */
+const CATCH_UP_MS = 20
 
 interface Pool {
   readonly runningMax: number
+  /** Infinity without a limit. */
+  readonly perSecond: number
   readonly holding: Set<string>
+  /** Those among them that have not started. They get their slots up to a second early, since their entities must load. */
+  readonly unstarted: Set<string>
   readonly waiting: SortedNames
+  /** Monotonic: when the next one may start. */
+  nextStartMs: number
 }
 
 interface Host {
@@ -35,10 +44,15 @@ export class Slots {
   constructor(host: Host, types: Iterable<Hosted>) {
     this.#host = host
     for (const { label, logic } of types)
-      for (const [pool, runningMax] of logic.pools?.limits ?? []) {
-        const empty = { holding: new Set<string>(), waiting: new SortedNames() }
-        this.#pools.set(`${label}/${pool}`, { runningMax, ...empty })
-      }
+      for (const [pool, limits] of logic.pools?.limits ?? [])
+        this.#pools.set(`${label}/${pool}`, {
+          runningMax: limits.runningMax ?? Number.POSITIVE_INFINITY,
+          perSecond: limits.attemptsPerSecondMax ?? Number.POSITIVE_INFINITY,
+          holding: new Set(),
+          unstarted: new Set(),
+          waiting: new SortedNames(),
+          nextStartMs: Number.NEGATIVE_INFINITY,
+        })
   }
 
   /** The time in microseconds. It rises with each call, unless the clock was set back. */
@@ -56,24 +70,30 @@ export class Slots {
     if (pool === undefined) return void this.#host.call(receiverOfDue(ticket), ticket)
     if (pool.holding.has(ticket) || pool.waiting.has(ticket)) return
     pool.waiting.add(ticket)
-    if (pool.holding.size < pool.runningMax) this.#grantIn(0)
+    if (hasSlot(pool)) this.#grantIn(0)
   }
 
-  /** Calls `start` now if the ticket has a slot, and otherwise once it gets one. */
+  /** Calls `start` once the ticket has a slot, and the rate allows it. That may be now. */
   take(ticket: string, start: () => void): void {
+    const pool = this.#poolOf(ticket)
     this.#starts.set(ticket, start)
-    if (this.#poolOf(ticket)?.holding.has(ticket)) start()
-    else this.add(ticket)
+    if (!pool?.holding.has(ticket)) this.add(ticket)
+    else if (Number.isFinite(pool.perSecond)) this.#grantIn(0)
+    else if (pool.unstarted.delete(ticket)) start()
   }
 
-  isTaken(ticket: string): boolean {
-    return this.#starts.has(ticket)
+  /** Frees the slots of an entity's calls that no invocation has taken. Returns the tickets that its record lacks. */
+  endCalls(calls: readonly string[], { queued = [] }: EntityRecord, entity: string): string[] {
+    const untaken = calls.filter((ticket) => !this.#starts.has(ticket))
+    for (const ticket of untaken) this.end(ticket)
+    return untaken.filter((ticket) => !queued.some((each) => ticketOf(each, entity) === ticket))
   }
 
   /** Gives up the slot or the wait for good. */
   end(ticket: string): void {
     const pool = this.#poolOf(ticket)
     this.#starts.delete(ticket)
+    pool?.unstarted.delete(ticket)
     if (pool?.holding.delete(ticket)) this.#grantIn(0)
     else if (pool?.waiting.has(ticket)) pool.waiting.delete(ticket)
   }
@@ -99,32 +119,59 @@ export class Slots {
   }
 
   #grant(): void {
-    const nowMs = this.#host.cx.now()
-    let nextMs = Number.POSITIVE_INFINITY
     const granted: string[] = []
-    for (const { runningMax, holding, waiting } of this.#pools.values())
-      while (holding.size < runningMax) {
-        const [ticket] = waiting.from('')
-        if (ticket === undefined) break
-        if (readyMsOf(ticket) > nowMs) {
-          nextMs = Math.min(nextMs, readyMsOf(ticket))
-          break
-        }
-        waiting.delete(ticket)
-        if (!this.#starts.has(ticket) && !this.#host.owns(receiverOfDue(ticket))) continue
-        holding.add(ticket)
-        granted.push(ticket)
-      }
+    const starts: Array<() => void> = []
+    const delays = [...this.#pools.values()].flatMap((pool) => {
+      const readyInMs = this.#fill(pool, granted)
+      const count = starts.length
+      const startInMs = this.#pace(pool, starts)
+      // What starts makes room for further slots.
+      const hasRoom = starts.length > count && Number.isFinite(pool.perSecond)
+      return hasRoom ? 0 : [readyInMs, startInMs]
+    })
     // First, because what ends at once asks for an earlier turn.
-    if (Number.isFinite(nextMs)) this.#grantIn(nextMs - nowMs)
-    for (const ticket of granted) {
-      const start = this.#starts.get(ticket)
-      if (start !== undefined) start()
-      else this.#host.call(receiverOfDue(ticket), ticket)
+    if (delays.some(Number.isFinite)) this.#grantIn(Math.min(...delays))
+    const unloaded = granted.filter((ticket) => !this.#starts.has(ticket))
+    for (const start of starts) start()
+    for (const ticket of unloaded) this.#host.call(receiverOfDue(ticket), ticket)
+  }
+
+  /** Gives the free slots to the first tickets. Returns the time until the next one is ready, if only that keeps it waiting. */
+  #fill(pool: Pool, granted: string[]): number {
+    const nowMs = this.#host.cx.now()
+    while (hasSlot(pool)) {
+      const [ticket] = pool.waiting.from('')
+      if (ticket === undefined) break
+      if (readyMsOf(ticket) > nowMs) return readyMsOf(ticket) - nowMs
+      pool.waiting.delete(ticket)
+      if (!this.#starts.has(ticket) && !this.#host.owns(receiverOfDue(ticket))) continue
+      pool.holding.add(ticket)
+      pool.unstarted.add(ticket)
+      granted.push(ticket)
     }
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** Chooses what starts now. Returns the time until the rate allows the next one. */
+  #pace(pool: Pool, starts: Array<() => void>): number {
+    const nowMs = this.#host.cx.monotonic()
+    for (const ticket of pool.unstarted) {
+      const start = this.#starts.get(ticket)
+      if (start === undefined) continue
+      if (pool.nextStartMs > nowMs) return Math.ceil(pool.nextStartMs - nowMs)
+      const isOnTime = nowMs - pool.nextStartMs <= CATCH_UP_MS
+      pool.nextStartMs = (isOnTime ? pool.nextStartMs : nowMs) + 1000 / pool.perSecond
+      pool.unstarted.delete(ticket)
+      starts.push(start)
+    }
+    return Number.POSITIVE_INFINITY
   }
 
   #poolOf(ticket: string): Pool | undefined {
     return this.#pools.get(limitOfTicket(ticket))
   }
+}
+
+function hasSlot({ holding, runningMax, unstarted, perSecond }: Pool): boolean {
+  return holding.size < runningMax && unstarted.size < perSecond
 }

@@ -1,21 +1,25 @@
 /** How a host finds the entities that have work but no caller: it lists the timers that are due, the tickets, and the mail. */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { ListVariables } from '../../../protocol/state.ts'
-import { mebibyte } from '../../../src/base/bytes.ts'
 import { QUEUE_END, QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
-import { type Activation, HORIZON_MS, type Home } from './activation.ts'
+import type { Activation } from './activation.ts'
+import { HORIZON_MS } from './alarm.ts'
+import type { Home } from './home.ts'
 
 export const PAGE_LENGTH = 500
-/** A sweep pauses while more entities wait for the state, so that requests still get through. */
-const BACKLOG_MAX = 500
-const MAIL_BYTES_MAX = 16 * mebibyte
+/** A sweep pauses while more entities wait for the state, or for the turns that it has brought them. */
+export const BACKLOG_MAX = 500
+/** Requests may keep the state busy for ever, so a sweep yields to them only this long for each page. */
+const YIELD_MS = 200
 const PAUSE_MS = 20
-const RETRY_MS = 1_000
+export const RETRY_MS = 1_000
 const REST_MS_PER_TICKET = 2
 
 export interface Swept extends Home {
+  /** The state has told where in its log the last restore has ended. */
+  sawRestore(position: number): void
   reportsOn(address: EntityAddress): boolean
   find(address: EntityAddress): Activation | undefined
   activate(address: EntityAddress): Activation
@@ -25,6 +29,8 @@ interface Task {
   range(): { readonly prefix: string; readonly after?: string; readonly before?: string }
   /** Takes a page of names. Calls `then` with the name after which the next page begins. */
   visit(names: readonly string[], then: (after: string, isCut?: boolean) => void): void
+  /** Whether the work that it has found must be done before it finds more. */
+  isAhead?(): boolean
   /** Called when a sweep has seen all names. */
   completed?(): void
 }
@@ -52,21 +58,22 @@ export class Sweep {
     this.#list({})
   }
 
-  #list(cursor: { readonly after?: string }): void {
-    const { cx, state, storage, bytes } = this.#host
-    const range = { ...this.#task.range(), ...cursor, limit: PAGE_LENGTH }
+  #list(cursor: { readonly after?: string }, pausedMs = 0): void {
+    const { cx, state, storage } = this.#host
+    const range = { ...this.#task.range(), ...cursor, limit: PAGE_LENGTH, tells_restore: true }
     const end = () => {
       this.#task.completed?.()
       this.#isRunning = false
       if (this.#isWanted) this.request()
     }
-    if (storage.backlog > BACKLOG_MAX || bytes.mail > MAIL_BYTES_MAX)
-      cx.after(range.prefix, PAUSE_MS, () => this.#list(cursor))
+    if (this.#task.isAhead?.() || (storage.backlog > BACKLOG_MAX && pausedMs < YIELD_MS))
+      cx.after(range.prefix, PAUSE_MS, () => this.#list(cursor, pausedMs + PAUSE_MS))
     else
       cx.ask(state, ListVariables, range, stateOptions, (outcome) => {
         if (!outcome.ok) return cx.after(range.prefix, RETRY_MS, () => this.#list(cursor))
-        if (outcome.value.names.length === 0) return end()
-        const { names, more } = outcome.value
+        const { names, more, restored = 0 } = outcome.value
+        this.#host.sawRestore(restored)
+        if (names.length === 0) return end()
         this.#task.visit(names, (after, isCut) => (more || isCut ? this.#list({ after }) : end()))
       })
   }
@@ -79,6 +86,7 @@ export function timerSweep(host: Swept): Sweep {
       after: QUEUE_END,
       before: dueName(host.cx.now() + HORIZON_MS),
     }),
+    isAhead: () => host.turns.lengthOf('timers') > BACKLOG_MAX,
     visit(names, then) {
       for (const name of names) {
         const address = receiverOfDue(name)

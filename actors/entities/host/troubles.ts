@@ -47,10 +47,15 @@ export class Troubles {
     return [...this.#known.keys()]
   }
 
+  /** Whether it may have left some out. */
+  get isFull(): boolean {
+    return this.#count >= TROUBLES_MAX
+  }
+
   /** Replaces what is known about an entity. */
   note(name: string, troubles: readonly Trouble[]): void {
     this.#count -= this.#known.get(name)?.length ?? 0
-    if (troubles.length === 0 || this.#count >= TROUBLES_MAX) return void this.#known.delete(name)
+    if (troubles.length === 0 || this.isFull) return void this.#known.delete(name)
     this.#known.set(name, troubles.map(shortened))
     this.#count += troubles.length
   }

@@ -17,6 +17,7 @@ import {
 } from '../../../protocol/state.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { counted } from '../../../src/base/counted.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import type {
   Repairs,
   ServiceAccess,
@@ -38,6 +39,11 @@ import { type Fate, lettersAt, release } from '../store/letters.ts'
 import { namesIn, reasonOfUnhosted, unhostedIn } from '../store/listing.ts'
 import { MAIL_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
 
+/** The number of requests under way. That is enough for many to share a commit. */
+const REQUESTS_MAX = 256
+
+type Progress = (count: number) => void
+
 export function repairsOf(service: ServiceAccess): Repairs {
   // A node that misses this notices the change within a minute.
   const refresh = () =>
@@ -45,8 +51,8 @@ export function repairsOf(service: ServiceAccess): Repairs {
   return {
     list: (isWanted = () => true) => list(service, isWanted),
     notices: () => notices(service),
-    retry: (items) => retry(service, items).finally(refresh),
-    discard: (items) => discard(service, items).finally(refresh),
+    retry: (items, progress = () => {}) => retry(service, items, progress).finally(refresh),
+    discard: (items, progress = () => {}) => discard(service, items, progress).finally(refresh),
     resume: (address) => resume(service, address).finally(refresh),
   }
 }
@@ -62,6 +68,7 @@ async function list(
       for (let offset = 0, more = true; more; ) {
         const page = await service.askHost(node, ListStuck, { offset })
         if (offset === 0 && page.is_checking) gaps.push(`${node} is still checking its entities`)
+        if (offset === 0 && page.is_cut) gaps.push(`${node} has more than it can list`)
         items.push(...page.stuck)
         offset += page.stuck.length
         more = page.more
@@ -127,24 +134,48 @@ async function notices({ state, labels }: ServiceAccess): Promise<TypeNotice[]> 
   return found
 }
 
-async function retry(service: ServiceAccess, items: readonly Stuck[]): Promise<void> {
-  const asked = new Set<string>()
-  for (const { to, kind } of items) {
-    if (kind === 'given-up' || asked.has(nameOf(to))) continue
-    asked.add(nameOf(to))
-    await service.askEntity(to, RETRY, null)
-  }
+async function retry(
+  service: ServiceAccess,
+  items: readonly Stuck[],
+  progress: Progress,
+): Promise<void> {
+  const waiting = items.filter(({ kind }) => kind !== 'given-up')
+  await forAll([...groupBy(waiting, ({ to }) => nameOf(to)).values()], async (own) => {
+    await service.askEntity(own[0]!.to, RETRY, null)
+    progress(own.length)
+  })
   const names = items.flatMap(({ kind, variable }) => (kind === 'given-up' && variable) || [])
   // Sorted, so that the messages arrive in the order in which they were given up.
-  await releaseAll(service, names.sort(), () => ({ is: 'retried' }))
+  await releaseAll(service, names.sort(), () => ({ is: 'retried' }), progress)
 }
 
-async function discard(service: ServiceAccess, items: readonly Stuck[]): Promise<void> {
+async function discard(
+  service: ServiceAccess,
+  items: readonly Stuck[],
+  progress: Progress,
+): Promise<void> {
   const names = items.flatMap(({ variable }) => variable ?? [])
   const fate = (): Fate => ({ is: 'discarded', cause: 'asked', unique: service.newId() })
-  await releaseAll(service, [...new Set(names)], fate)
-  for (const { to, message, variable } of items)
-    if (variable === undefined) await service.askEntity(to, DISCARD, message)
+  await releaseAll(service, [...new Set(names)], fate, progress)
+  const inRecords = items.filter(({ variable }) => variable === undefined)
+  await forAll(inRecords, async ({ to, message }) => {
+    await service.askEntity(to, DISCARD, message)
+    progress(1)
+  })
+}
+
+/** Handles many at once. After a failure it begins no more, and rejects when the others have ended. */
+async function forAll<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<void> {
+  const failures: unknown[] = []
+  let next = 0
+  const work = async () => {
+    while (next < items.length && failures.length === 0) await handle(items[next++]!)
+  }
+  const workers = Array.from({ length: REQUESTS_MAX }, () =>
+    work().catch((error) => failures.push(error)),
+  )
+  await Promise.all(workers)
+  if (failures.length > 0) throw failures[0]
 }
 
 /** @param fateOf is called for each commit */
@@ -152,6 +183,7 @@ async function releaseAll(
   service: ServiceAccess,
   names: readonly string[],
   fateOf: () => Fate,
+  progress: Progress,
 ): Promise<void> {
   for await (const letters of lettersAt(service.state, names)) {
     const [change, fate] = [new Change(0), fateOf()]
@@ -161,7 +193,8 @@ async function releaseAll(
       throw new CommandError('CONFLICT', 'the state is being restored', 'Try again after that.')
     // Somebody else has taken some of them.
     const others = letters.map(({ variable }) => variable.name)
-    if (conflicts.length > 0) await releaseAll(service, others, fateOf)
+    if (conflicts.length > 0) await releaseAll(service, others, fateOf, progress)
+    else progress(letters.length)
   }
 }
 

@@ -1,12 +1,14 @@
 /**
- * The invocations that have a `runningMax` wait in the state, so that their entities need not stay in memory. Each
- * has a ticket, and tickets sort by the time from which they may run. An entity stores its first one for each limit:
+ * The invocations that have a `runningMax` or an `attemptsPerSecondMax` wait in the state, so that their entities need
+ * not stay in memory. Each has a ticket, and tickets sort by the time from which they may run. An entity stores its
+ * first one for each limit:
  *
  *     @due/!POOLTIME/LABEL/ID   empty; POOL names the limit, and TIME is in microseconds, both in base 36
  *
  * To a node of release 0.7, that is an overdue timer. It loads the entity, and runs its invocations.
  */
 import { crc32 } from 'node:zlib'
+import type { InvokeLimits } from '../define/definition.ts'
 import type { Change } from './change.ts'
 import { DUE_PREFIX, type EntityRecord, type Queued, receiverOfDue } from './record.ts'
 
@@ -18,6 +20,10 @@ export const LEAD_MS = 1_000
 const POOL_LENGTH = 4
 const TIME_LENGTH = 11
 const EMPTY = new Uint8Array()
+
+export function needsTicket(limits: InvokeLimits | undefined): boolean {
+  return (limits?.runningMax ?? limits?.attemptsPerSecondMax) !== undefined
+}
 
 /** @param name a key of the option `invokes` */
 export function poolOf(name: string): string {

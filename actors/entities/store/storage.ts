@@ -73,6 +73,11 @@ export class Storage {
     return this.#wanted.length + this.#offered.size + this.#singles.size
   }
 
+  /** Whether further commits would only wait. */
+  get isCongested(): boolean {
+    return this.#commits >= COMMITS_MAX && this.#offered.size >= NAMES_FULL
+  }
+
   fetch(names: readonly string[], then: (variables: Variable[] | string) => void): void {
     const variables: Variable[] = []
     let left = names.length

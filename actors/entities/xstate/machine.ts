@@ -16,7 +16,7 @@ import {
   type Turn,
 } from '../define/turn.ts'
 import { decodeData, encodeData } from '../store/data.ts'
-import { poolOf } from '../store/queue.ts'
+import { needsTicket, poolOf } from '../store/queue.ts'
 import type { Timer } from '../store/record.ts'
 import { fitInvokes, giveInputs, requireInvokes, stateWithTwins } from './fit-invokes.ts'
 import { fitTimers, isAfter } from './fit-timers.ts'
@@ -69,8 +69,8 @@ export class MachineLogic implements Logic {
     this.#dialect = dialect
     this.#view = view
     const limits = new Map(
-      Object.entries(invokes).flatMap(([name, { runningMax }]) =>
-        runningMax ? [[poolOf(name), runningMax]] : [],
+      [...this.#definition.limits].flatMap(([name, each]) =>
+        needsTicket(each) ? [[poolOf(name), each]] : [],
       ),
     )
     this.pools = limits.size > 0 ? { limits, of: (turn) => this.#poolsIn(turn) } : undefined
@@ -80,7 +80,7 @@ export class MachineLogic implements Logic {
     const pools = new Map<string, string | undefined>()
     for (const [run, standIn] of this.restore(turn).standIns()) {
       const [name, limits] = limitsOf(this.#definition, standIn) ?? []
-      pools.set(run, limits?.runningMax ? poolOf(name!) : undefined)
+      pools.set(run, needsTicket(limits) ? poolOf(name!) : undefined)
     }
     return pools
   }
@@ -162,6 +162,10 @@ export class MachineLogic implements Logic {
     return this.#definition.checksum
   }
 
+  hasStored(snapshot: Uint8Array): boolean {
+    return (decodeData(snapshot) as StoredTree).definition === this.checksum
+  }
+
   adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void {
     const { machine, checksum } = this.#definition
     const stored = decodeData(turn.snapshot!, turn.cx) as StoredTree
@@ -189,9 +193,11 @@ export function machineProblem(logic: unknown, invokes: Invokes = {}): string | 
     if (!machinesIn(machine).some((each) => hasInvocation(each, name)))
       return `invokes.${name} must name a promise, callback or observable, by its src or the id of its invoke`
     const isLimit = ([key, value]: [string, number]) =>
-      ['attemptsMax', 'runningMax'].includes(key) && Number.isSafeInteger(value) && value >= 1
+      key === 'attemptsPerSecondMax'
+        ? Number.isFinite(value) && value > 0
+        : ['attemptsMax', 'runningMax'].includes(key) && Number.isSafeInteger(value) && value >= 1
     if (typeof limits !== 'object' || !Object.entries(defined(limits)).every(isLimit))
-      return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ...`
+      return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ..., and attemptsPerSecondMax, a number above 0`
   }
   return undefined
 }

@@ -55,6 +55,7 @@ import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.
 import { peerVariables } from './traffic/peers.ts'
 import { initDeployments, trackDeployments } from './updates/deployments.ts'
 import { imageChoice } from './updates/digests.ts'
+import { updateVariables } from './updates/update-variables.ts'
 import { abandonUpdate } from './updates/updates.ts'
 import { generationOf, recoverOutcomes } from './updates/versions.ts'
 
@@ -344,6 +345,7 @@ export class ServiceWorkload implements Workload {
         MESETA_INDEX: String(index),
         MESETA_VERSION: String(version),
         ...stateVariables(this.document, version, index),
+        ...updateVariables(this.document, version),
       }),
     }
   }

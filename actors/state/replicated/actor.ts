@@ -11,6 +11,7 @@ import {
   type ChildSpec,
   type Context,
   child,
+  type Outcome,
   type Pid,
   pid,
   statechart,
@@ -18,7 +19,7 @@ import {
 import { log } from '../../log/index.ts'
 import type { Spare } from '../state.ts'
 import { NO_SPARE, PURGE_MS, requirePurgeMs, stateWith } from '../variables.ts'
-import { forward, type Route, SERVER_ID, switchTo } from './forwarding.ts'
+import { forward, isServing, type Route, SERVER_ID, switchTo } from './forwarding.ts'
 import {
   latestEnsemble,
   nextStep,
@@ -73,6 +74,9 @@ interface Keeper {
   /** The node that would serve if this one did not relay. */
   choice: string | undefined
   readonly attempts: Route['attempts']
+  answered: Route['answered']
+  /** Of the last survey. */
+  reports: Reports
   /** Its disk is known to hold no other state. */
   belongs: boolean
   why: string
@@ -110,9 +114,9 @@ const behaviour = statechart<Keeper, typeof messages, Args>({
         (keeper: Keeper, body: object, cx: Context) => forward(keeper, message, body, cx),
       ]),
     ),
-    LOCATE_STATE({ settings, server }, { confirms_server }, cx) {
-      const answer = { log: LOG_ID, name: settings.name }
-      if (confirms_server) confirmServer(server, answer, cx)
+    LOCATE_STATE(keeper, { confirms_server }, cx) {
+      const answer = { log: LOG_ID, name: keeper.settings.name }
+      if (confirms_server) confirmServer(keeper, answer, cx)
       else cx.reply(answer)
     },
     REPORT_PROBLEMS: (keeper, { problems }) => keeper.problems.update(problems),
@@ -132,6 +136,8 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
     server: undefined,
     choice: undefined,
     attempts: new Set(),
+    answered: undefined,
+    reports: new Map(),
     belongs: false,
     why: '',
     isBusy: false,
@@ -186,15 +192,21 @@ function survey(keeper: Keeper, cx: Context): void {
     heard()
   }
   cx.after('relay', REPORT_MS - CONFIRM_MS, seekRelay, { upkeep: true })
+  const isBusy = (each: string, outcome: Outcome<unknown>) =>
+    !outcome.ok &&
+    ['TIMEOUT', 'MAILBOX_FULL'].includes(outcome.error.code) &&
+    isServing(keeper, each, cx)
   const options = { timeoutMs: REPORT_MS }
   for (const each of asked) {
     cx.ask(pid(LOG_ID, each), Positions, {}, options, (outcome) => {
-      if (outcome.ok) reports.set(each, outcome.value)
+      const former = isBusy(each, outcome) ? keeper.reports.get(each) : undefined
+      const report = outcome.ok ? outcome.value : former
+      if (report !== undefined) reports.set(each, report)
       heardFrom(each, outcome.ok)
     })
     cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
-      if (!outcome.ok || outcome.value.is_behind) behind.add(each)
-      else if (each === node && replicas.includes(node))
+      if (outcome.ok ? outcome.value.is_behind : !isBusy(each, outcome)) behind.add(each)
+      else if (outcome.ok && each === node && replicas.includes(node))
         keeper.problems.updateUsage('state-nearly-full', outcome.value.usage ?? 0)
       heardFrom(each, outcome.ok)
     })
@@ -221,6 +233,7 @@ function conclude(
   cx: Context,
 ): void {
   cx.cancel('relay')
+  keeper.reports = reports
   const ensemble = latestEnsemble(reports)
   const voters = votersOf(reports)
   // Without members, the next survey asks all nodes. A new state may start only after such a one.

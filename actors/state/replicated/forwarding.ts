@@ -1,12 +1,20 @@
 /** Passes a request on to the replica that serves all nodes, and tries again while that changes. */
 import { failure } from '../../../protocol/errors.ts'
 import type { stateMessages } from '../../../protocol/state.ts'
-import type { AskError, Context, Outcome, Pid } from '../../../src/runtime/index.ts'
+import {
+  type AskError,
+  type Context,
+  type Outcome,
+  type Pid,
+  pid,
+} from '../../../src/runtime/index.ts'
 
 /** The actor that serves requests from the replica on its node. */
 export const SERVER_ID = 'state-server'
 
 const ATTEMPT_MS = 10_000
+/** No question to a server waits for less, so the last answer of a dead one does not count. */
+const SERVING_MS = 750
 const PAUSE_MS = 200
 const GIVE_UP_MS = 30_000
 
@@ -42,8 +50,15 @@ export interface Route {
   server: Pid | undefined
   /** For each attempt that waits for a server, a function that ends it unless that is this server. */
   readonly attempts: Set<(server: Pid) => void>
+  /** The server that has last answered a request, and the monotonic time of that. */
+  answered: { readonly server: Pid; readonly atMs: number } | undefined
   /** Why there is none. */
   readonly why: string
+}
+
+/** Whether the server on a node is answering requests. It is then only busy if it misses a question, and keeps its role. */
+export function isServing({ answered }: Route, node: string, cx: Context): boolean {
+  return answered?.server === pid(SERVER_ID, node) && cx.monotonic() - answered.atMs < SERVING_MS
 }
 
 /** Requests do not wait for a former server, which may never answer. */
@@ -99,7 +114,10 @@ export function forward(
         error: { code: 'TIMEOUT', message: `${next} serves in place of ${server}` },
       })
     attempts.add(abandon)
-    cx.ask(server, message, body as never, { timeoutMs: ATTEMPT_MS }, end)
+    cx.ask(server, message, body as never, { timeoutMs: ATTEMPT_MS }, (outcome) => {
+      if (outcome.ok) route.answered = { server, atMs: cx.monotonic() }
+      end(outcome)
+    })
   }
   attempt()
 }

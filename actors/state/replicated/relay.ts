@@ -6,21 +6,19 @@
 import type { Reply } from '../../../protocol/message.ts'
 import { LocateState } from '../../../protocol/state.ts'
 import { type Context, type Pid, parsePid, pid } from '../../../src/runtime/index.ts'
-import { SERVER_ID } from './forwarding.ts'
+import { isServing, type Route, SERVER_ID } from './forwarding.ts'
 
 /** How long a node waits for another to confirm its server. */
 export const CONFIRM_MS = 1000
 
 /** Answers the current request, and names the server if that answers now. A relay never counts, so relays form no circle. */
-export function confirmServer(
-  server: Pid | undefined,
-  answer: Reply<typeof LocateState>,
-  cx: Context,
-): void {
+export function confirmServer(route: Route, answer: Reply<typeof LocateState>, cx: Context): void {
+  const { server } = route
   const held = cx.hold()
   if (server === undefined || parsePid(server).id !== SERVER_ID) return void cx.answer(held, answer)
+  const { node } = parsePid(server)
   cx.ask(server, LocateState, {}, { timeoutMs: 0.75 * CONFIRM_MS }, ({ ok }) =>
-    cx.answer(held, { ...answer, ...(ok && { server: parsePid(server).node }) }),
+    cx.answer(held, { ...answer, ...((ok || isServing(route, node, cx)) && { server: node }) }),
   )
 }
 

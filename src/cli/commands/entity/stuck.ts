@@ -18,6 +18,9 @@ import { oneLine } from '../../../terminal/plain-text.ts'
 import { command, type Invocation, type Outcome } from '../../options/command.ts'
 import { reaching, shared } from './reaching.ts'
 
+const PROGRESS_MS = 2_000
+const PROGRESS_ITEMS = 2_000
+
 interface Row extends StuckItem {
   readonly service: string
   readonly repairs: Repairs
@@ -99,7 +102,10 @@ export const retry = command({
         ({ kind, message }) =>
           kind === 'failing' || (kind !== 'set-aside' && message !== undefined),
       )
-      await repair(rows, 'there is nothing to retry', (repairs, own) => repairs.retry(own))
+      const progress = progressOf(given, 'retried', rows.length)
+      await repair(rows, 'there is nothing to retry', (repairs, own) =>
+        repairs.retry(own, progress),
+      )
       report(given, rows, `retrying ${counted(rows.length, 'item')}`)
     }),
 })
@@ -123,7 +129,8 @@ export const discard = command({
       const none = isChosen
         ? 'there is no such message'
         : 'there are no given-up messages; choose others with --kind or --message'
-      await repair(rows, none, (repairs, own) => repairs.discard(own))
+      const progress = progressOf(given, 'discarded', rows.length)
+      await repair(rows, none, (repairs, own) => repairs.discard(own, progress))
       report(given, rows, `discarded ${counted(rows.length, 'message')}`)
     }),
 })
@@ -198,6 +205,19 @@ async function repair(
       repairs,
       rows.filter((row) => row.repairs === repairs),
     )
+}
+
+/** Tells on standard error how far a long repair has got. */
+function progressOf({ terminal }: Invocation<Options>, verb: string, total: number) {
+  let [done, saidMs] = [0, performance.now()]
+  return (count: number) => {
+    // A large repair that ends soon shows some progress too.
+    const isStep = Math.floor((done + count) / PROGRESS_ITEMS) > Math.floor(done / PROGRESS_ITEMS)
+    done += count
+    if (done >= total || !(isStep || performance.now() - saidMs >= PROGRESS_MS)) return
+    saidMs = performance.now()
+    terminal.note(`${verb} ${done} of ${total}`)
+  }
 }
 
 function report(

@@ -12,7 +12,11 @@ import { usage } from '../../../base/command-error.ts'
 import { defined } from '../../../base/defined.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { visibleAgents } from '../../../cluster/agents.ts'
-import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  withCluster,
+} from '../../../cluster/connection.ts'
 import { listed } from '../../../health/problems.ts'
 import { availabilityText, shownState } from '../../../health/service-state.ts'
 import * as option from '../../../settings/option.ts'
@@ -37,13 +41,14 @@ import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec
 import { routesOf } from '../../../workloads/traffic.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
+import { reportUnreadable } from './after-revert.ts'
 
 export const update = command({
   name: 'update',
   operands: '<file>',
   summary: 'Update services from a document and wait for the result.',
   about:
-    'Like "apply", but waits until the update is complete, and exits with 1 if it fails. It leaves out the jobs of the file.',
+    'Like "apply", but waits until the update is complete, and exits with 1 if it fails. After a revert, it tells how many entities are unreadable. It leaves out the jobs of the file.',
   examples: [
     ['meseta service update shop.toml', 'returns when all instances are updated'],
     [
@@ -76,7 +81,7 @@ export const update = command({
         const described = change === 'replace' ? undefined : await describeService(client, exact)
         earlier.set(exact, described?.service.outcome?.ended)
       }
-      return follow(client, earlier, terminal)
+      return follow(client, earlier, terminal, { connection: options })
     })
   },
 })
@@ -106,12 +111,13 @@ const lookMs = 500
  * Prints each change until all instances are replaced, or the update waits for the user.
  * @param services by name, the end of an earlier update whose outcome does not count
  * @param givesUp whether to stop waiting for an update that the scheduler cannot revert. It goes on
+ * @param connection with it, a failed update also tells whether its revert has left entities unreadable
  */
 export async function follow(
   client: ClusterClient,
   services: ReadonlyMap<string, number | undefined>,
   terminal: Terminal,
-  { givesUp = false } = {},
+  { givesUp = false, connection }: { givesUp?: boolean; connection?: ConnectionOptions } = {},
 ): Promise<number> {
   const said = new Map<string, string>()
   const startMs = performance.now()
@@ -133,6 +139,9 @@ export async function follow(
     }
     if (all.some(({ outcome }) => outcome !== undefined && outcome.reason !== 'done')) {
       for (const service of all) printOutcome(service, terminal)
+      for (const [index, name] of [...services.keys()].entries())
+        if (connection && wasReverted(all[index]!))
+          await reportUnreadable(client, connection, name, all[index]!, terminal)
       return 1
     }
     const isSettled = ({ state, moving }: ServiceState) =>
@@ -169,6 +178,10 @@ function progressLine(service: ServiceState): string {
   const state = shownState(service)
   const ready = availabilityText(service)
   return `${name}: ${state}, version ${version}, ${ready}${reason === undefined ? '' : `: ${reason}`}\n`
+}
+
+function wasReverted({ outcome, state }: ServiceState): boolean {
+  return outcome !== undefined && outcome.reason !== 'done' && state !== 'paused'
 }
 
 function printOutcome({ name, outcome, state, version }: ServiceState, terminal: Terminal): void {
@@ -262,7 +275,9 @@ export const restart = clusterCommand({
       restart_service: { name, author: localAuthor(), ...(options.keep_images && { images: {} }) },
     })
     warn(terminal)
-    const code = await follow(client, new Map([[name, undefined]]), terminal)
+    const code = await follow(client, new Map([[name, undefined]]), terminal, {
+      connection: options,
+    })
     const { images = {} } = await describeService(client, name)
     for (const [image, digest] of Object.entries(before))
       if ((images[image] ?? digest) !== digest)

@@ -1,0 +1,88 @@
+/** Entities with more work than their nodes can do. The simulation's world `entities:overload` has the slow turns. */
+import Type from 'typebox'
+import { entity } from '../../actors/entities/index.ts'
+import { DescribeHost } from '../../protocol/entities.ts'
+import { Positions } from '../../protocol/log.ts'
+import { message } from '../../protocol/message.ts'
+import { FetchVariables, LocateState } from '../../protocol/state.ts'
+import { pid } from '../../src/runtime/index.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('entities under load')
+const [Add, Pass, Arm] = ['ADD', 'PASS', 'ARM'].map((name) =>
+  message(name, 'A step.', Type.Object({})),
+)
+let isBroken = false
+
+const Counter = entity({
+  label: 'counter',
+  messages: [Add, Pass, Arm],
+  init: () => ({ count: 0 }),
+  handlers: {
+    ADD(state) {
+      if (isBroken) throw new Error('on purpose')
+      state.count++
+    },
+    PASS: (_state, _body, cx) => cx.send({ entity: 'counter', id: 'sum' }, Add, {}),
+    ARM: (_state, _body, cx) => cx.remind('add', 0, Add, {}),
+  },
+})
+
+test('a node that misses questions keeps its roles for as long as it answers requests', async () => {
+  const e = await entityWorld([Counter], { names: ['a', 'b', 'c'] })
+  const ids = [...'abcdefghijkl']
+  const nodesOf = () =>
+    e.w.run(Promise.all(ids.map(async (id) => (await e.get(id).inspect()).node)))
+  const epoch = async () =>
+    (await e.w.run(e.askActor(pid('state-log', 'c'), Positions, {}))).promised
+  const before = [await nodesOf(), await epoch()]
+  const questions = [Positions, LocateState, DescribeHost].map(({ name }) => name)
+  e.nodes
+    .get('a')
+    .turns.intercept(({ type, remote }) =>
+      remote && questions.includes(type) ? 'drop' : 'deliver',
+    )
+  for (let round = 0; round < 50; round++) {
+    await e.w.run(Promise.all(ids.map((id) => e.get(id).ask(Add, {}))))
+    await e.w.advance(200)
+  }
+  assert.equal([await nodesOf(), await epoch()], before)
+  await e.w.stop()
+})
+
+test('a failed read of mail is logged and repeated', async () => {
+  const e = await entityWorld([Counter])
+  const isOfMail = ({ type, body }) =>
+    type === FetchVariables.name && body.names[0].startsWith('@mail/')
+  const restore = e.nodes.get('a').turns.intercept((each) => (isOfMail(each) ? 'drop' : 'deliver'))
+  await e.ask('x', Pass)
+  await e.w.until(
+    () => JSON.stringify(e.w.ports('a').log.lines).includes('could not read mail'),
+    60_000,
+  )
+  restore()
+  await e.w.advance(1_500)
+  assert.equal(await e.outcome(e.get('sum').state()), { count: 1 })
+  await e.w.stop()
+})
+
+test('a retry asks many entities at once, and tells its progress', async () => {
+  const e = await entityWorld([Counter])
+  isBroken = true
+  await e.w.run(Promise.all(Array.from({ length: 300 }, (_, id) => e.get(`${id}`).ask(Arm, {}))))
+  await e.w.advance(5_000)
+  isBroken = false
+  const items = await e.stuck()
+  const written = async () =>
+    (await e.w.run(e.askActor(pid('state-log', 'a'), Positions, {}))).learned
+  const before = await written()
+  let done = 0
+  await e.w.run(e.repairs.retry(items, (count) => (done += count)))
+  await e.w.advance(100)
+  assert.equal([items.length, done, await e.stuck()], [300, 300, []])
+  assert.ok((await written()) - before < 100, 'many share a commit')
+  await e.w.stop()
+})
+
+test.run()

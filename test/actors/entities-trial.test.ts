@@ -1,0 +1,126 @@
+/** An instance that an update has started, until it has passed its health check. */
+import Type from 'typebox'
+import { entitiesOf, entity } from '../../actors/entities/index.ts'
+import { message } from '../../protocol/message.ts'
+import { STATE_NODES } from '../../protocol/state.ts'
+import { HEALTHY_MARK, ON_TRIAL } from '../../protocol/work/entity-versions.ts'
+import { entityWorld } from '../support/entity-world.ts'
+import { assert, suite } from '../support/suite.ts'
+
+const test = suite('entities on an instance that is not healthy yet')
+const [Add, Ping, Reset] = ['ADD', 'PING', 'RESET'].map((name) =>
+  message(name, 'Answers with the version of the code.', Type.Object({}), Type.Integer()),
+)
+const ids = [...'abcdefghijkl']
+
+function account(version: number, label = 'account') {
+  const ADD = (state, _body, cx) => {
+    state.cents++
+    cx.reply(version)
+  }
+  const added = { PING: (_state, _body, cx) => cx.reply(version), RESET: ADD }
+  return entity({
+    label,
+    version,
+    messages: version === 1 ? [Add] : [Add, Ping, Reset],
+    init: () => ({ cents: 0 }),
+    handlers: { ADD, ...(version > 1 && added) },
+  })
+}
+
+async function bank(names = ['a', 'b', 'c'], options = {}) {
+  const e = await entityWorld([account(1)], { names, ...options })
+  const round = async () =>
+    new Set(await e.w.run(Promise.all(ids.map((id) => e.get(id).ask(Add, {})))))
+  await round()
+  return {
+    ...e,
+    /** The versions that answer. */
+    round: async () => [...(await round())].sort(),
+    async update(name: string, types = [account(2)]) {
+      const env = { MESOS_SANDBOX: '/', [ON_TRIAL]: '1', [STATE_NODES]: names.join() }
+      e.w.ports(name).host.env = () => env
+      await e.restart(name, types)
+      await e.w.advance(5_000)
+    },
+    async passCheck(name: string) {
+      await e.w.run(e.w.ports(name).disk.makeDirectory(`/${HEALTHY_MARK}`))
+      await e.w.advance(2_000)
+    },
+    handleOf: (type) => e.probe.turn((cx) => entitiesOf(cx, type)),
+  }
+}
+
+test('it gets no entities, so a revert leaves all of them readable', async () => {
+  const e = await bank()
+  await e.update('c')
+  await e.w.advance(60_000)
+  assert.equal(await e.round(), [1])
+  e.w.ports('c').host.env = () => ({})
+  await e.restart('c')
+  await e.w.advance(10_000)
+  assert.equal([await e.round(), await e.stuck()], [[1], []])
+  await e.w.stop()
+})
+
+test('it gets its share once it is healthy', async () => {
+  const e = await bank()
+  await e.update('c')
+  await e.passCheck('c')
+  assert.equal(await e.round(), [1, 2])
+  await e.w.stop()
+})
+
+test('it answers a new message that only reads, and a writing one waits for its health', async () => {
+  const e = await bank()
+  await e.update('c')
+  const accounts = await e.handleOf(account(2))
+  assert.is(await e.outcome(accounts.get('a').ask(Ping, {})), 2)
+  const reset = accounts.get('b').ask(Reset, {})
+  await e.w.advance(10_000)
+  assert.equal(await e.round(), [1])
+  await e.passCheck('c')
+  assert.is(await e.outcome(reset), 2)
+  await e.w.stop()
+})
+
+test('it hosts a type that no other node has', async () => {
+  const e = await bank()
+  const probe = account(2, 'probe')
+  await e.update('c', [account(2), probe])
+  assert.is(await e.outcome((await e.handleOf(probe)).get('x').ask(Add, {})), 2)
+  assert.equal(await e.round(), [1])
+  await e.w.stop()
+})
+
+test('it takes the entities while all other nodes are gone, and only that long', async () => {
+  const e = await bank(['a', 'b'], { replicas: ['a'] })
+  await e.update('a')
+  await e.w.crash(e.nodes.get('b'))
+  assert.equal(await e.round(), [2])
+  await e.start('b', [account(3)])
+  await e.w.advance(5_000)
+  assert.equal(await e.round(), [3])
+  await e.w.stop()
+})
+
+test('it takes no entities because it is cut off', async () => {
+  const e = await bank()
+  await e.update('c')
+  const cut = e.w.broker.isolate('c')
+  await e.w.advance(60_000)
+  cut.remove()
+  await e.w.advance(10_000)
+  assert.not.match(JSON.stringify(e.w.ports('c').log.lines), 'before it is healthy')
+  assert.equal(await e.round(), [1])
+  await e.w.stop()
+})
+
+test('instances that are all on trial host the entities together', async () => {
+  const e = await bank()
+  for (const name of 'abc') await e.update(name)
+  assert.equal(await e.round(), [2])
+  await e.w.stop()
+})
+
+test.run()
