@@ -1,9 +1,10 @@
 /**
- * The memory of a node with 100,000 orders of 1 KB whose provider is down, beside the same number of idle ones. Each
+ * The memory and CPU time of a node with 100,000 orders of 1 KB whose provider is down, beside the same number of idle ones. Each
  * part runs in processes of its own: one creates the orders, and another opens their folder again.
  *
  *     idle     the provider answers
  *     queued   it fails after a second, and `runningMax` is 20
+ *     limited  it fails at once, and `attemptsPerSecondMax` is 10
  *     pausing  it fails at once, without a limit. This part has a fifth of the orders, since each makes ten attempts
  *
  * node build/benchmarks/entity-outage.js [--quick] [--json] [--only PART] [--entities N]
@@ -33,15 +34,17 @@ const { quick, json, only, entities, node, folder, creates } = parseArgs({
 }).values
 const count = Number(entities ?? (quick ? 200 : 100_000))
 const READINGS = quick ? 1 : 5
+const PAUSE_MS = quick ? 100 : 2_000
 
 const down = () => Promise.reject(new Error('the provider is down'))
 const parts = {
   idle: { charge: async () => {}, limits: {} },
   queued: { charge: () => pause(1_000).then(down), limits: { runningMax: 20 } },
+  limited: { charge: down, limits: { attemptsPerSecondMax: 10 } },
   pausing: { charge: down, limits: {} },
 }
 
-type Memory = Record<'live_mb' | 'resident_mb', number>
+type Memory = Record<'live_mb' | 'resident_mb' | 'cores', number>
 
 async function runNode({ charge, limits }: (typeof parts)[keyof typeof parts]): Promise<Memory> {
   const machine = setup({ actors: { charge: fromPromise(charge) } }).createMachine({
@@ -64,14 +67,19 @@ async function runNode({ charge, limits }: (typeof parts)[keyof typeof parts]): 
   const { charging, paid } = await orders.counts({ timeoutMs: 300_000 })
   if (charging + paid !== count) throw new Error(`it counts ${charging + paid} of ${count} orders`)
   const readings: NodeJS.MemoryUsage[] = []
+  const cores: number[] = []
   while (readings.length < READINGS) {
-    await pause(quick ? 100 : 2_000)
+    const before = process.cpuUsage()
+    await pause(PAUSE_MS)
+    const { user, system } = process.cpuUsage(before)
+    cores.push((user + system) / 1000 / PAUSE_MS)
     gc!()
     readings.push(process.memoryUsage())
   }
   return {
     live_mb:
       median(readings.map(({ heapUsed, arrayBuffers }) => heapUsed + arrayBuffers)) / mebibyte,
+    cores: median(cores),
     resident_mb: median(readings.map(({ rss }) => rss)) / mebibyte,
   }
 }
@@ -93,7 +101,11 @@ function measure(part: string, orders: number): Array<[string, Memory]> {
 
 function compare(): void {
   const figures: Record<string, Record<string, number>> = {}
-  for (const [part, orders] of Object.entries({ queued: count, pausing: Math.ceil(count / 5) })) {
+  for (const [part, orders] of Object.entries({
+    queued: count,
+    limited: count,
+    pausing: Math.ceil(count / 5),
+  })) {
     if (part !== (only ?? part)) continue
     const reference = new Map(measure('idle', orders))
     for (const [phase, memory] of measure(part, orders)) {

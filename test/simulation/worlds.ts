@@ -29,6 +29,8 @@ const simulators: Readonly<Record<string, string>> = {
   'entities:split': 'entities/simulator.ts',
   'entities:money': 'entities/simulator.ts',
   'entities:overflow': 'entities/simulator.ts',
+  'entities:overload': 'entities/simulator.ts',
+  'entities:unhealthy': 'entities/simulator.ts',
 }
 
 export const worlds: readonly string[] = Object.keys(simulators)

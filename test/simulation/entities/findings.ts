@@ -9,6 +9,8 @@ export type Rule =
   | 'conservation'
   | 'promises'
   | 'answers'
+  | 'progress'
+  | 'trial'
   | 'leftovers'
   | 'stuck'
   | 'singleton'

@@ -2,6 +2,7 @@
 import { CLOCK_DRIFT } from '../../../protocol/log.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { pick, spread } from '../chance.ts'
+import type { Overload } from './overload.ts'
 
 /** These take a process, so a host has only one of them at a time. */
 const ofProcesses = ['kill', 'crash', 'wipe', 'stop', 'freeze'] as const
@@ -38,12 +39,15 @@ const kinds = Object.entries({
   long: 1,
   money: 3,
   overflow: 2,
+  overload: 2,
+  unhealthy: 3,
 }).flatMap(([kind, weight]) => Array<string>(weight).fill(kind))
 
 /**
  * A prefix such as `revert:` chooses the kind of world. Three kinds end with an update of all nodes: `update`,
  * `revert`, where a first update is taken back, and `full`, where version 1 has room for few variables. Two kinds
- * also move money (money.ts): `money`, and `overflow`, whose state cannot keep all that is given up.
+ * also move money (money.ts): `money`, and `overflow`, whose state cannot keep all that is given up. In
+ * `unhealthy`, a first update never passes its health check, and a second one does. `overload` begins with overload.ts.
  */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
@@ -71,8 +75,9 @@ export function drawPlan(seed: string) {
     }
   }
   const faults = Array.from({ length: 3 + draw.int(10) }, () => drawFault(pick(draw, chosen)))
-  const reverted = kind === 'revert' ? nodes.slice(0, 1 + draw.int(2)) : []
-  const updated = ['update', 'revert', 'full'].includes(kind)
+  const reverted =
+    kind === 'revert' ? nodes.slice(0, 1 + draw.int(2)) : kind === 'unhealthy' ? [unlucky] : []
+  const updated = ['update', 'revert', 'full', 'unhealthy'].includes(kind)
     ? [...reverted, ...reverted, ...nodes]
     : []
   const firstMs = kind === 'full' ? 20_000 : 4_000
@@ -113,7 +118,16 @@ export function drawPlan(seed: string) {
     faults: faults.sort((a, b) => a.atMs - b.atMs),
     /** Of the jobs' promises, in each version. */
     runningMax: [1, 2].map((version) => pick(stream(seed, 'limits', version), [undefined, 4, 10])),
+    attemptsPerSecondMax: [1, 2].map((version) =>
+      ['usual', 'unhealthy'].includes(kind)
+        ? pick(stream(seed, 'rates', version), [undefined, 8])
+        : undefined,
+    ),
+    /** Its first update never becomes healthy. */
+    unhealthy: kind === 'unhealthy' ? unlucky : undefined,
+    overload: kind === 'overload' ? drawOverload(seed, nodes) : undefined,
   }
+  if (kind === 'overload') return { ...plan, latencyMs: 1, commitMs: 3, forMs: 10_000, faults: [] }
   if (kind === 'overflow') return { ...plan, variablesMax: 300, paceMs: 200 }
   if (kind !== 'split') return plan
   // The node with the singleton is cut off from the other nodes, but not from all callers. Then nodes die in turns.
@@ -140,5 +154,16 @@ export function drawPlan(seed: string) {
     runningMax: [],
     clocks,
     faults: [split, ...kills],
+  }
+}
+
+function drawOverload(seed: string, nodes: readonly string[]): Overload {
+  const draw = stream(seed, 'overload')
+  return {
+    turnMs: pick(draw, [15, 40]),
+    callers: pick(draw, [1_000, 2_500]),
+    entities: pick(draw, [30, 5_000]),
+    timeoutMs: pick(draw, [6_000, 60_000]),
+    killed: pick(draw, nodes),
   }
 }

@@ -1,11 +1,17 @@
 /** The entities and actors of a simulated world. Each keeps in its state what the rules need to know. */
 import Type, { type Static } from 'typebox'
 import { assign, fromPromise, setup } from 'xstate'
-import { type EntityContext, type EntityInput, entity } from '../../../actors/entities/index.ts'
+import {
+  type EntityContext,
+  type EntityInput,
+  entity,
+  type InvokeLimits,
+} from '../../../actors/entities/index.ts'
 import { message } from '../../../protocol/message.ts'
 import { type Context, child, pid, table } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { moneyTypes } from './money.ts'
+import { type Kind, workerType } from './overload.ts'
 
 /** `op` is the name of a request, and differs from that of all others. */
 const Op = Type.Object({ op: Type.String() })
@@ -41,6 +47,8 @@ export const WITNESS = 'witness'
 export interface Outside {
   /** Called in each turn of an entity. */
   readonly turn: () => void
+  /** Called in each slow turn. */
+  readonly work: (kind: Kind) => void
   /** False for the first call with this name. */
   readonly succeeds: (name: string) => boolean
   readonly invoked: (op: string, token: string) => void
@@ -75,7 +83,7 @@ export function typesOf(
   version: 1 | 2,
   outside: Outside,
   messageAttemptsMax: number,
-  runningMax: number | undefined,
+  limits: InvokeLimits,
 ) {
   const versioned = { version, migrate: (former: unknown) => ({ former }) }
   const wrap = <T>(state: T): Wrapped<T> => (version === 1 ? state : { former: state })
@@ -223,7 +231,7 @@ export function typesOf(
   const job = entity({
     label: 'job',
     index: true,
-    invokes: runningMax ? { work: { runningMax } } : {},
+    invokes: { work: limits },
     messages: [Start],
     version,
     answer: () => '',
@@ -259,7 +267,14 @@ export function typesOf(
     }),
   })
 
-  return { register, ledger, lock, job, ...moneyTypes(outside.turn) }
+  return {
+    register,
+    ledger,
+    lock,
+    job,
+    worker: workerType(outside.work),
+    ...moneyTypes(outside.turn),
+  }
 }
 
 export type Types = ReturnType<typeof typesOf>

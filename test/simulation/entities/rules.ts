@@ -115,7 +115,9 @@ function* checkAlarm(name: string, { dueMs, firedMs }: Alarm, readMs: number): G
   else if (atMs >= readMs) yield ['timers', `${problem} only when a request came`]
 }
 
-export function* checkWorld({ copies, failures }: World): Generator<Finding> {
+export function* checkWorld({ copies, failures, unhealthyTurns }: World): Generator<Finding> {
+  if (unhealthyTurns > 0)
+    yield ['trial', `an instance that was never healthy has taken ${unhealthyTurns} turns`]
   for (const copy of repeated(copies))
     yield ['singleton', `the copy ${copy} has acted after a later one`]
   for (const failure of failures) yield ['crash', failure]

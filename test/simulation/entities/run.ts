@@ -13,6 +13,7 @@ import { watchAssertions } from '../assertions.ts'
 import { assertionRule } from '../outcome.ts'
 import type { Finding } from './findings.ts'
 import { checkMoney, PURSES } from './money.ts'
+import { type Overloaded, overload } from './overload.ts'
 import type { Plan } from './plan.ts'
 import {
   type Book,
@@ -62,7 +63,7 @@ export async function runEntities(
   const unwatch = watchAssertions(asserted)
   let [isOver, isCompacted] = [false, false]
   const story = async () => {
-    await disturb(world, requests)
+    await disturb(world, requests, findings)
     await recover(world, requests, findings)
     await inspect(world, requests, findings)
     isCompacted = (await ask(world, pid('state-log', 'n1'), Positions, {})).begin > 0
@@ -87,13 +88,14 @@ export async function runEntities(
   }
 }
 
-async function disturb(world: World, requests: Requests): Promise<void> {
+async function disturb(world: World, requests: Requests, findings: Finding[]): Promise<void> {
   const { plan, clock } = world
   await world.sleep(2_000)
   // A lost disk is a minority only once all replicas vote.
   for (const name of plan.replicas)
     while ((await ask(world, pid('state-log', name), Positions, {})).status !== 'VOTING')
       await world.sleep(500)
+  if (plan.overload) findings.push(...(await overload(overloaded(world), plan.overload)))
   for (const fault of plan.faults) world.schedule(fault)
   const untilMs = clock.monotonic() + plan.forMs
   const fill = async (id: string) => {
@@ -109,6 +111,19 @@ async function disturb(world: World, requests: Requests): Promise<void> {
   for (const [name, host] of world.hosts)
     host.clock.jump(plan.offsetMs - (plan.clocks.get(name)?.offsetMs ?? 0))
   world.note('all', 'the faults have ended')
+}
+
+function overloaded(world: World): Overloaded {
+  const { worker } = world.callers.get(WITNESS)!.entities
+  return {
+    nodes: world.plan.nodes.length,
+    turns: world.slowTurns,
+    ask: (id, request, body, timeoutMs) => worker.get(id).ask(request, body, { timeoutMs }),
+    epoch: async () => (await ask(world, pid('state-log', 'n3'), Positions, {})).promised,
+    setTurnMs: (ms) => (world.slowTurnMs = ms),
+    kill: (host) => world.schedule({ type: 'kill', host, others: [], atMs: 0, forMs: 12_000 }),
+    sleep: (ms) => world.sleep(ms),
+  }
 }
 
 async function recover(world: World, requests: Requests, findings: Finding[]): Promise<void> {

@@ -1,15 +1,21 @@
 /** The hosts of a world of entities, and the faults that strike them. */
 import { type Entities, entities, entitiesOf } from '../../../actors/entities/index.ts'
+import { STATE_NODES } from '../../../protocol/state.ts'
+import { HEALTHY_MARK, ON_TRIAL } from '../../../protocol/work/entity-versions.ts'
 import { stream, virtualClock } from '../../../src/adapters/index.ts'
 import type { Passing } from '../../../src/adapters/memory/faults.ts'
 import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { type ChildSpec, type Context, singleton } from '../../../src/runtime/index.ts'
 import { SimulatedHost } from '../host.ts'
+import { BusyClock } from './busy-clock.ts'
 import type { Fault, Plan } from './plan.ts'
 import { type Outside, running, type Types, typesOf, WITNESS, witness } from './programs.ts'
 
 /** A program that takes longer to stop is killed. */
 const GRACE_MS = 10_000
+/** From the start of an instance until its first health check. */
+const HEALTHY_MS = 1_500
 export const ACT_MS = 200
 
 /** One life of a program that sends requests. */
@@ -38,8 +44,16 @@ export class World {
   /** The number of faults that have not ended, and of those that have begun. */
   faults = 0
   struck = 0
+  /** The slow turns so far, and how long each takes now. */
+  readonly slowTurns = { requests: 0, mail: 0, timers: 0 }
+  slowTurnMs = 0
+  /** The number of turns on an instance that never becomes healthy. */
+  unhealthyTurns = 0
   readonly note: (host: string, what: string) => void
   readonly #versions = new Map<string, 1 | 2>()
+  /** By node: how often it was updated or reverted. */
+  readonly #updates = new Map<string, number>()
+  readonly #busyClocks = new Map<string, BusyClock>()
   readonly #tried = new Set<string>()
   /** The hosts with a fault of their process. */
   readonly #busy = new Set<string>()
@@ -55,7 +69,7 @@ export class World {
     this.broker = memoryBroker({
       clock,
       latencyMs: (from, to) => {
-        let heldMs = 0
+        let heldMs = this.#busyClocks.get(from)?.leadMs ?? 0
         for (const [fault, untilMs] of this.#jams)
           if (crosses(fault, { from, to })) heldMs = Math.max(heldMs, untilMs - clock.monotonic())
         return heldMs + plan.latencyMs * (0.5 + draw.next())
@@ -145,6 +159,7 @@ export class World {
       this.#busy.delete(name)
       if (type === 'update') {
         this.#versions.set(name, this.#versions.get(name) === 2 ? 1 : 2)
+        this.#updates.set(name, (this.#updates.get(name) ?? 0) + 1)
         this.note(name, `has version ${this.#versions.get(name)}`)
       }
       host.clock.resume()
@@ -193,16 +208,39 @@ export class World {
       },
     })
     this.hosts.set(name, host)
+    if (plan.overload) this.#busyClocks.set(name, new BusyClock(host.clock, clock))
     return host
   }
 
-  #program({ name, clock }: SimulatedHost): ChildSpec[] {
+  /** Does what a scheduler and an agent do for an instance that starts. Returns whether it never becomes healthy. */
+  #putOnTrial({ name, clock, disk, ports }: SimulatedHost, version: number): boolean {
+    const updates = this.#updates.get(name) ?? 0
+    const isUnhealthy = name === this.plan.unhealthy && updates === 1
+    const sandbox = `/sandbox-${updates}`
+    const env = { MESOS_SANDBOX: sandbox, [STATE_NODES]: this.plan.nodes.join(), [ON_TRIAL]: '1' }
+    Object.assign(ports.host, { env: () => (version === 2 ? env : {}) })
+    if (version === 2 && !isUnhealthy)
+      clock.setTimeout(
+        () => void disk.makeDirectory(`${sandbox}/${HEALTHY_MARK}`).catch(() => {}),
+        HEALTHY_MS,
+      )
+    return isUnhealthy
+  }
+
+  #program(host: SimulatedHost): ChildSpec[] {
+    const { name, clock } = host
     const { replicas, nodes, callers, idleMs, activeBytes, variablesMax } = this.plan
     const version = this.#versions.get(name) ?? 1
     const limits = { idleMs, activeBytes, ...(version === 1 && variablesMax && { variablesMax }) }
+    const isUnhealthy = this.plan.unhealthy !== undefined && this.#putOnTrial(host, version)
     const outside: Outside = {
       clock,
+      work: (kind) => {
+        this.slowTurns[kind]++
+        if (this.slowTurnMs > 0) this.#busyClocks.get(name)?.spend(this.slowTurnMs)
+      },
       turn: () => {
+        if (isUnhealthy) this.unhealthyTurns++
         for (const begin of this.#awaitingTurn.get(name)?.splice(0) ?? []) begin()
       },
       succeeds: (op) => this.#tried.has(op) || !this.#tried.add(op),
@@ -212,7 +250,10 @@ export class World {
       version,
       outside,
       this.plan.messageAttemptsMax,
-      this.plan.runningMax[version - 1],
+      defined({
+        runningMax: this.plan.runningMax[version - 1],
+        attemptsPerSecondMax: this.plan.attemptsPerSecondMax[version - 1],
+      }),
     )
     const caller = running('caller', (cx) => {
       const handles = Object.entries(types).map(([label, type]) => [

@@ -1,0 +1,123 @@
+/**
+ * More work than the nodes can do: many callers, a backlog of mail, and timers, all with slow turns. First no node
+ * fails, and then one is killed.
+ */
+import Type from 'typebox'
+import { entity } from '../../../actors/entities/index.ts'
+import { type Message, message } from '../../../protocol/message.ts'
+import type { Finding } from './findings.ts'
+
+const WINDOW_MS = 10_000
+/** Of the time of all nodes, in a window without a fault: the turns whose results count. */
+const USEFUL_SHARE_MIN = 0.6
+/** Each node has this much mail to do, and as many timers. That outlasts the requests. */
+const BACKLOG_MS = 25_000
+const RECEIVERS = 100
+
+const Work = message('WORK', 'Takes a slow turn.', Type.Object({}))
+const Chore = message('CHORE', 'Takes a slow turn, as mail or as a reminder.', Type.Object({}))
+const Count = Type.Object({ count: Type.Integer() })
+const Spread = message('SPREAD', 'Sends chores to other workers.', Count)
+const Plan = message('PLAN', 'Sets reminders with chores.', Count)
+
+export type Kind = 'requests' | 'mail' | 'timers'
+
+export interface Overload {
+  readonly turnMs: number
+  readonly callers: number
+  readonly entities: number
+  readonly timeoutMs: number
+  readonly killed: string
+}
+
+/** @param work is called in each slow turn */
+export function workerType(work: (kind: Kind) => void) {
+  return entity({
+    label: 'worker',
+    messages: [Work, Chore, Spread, Plan],
+    init: () => ({ turns: 0 }),
+    handlers: {
+      WORK(state) {
+        work('requests')
+        state.turns++
+      },
+      CHORE(state, _body, cx) {
+        work(cx.from === undefined ? 'timers' : 'mail')
+        state.turns++
+      },
+      SPREAD(_state, { count }, cx) {
+        for (let index = 0; index < count; index++)
+          cx.send({ entity: 'worker', id: `w${index}` }, Chore, {})
+      },
+      PLAN(_state, { count }, cx) {
+        for (let index = 0; index < count; index++) cx.remind(`chore ${index}`, 2_000, Chore, {})
+      },
+    },
+  })
+}
+
+/** What an overload needs of its world. */
+export interface Overloaded {
+  readonly nodes: number
+  /** The slow turns so far, whether or not they are stored. */
+  readonly turns: Readonly<Record<Kind, number>>
+  ask(id: string, request: Message, body: object, timeoutMs: number): Promise<unknown>
+  epoch(): Promise<number>
+  setTurnMs(ms: number): void
+  kill(node: string): void
+  sleep(ms: number): Promise<void>
+}
+
+export async function overload(world: Overloaded, plan: Overload): Promise<Finding[]> {
+  const findings: Finding[] = []
+  const each = Math.ceil((world.nodes * BACKLOG_MS) / plan.turnMs / RECEIVERS)
+  const times = (count: number, run: (index: number) => Promise<unknown>) =>
+    Promise.all(Array.from({ length: count }, (_, index) => run(index)))
+  await world.ask('first', Work, {}, 30_000)
+  await world.sleep(3_000)
+  const epoch = await world.epoch()
+  world.setTurnMs(plan.turnMs)
+  await Promise.all([
+    times(RECEIVERS, (index) => world.ask(`t${index}`, Plan, { count: each }, 60_000)),
+    times(each, (index) => world.ask(`s${index}`, Spread, { count: RECEIVERS }, 60_000)),
+  ]).catch((error: Error) => findings.push(['progress', error.message]))
+
+  let [asked, answered, isOver] = [0, 0, false]
+  const callers = times(plan.callers, async () => {
+    while (!isOver)
+      await world.ask(`w${asked++ % plan.entities}`, Work, {}, plan.timeoutMs).then(
+        () => answered++,
+        () => {},
+      )
+  })
+  const watch = async (when: string) => {
+    const before = { ...world.turns, requests: answered }
+    await world.sleep(WINDOW_MS)
+    const done = Object.entries({ ...world.turns, requests: answered }).map(
+      ([kind, count]) => [kind, count - before[kind as Kind]] as const,
+    )
+    for (const [kind, count] of done)
+      if (count === 0) findings.push(['progress', `${kind} stood still for 10 s ${when}`])
+    return Object.fromEntries(done) as Record<Kind, number>
+  }
+  for (const when of ['at first', 'later', 'in the end']) {
+    const begun = world.turns.requests
+    const { requests, mail, timers } = await watch(when)
+    const share = ((requests + mail + timers) * plan.turnMs) / (world.nodes * WINDOW_MS)
+    if (share < USEFUL_SHARE_MIN)
+      findings.push([
+        'progress',
+        `${when}, only ${Math.round(100 * share)} % of the time was useful`,
+      ])
+    const taken = world.turns.requests - begun
+    if (requests < USEFUL_SHARE_MIN * taken)
+      findings.push(['progress', `${when}, ${taken} turns led to only ${requests} answers`])
+  }
+  if ((await world.epoch()) !== epoch) findings.push(['progress', 'a busy writer was replaced'])
+  world.kill(plan.killed)
+  await watch('after a kill')
+  isOver = true
+  world.setTurnMs(0)
+  await callers
+  return findings
+}
