@@ -123,14 +123,19 @@ async function bundle() {
     onDemand,
     ...written,
     ...command,
-    ...copyScala(),
+    ...copyOtherLanguages(),
     ...(await bundlePages(esbuild)),
   ])
 }
 
-/** `meseta spark` compiles it against the user's Spark. Returns the paths of the copies. */
-function copyScala() {
-  const files = below(join(root, 'src')).filter((path) => path.endsWith('.scala'))
+/**
+ * `meseta spark` compiles the Scala against the user's Spark, and pip installs the Python package.
+ * Returns the paths of the copies.
+ */
+function copyOtherLanguages() {
+  const isShipped = /\.scala$|^python\/(?:pyproject\.toml|meseta\/(?:\w+\.py|py\.typed))$/
+  const folder = join(root, 'src')
+  const files = below(folder).filter((path) => isShipped.test(relative(folder, path)))
   return files.map((path) => {
     const copy = join(out, relative(root, path))
     cpSync(path, copy)

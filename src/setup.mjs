@@ -6,7 +6,7 @@
  * node src/setup.mjs [--only-dependencies | --no-build] [--all]
  *
  * `--all` also installs programs for individual tests: a browser, databases, launchers of parallel
- * programs, docker, Traefik, and a kernel. It needs root.
+ * programs, docker, Traefik, a kernel, and the tools for the Python package. It needs root.
  *
  * With `CI=true`, tests are never skipped. So `npm test` implies `--all` there, and a package that
  * cannot be installed is a failure.
@@ -166,6 +166,8 @@ function installForTests() {
   if (!hasTraefik && !hasPackage('python3-venv')) missing.push('python3-venv')
   if (missing.length > 0) installPackage(...missing)
   if (!hasTraefik) report('traefik', tryToInstallTraefik())
+  const install = [process.execPath, '--import', 'tsx', 'test/engines/install.ts', 'python-sdk']
+  report('the tools for Python', inTurn([['env', '-C', root, ...install]]))
 }
 
 /** Debian has no Traefik. Returns why it failed, if it did. */

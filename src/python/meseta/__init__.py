@@ -1,0 +1,8 @@
+"""Write frameworks for Meseta. The manual's page docs/develop/python.md explains how."""
+
+from ._driver import Driver, Scheduler
+from ._messages import Document, MesetaError
+from ._offers import Need, Offer
+from ._tasks import Status
+
+__all__ = ["Document", "Driver", "MesetaError", "Need", "Offer", "Scheduler", "Status"]

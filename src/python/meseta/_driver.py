@@ -1,0 +1,405 @@
+"""What an author uses: the callbacks of a framework, and the driver that runs them."""
+
+import asyncio
+import inspect
+import os
+import re
+import signal
+import threading
+import time
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from pathlib import Path
+from types import MappingProxyType
+
+from ._broker import Broker
+from ._login import Login
+from ._messages import Document, log
+from ._offers import Need, Offer, OfferReader, request_for
+from ._old_tasks import OldTasks
+from ._session import Session
+from ._tasks import KnownTasks, Status, status_of
+
+RECONCILE_PART = 1000
+# Calls are sent only while the event loop is free, so a backlog of events must let it run.
+BUSY_SECONDS_MAX = 0.005
+
+Done = Awaitable[None] | None
+
+
+class Scheduler:
+    """Override the callbacks that you need, with `def` or `async def`. They run one at a time."""
+
+    def on_subscribed(self, driver: "Driver") -> Done:
+        """The master has accepted the framework, for the first time or again."""
+        return None
+
+    def on_disconnected(self, driver: "Driver", reason: str) -> Done:
+        """All offers are void. The driver subscribes again."""
+        return None
+
+    def on_offers(self, driver: "Driver", offers: list[Offer]) -> Done:
+        """Answer each with `launch`, `accept` or `decline`, now or soon."""
+        driver.decline(offers)
+        return None
+
+    def on_rescinded(self, driver: "Driver", offer_id: str) -> Done:
+        """An offer that you have kept is void."""
+        return None
+
+    def on_update(self, driver: "Driver", status: Status) -> Done:
+        """News of a task. The driver acknowledges it when this has returned."""
+        return None
+
+    def on_unsatisfiable(self, driver: "Driver", need: Need, reason: str) -> Done:
+        """No agent can ever run a task that you want."""
+        log.warning("no agent can run a task: %s", reason)
+        return None
+
+    def on_event(self, driver: "Driver", event: Document) -> Done:
+        """Any other event, such as INVERSE_OFFERS, MESSAGE or UPDATE_OPERATION_STATUS."""
+        return None
+
+
+class Driver:
+    """Runs one framework. Its calls return at once, and callbacks report their results.
+
+    Call them from the thread of its event loop, inside or outside callbacks.
+    """
+
+    def __init__(
+        self,
+        scheduler: Scheduler,
+        name: str,
+        *,
+        framework_id: str | None = None,
+        role: str | None = None,
+        user: str | None = None,
+        failover_timeout: float = 60,
+        tasks: Mapping[str, str] | None = None,
+        capabilities: Iterable[str] = (),
+        info: Document | None = None,
+        servers: str | Sequence[str] | None = None,
+        credentials: str | Path | None = None,
+        cluster: str | None = None,
+    ) -> None:
+        if not isinstance(scheduler, Scheduler):
+            raise TypeError(f"expected an instance of a subclass of Scheduler, not {scheduler!r}")
+        for attribute in dir(scheduler):
+            if attribute.startswith("on_") and not hasattr(Scheduler, attribute):
+                log.warning("the driver never calls %s: is its name misspelled?", attribute)
+        env = os.environ
+        self._scheduler = scheduler
+        self._info: Document = {
+            "name": name,
+            "role": role or env.get("MESETA_FRAMEWORK_ROLE") or "*",
+            "user": user or env.get("MESETA_FRAMEWORK_USER") or "nobody",
+            "failover_timeout": failover_timeout,
+            "checkpoint": True,
+            "capabilities": [
+                {"type": each}
+                for each in sorted({"GPU_RESOURCES", "PARTITION_AWARE", *capabilities})
+            ],
+            **(info or {}),
+        }
+        if "roles" in self._info:
+            del self._info["role"]
+        if owner := env.get("MESETA_FRAMEWORK_OWNER"):
+            labels = self._info.get("labels", {}).get("labels", [])
+            self._info["labels"] = {"labels": [*labels, {"key": "meseta.owner", "value": owner}]}
+        framework_id = framework_id or env.get("MESETA_FRAMEWORK_ID") or None
+        if framework_id and re.search(r"[.*>%\s]", framework_id):
+            raise ValueError(f"framework_id must not have . * > % or white space: {framework_id!r}")
+        cluster = cluster or env.get("MESETA_CLUSTER") or "meseta"
+        self._login = Login(servers, credentials)
+        self._broker = Broker(self._login, cluster, framework_id)
+        self._session = Session(self._broker, self._subscription)
+        self._tasks = KnownTasks()
+        for task_id, agent_id in (tasks or {}).items():
+            self._tasks.add(task_id, agent_id, 0)
+        self._old_tasks = OldTasks(may_exist=framework_id is not None)
+        self._reader = OfferReader()
+        self._wanted: dict[Need, int] | None = None
+        self._has_started = False
+
+    @property
+    def framework_id(self) -> str | None:
+        """Known from the first callback on."""
+        return self._broker.framework_id
+
+    @property
+    def principal(self) -> str | None:
+        """What its reservations and volumes must name. Known from the first callback on."""
+        return self._info.get("principal") or self._login.token.get("name")
+
+    @property
+    def tasks(self) -> Mapping[str, str]:
+        """The state of each task that has not ended, by its id. It changes with them."""
+        return MappingProxyType(self._tasks.states)
+
+    def run(self) -> None:
+        """Runs `serve` in a new event loop. SIGINT and SIGTERM close the driver, and exit."""
+        received = []
+
+        async def main() -> None:
+            serving = asyncio.ensure_future(self.serve())
+
+            def stop(number: int) -> None:
+                received.append(number)
+                serving.cancel()
+
+            if threading.current_thread() is threading.main_thread():
+                for number in (signal.SIGINT, signal.SIGTERM):
+                    asyncio.get_running_loop().add_signal_handler(number, stop, number)
+            await serving
+
+        try:
+            asyncio.run(main())
+        except asyncio.CancelledError:
+            if not received:
+                raise
+            raise SystemExit(128 + received[0]) from None
+
+    async def serve(self) -> None:
+        """Returns after `teardown` or `close`. Raises MesetaError, or what a callback raises."""
+        if self._has_started:
+            raise RuntimeError("a driver runs only once")
+        self._has_started = True
+        running: list[asyncio.Task[None]] = []
+        try:
+            await self._broker.connect()
+            if self._login.token.get("name") == self.framework_id:
+                self._old_tasks.are_known = False
+            running.append(asyncio.create_task(self._broker.stay_connected()))
+            running.append(asyncio.create_task(self._handle_events()))
+            done, _ = await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
+            done.pop().result()
+        finally:
+            for task in running[1:]:
+                task.cancel()
+            self._session.disconnect()
+            await self._broker.flush()
+            for task in running[:1]:
+                task.cancel()
+            await asyncio.gather(*running, return_exceptions=True)
+            await self._broker.close()
+
+    def teardown(self) -> None:
+        """Ends the framework and kills its tasks. No callback follows."""
+        self._session.tear_down()
+
+    def close(self) -> None:
+        """Disconnects. Another instance may take over the tasks within the failover time-out."""
+        if not self._session.is_ending:
+            self._session.end()
+
+    def want(self, needs: Mapping[Need, int]) -> None:
+        """Says how many tasks of each kind you want to launch. Offers stop while you want none."""
+        for need, count in needs.items():
+            if not isinstance(need, Need) or not isinstance(count, int):
+                raise TypeError(f"expected a Need and a whole number, not {need!r}: {count!r}")
+        before, self._wanted = self._wanted, {need: n for need, n in needs.items() if n > 0}
+        if self._wanted != before:
+            self._request(before or {})
+
+    def revive(self) -> None:
+        """Asks for the resources that you have declined, unless you want no tasks."""
+        if self._wanted != {}:
+            self._session.send("REVIVE", {})
+
+    def launch(
+        self, offer: Offer, tasks: Document | Iterable[Document], *, refuse_seconds: float = 5
+    ) -> None:
+        """Launches tasks, if there are any, and declines the rest of the offer."""
+        if infos := [tasks] if isinstance(tasks, dict) else list(tasks):
+            launch = {"type": "LAUNCH", "launch": {"task_infos": infos}}
+            self.accept([offer], [launch], refuse_seconds=refuse_seconds)
+        else:
+            self.decline([offer], refuse_seconds=refuse_seconds)
+
+    def accept(
+        self, offers: Sequence[Offer], operations: Iterable[Document], *, refuse_seconds: float = 5
+    ) -> None:
+        """Applies operations to offers of one agent, and declines the rest."""
+        body = {
+            "offer_ids": [{"value": offer.id} for offer in offers],
+            "operations": list(operations),
+            "filters": {"refuse_seconds": refuse_seconds},
+        }
+        agent_id, task_ids = offers[0].agent_id, _task_ids_in(body)
+        if len(set(task_ids)) < len(task_ids) or any(
+            each in self._tasks.states for each in task_ids
+        ):
+            raise ValueError(f"one of these task ids is in use: {', '.join(task_ids)}")
+        # If the call is lost, reconciliation reports the tasks as gone.
+        self._session.send("ACCEPT", body)
+        for task_id in task_ids:
+            self._tasks.add(task_id, agent_id, self._session.now)
+
+    def decline(self, offers: Offer | Iterable[Offer], *, refuse_seconds: float = 5) -> None:
+        """The resources are not offered again for `refuse_seconds`, or until you want more."""
+        offers = [offers] if isinstance(offers, Offer) else offers
+        self._decline((offer.id for offer in offers), refuse_seconds)
+
+    def kill(self, task_id: str, *, grace_seconds: float | None = None) -> None:
+        """One call is enough: the driver repeats it if it may have been lost."""
+        kill: Document = {"task_id": {"value": task_id}}
+        if grace_seconds is not None:
+            kill["kill_policy"] = {"grace_period": {"nanoseconds": round(grace_seconds * 1e9)}}
+        self._tasks.note_kill(task_id, kill, self._session.now)
+        self._session.send("KILL", kill)
+
+    def call(self, kind: str, body: Document | None = None) -> None:
+        """Sends any other call of the scheduler API, once. The log has a refusal."""
+        if kind == "SUBSCRIBE":
+            raise ValueError("the driver subscribes by itself")
+        if not self._session.send(kind, body):
+            log.warning("dropped %s: the framework is not subscribed", kind)
+
+    def _subscription(self) -> Document:
+        roles = self._info.get("roles") or [self._info["role"]]
+        return {
+            "framework_info": {**self._info, "id": {"value": self.framework_id}},
+            "suppressed_roles": roles if self._wanted == {} else [],
+            "requests": [request_for(*each) for each in (self._wanted or {}).items()],
+            "compact_offers": {},
+            "report_dropped_calls": True,
+        }
+
+    def _request(self, before: Mapping[Need, int]) -> None:
+        if not self._wanted:
+            self._session.send("SUPPRESS", {})
+            return
+        requests = [request_for(*each) for each in self._wanted.items()]
+        self._session.send("REQUEST", {"requests": requests})
+        # REVIVE clears the filters, so for the same needs it would only bring back declined offers.
+        if any(count > before.get(need, 0) for need, count in self._wanted.items()):
+            self.revive()
+
+    def _decline(self, offer_ids: Iterable[str], refuse_seconds: float) -> None:
+        for body in self._reader.declines(offer_ids):
+            body["filters"] = {"refuse_seconds": refuse_seconds}
+            self._session.send("DECLINE", body, wants_answer=False)
+
+    async def _handle_events(self) -> None:
+        rested_at = time.monotonic()
+        while (event := await self._session.next()) is not None:
+            await self._handle(event)
+            if time.monotonic() - rested_at > BUSY_SECONDS_MAX:
+                await asyncio.sleep(0)
+                rested_at = time.monotonic()
+
+    async def _handle(self, event: Document) -> None:
+        scheduler, session = self._scheduler, self._session
+        match event.get("type"):
+            case "UPDATE":
+                await self._on_status(status_of(event["update"]["status"]))
+            case "OFFERS":
+                offers = self._reader.read(event["offers"])
+                if offers is None:
+                    session.lose("an event with offers was lost")
+                else:
+                    await self._offer(offers)
+            case "ANSWER":
+                await self._on_answer(event["call"], event["answer"])
+            case "TICK":
+                self._reconcile()
+                await self._offer([])
+            case "SUBSCRIBED":
+                log.info("subscribed as %s", self.framework_id)
+                self._reader = OfferReader()
+                self._old_tasks.begin(session.now)
+                self._tasks.doubt_all()
+                self._reconcile()
+                # The answer to SUBSCRIBE does not check the needs, and they may have changed since.
+                if self._wanted is not None:
+                    self._request({})
+                await _finished(scheduler.on_subscribed(self))
+            case "DISCONNECTED":
+                await _finished(scheduler.on_disconnected(self, event["reason"]))
+            case "RESCIND":
+                offer_id = event["rescind"]["offer_id"]["value"]
+                if self._old_tasks.held.pop(offer_id, None) is None:
+                    await _finished(scheduler.on_rescinded(self, offer_id))
+            case "UPDATE_OPERATION_STATUS":
+                await _finished(scheduler.on_event(self, event))
+                status = event["update_operation_status"]["status"]
+                if "uuid" in status:
+                    ids = {
+                        key: status[key] for key in ("agent_id", "operation_id") if key in status
+                    }
+                    body = {**ids, "uuid": status["uuid"]["value"]}
+                    session.send("ACKNOWLEDGE_OPERATION_STATUS", body, wants_answer=False)
+            case "CALL_DROPPED":
+                _log_dropped(event["call_dropped"])
+                await _finished(scheduler.on_event(self, event))
+            case _:
+                await _finished(scheduler.on_event(self, event))
+
+    def _reconcile(self) -> None:
+        now = self._session.now
+        due = self._tasks.questions(now)
+        parts = [due[at : at + RECONCILE_PART] for at in range(0, len(due), RECONCILE_PART)]
+        for tasks in parts + self._old_tasks.questions(now):
+            self._session.send("RECONCILE", {"tasks": tasks}, wants_answer=False)
+
+    async def _offer(self, offers: list[Offer]) -> None:
+        if offers := self._old_tasks.admit(offers, self._session.now):
+            await _finished(self._scheduler.on_offers(self, offers))
+
+    async def _on_status(self, status: Status) -> None:
+        if status.task_id == self._old_tasks.last_id:
+            self._old_tasks.are_known = True
+            await self._offer([])
+            return
+        is_news = self._tasks.record(status, self._session.now)
+        if kill := self._tasks.kill_for(status):
+            self._session.send("KILL", kill)
+        if is_news:
+            await _finished(self._scheduler.on_update(self, status))
+        if "uuid" in status.document:
+            body = {key: status.document[key] for key in ("agent_id", "task_id", "uuid")}
+            self._session.send("ACKNOWLEDGE", body, wants_answer=False)
+
+    async def _on_answer(self, call: Document, answer: Document) -> None:
+        kind, error = call["type"], answer.get("error", {})
+        for each in answer.get("unsatisfiable", ()):
+            request = call["request"]["requests"][each["index"]]
+            for need in self._wanted or ():
+                if request == request_for(need, request.get("count")):
+                    await _finished(self._scheduler.on_unsatisfiable(self, need, each["reason"]))
+        code = error.get("code")
+        # After these, a new subscription or the status of a task says what has happened.
+        if code not in (None, "NO_LEADER", "OFFER_STALE"):
+            log.error("the master refused %s: %s", kind, error["message"])
+        if kind != "ACCEPT" or code not in ("INVALID_MESSAGE", "NO_LEADER"):
+            return
+        self._decline((each["value"] for each in call["accept"]["offer_ids"]), 5)
+        # The master reports invalid tasks only in a well-formed call.
+        for task_id in _task_ids_in(call["accept"]) if code == "INVALID_MESSAGE" else ():
+            refusal = {"state": "TASK_ERROR", "reason": "REASON_TASK_INVALID", **error}
+            if not self._session.is_ending:
+                await self._on_status(status_of({**refusal, "task_id": {"value": task_id}}))
+
+
+def _log_dropped(dropped: Document) -> None:
+    # Other codes also occur in a normal failover.
+    is_mistake = dropped["code"].startswith("INVALID_") or dropped["code"] == "DENIED"
+    write = log.warning if is_mistake else log.info
+    what = "ignored a part of" if dropped.get("partial") else "dropped"
+    write("the master %s %s: %s", what, dropped.get("call", "a call"), dropped["message"])
+
+
+def _task_ids_in(accept: Document) -> list[str]:
+    tasks = []
+    for operation in accept["operations"]:
+        tasks += operation.get("launch", {}).get("task_infos", ())
+        tasks += operation.get("launch_group", {}).get("task_group", {}).get("tasks", ())
+    ids = [task.get("task_id") for task in tasks]
+    if not all(isinstance(each, dict) and isinstance(each.get("value"), str) for each in ids):
+        raise ValueError('each task needs an id in the form {"task_id": {"value": "a text"}}')
+    return [each["value"] for each in ids]
+
+
+async def _finished(result: Done) -> None:
+    if inspect.isawaitable(result):
+        await result

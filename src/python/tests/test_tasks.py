@@ -1,0 +1,54 @@
+"""Which statuses reach the author, and when the driver asks about a task."""
+
+import unittest
+
+from meseta._tasks import KnownTasks, status_of
+
+
+def status(state, uuid=None):
+    source = {"source": "SOURCE_EXECUTOR", "uuid": uuid} if uuid else {"source": "SOURCE_MASTER"}
+    return status_of({"task_id": {"value": "t"}, "state": f"TASK_{state}", **source})
+
+
+class Statuses(unittest.TestCase):
+    def setUp(self):
+        self.tasks = KnownTasks()
+        self.tasks.add("t", "a1", 0)
+
+    def news(self, *statuses):
+        return [self.tasks.record(each, 0) for each in statuses]
+
+    def test_repetitions_are_not_news_but_a_change_of_health_is(self):
+        first, healthy = status("RUNNING", b"1"), status("RUNNING", b"2")
+        news = self.news(first, first, status("RUNNING"), healthy)
+        self.assertEqual(news, [True, False, False, True])
+
+    def test_a_task_ends_once(self):
+        end = status("FINISHED", b"1")
+        self.assertEqual(self.news(end, end, status("GONE")), [True, False, False])
+        self.assertEqual(self.tasks.states, {})
+
+    def test_a_repeated_end_is_not_that_of_the_next_task_with_the_id(self):
+        end = status("FAILED", b"1")
+        self.news(end)
+        self.tasks.add("t", "a1", 0)
+        self.assertEqual(self.news(end, status("FAILED", b"2")), [False, True])
+
+    def test_a_task_that_runs_after_its_reported_end_is_killed(self):
+        self.assertEqual(self.news(status("LOST"), status("RUNNING")), [True, False])
+        self.assertEqual(self.tasks.kill_for(status("RUNNING")), {"task_id": {"value": "t"}})
+
+    def test_a_kill_is_repeated_if_the_master_reports_the_task_alive(self):
+        self.tasks.note_kill("t", {"the": "kill"}, 0)
+        self.assertIsNone(self.tasks.kill_for(status("RUNNING", b"1")))
+        self.assertEqual(self.tasks.kill_for(status("RUNNING")), {"the": "kill"})
+
+    def test_questions_are_repeated_with_growing_pauses_until_the_answer(self):
+        self.assertEqual(
+            [now for now in range(31) if self.tasks.questions(now)], [15, 16, 18, 22, 30]
+        )
+        self.tasks.record(status("RUNNING"), 31)
+        self.assertEqual(self.tasks.questions(900), [])
+        self.tasks.doubt_all()
+        named = {"task_id": {"value": "t"}, "agent_id": {"value": "a1"}}
+        self.assertEqual(self.tasks.questions(900), [named])
