@@ -8,6 +8,7 @@ import { connectScheduler, type Driver, Room } from 'meseta'
 import { isTerminal, type Offer } from 'meseta/protocol'
 
 const need = { cpus: 0.1, mem: 32 }
+let wanted = 5
 let launched = 0
 // A status may arrive twice.
 const over = new Set<string>()
@@ -16,7 +17,7 @@ function offers(all: readonly Offer[], driver: Driver): void {
   for (const offer of all) {
     const room = new Room(offer)
     const tasks = []
-    while (launched < 5 && room.lacks(need).length === 0) {
+    while (launched < wanted && room.lacks(need).length === 0) {
       const id = `hello-${++launched}`
       tasks.push({
         name: id,
@@ -43,8 +44,14 @@ const { frameworkId, ended } = await connectScheduler({
     offers,
     update(status, driver) {
       console.log(`${status.task_id.value} ${status.state}`)
-      if (isTerminal(status.state)) over.add(status.task_id.value)
-      if (over.size === 5) driver.teardown()
+      if (!isTerminal(status.state) || over.has(status.task_id.value)) return
+      over.add(status.task_id.value)
+      // This is not the fault of the command, so another task takes its place.
+      if (status.state === 'TASK_LOST') {
+        wanted++
+        driver.revive()
+      }
+      if (over.size === wanted) driver.teardown()
     },
   },
 })

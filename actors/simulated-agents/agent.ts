@@ -50,6 +50,8 @@ export interface Script {
    * never.
    */
   readonly taskMs: number
+  /** Whether `taskMs` applies to `sleep` too. */
+  readonly ignoresSleep?: boolean
   /** Longest wait before the first attempt to register, ms. */
   readonly backoffMs: number
   /** It registers again with these tasks, as if it had known a former master. */
@@ -300,7 +302,7 @@ function launch(
   const task: SimulatedTask = { info, framework, executor, state: 'TASK_STAGING', statuses: [] }
   state.tasks.set(key, task)
   report(state, task, 'TASK_RUNNING', cx)
-  const taskMs = durationOf(info) ?? state.script.taskMs
+  const taskMs = (state.script.ignoresSleep ? undefined : durationOf(info)) ?? state.script.taskMs
   const last = hasBadInput(info) ? 'TASK_FAILED' : 'TASK_FINISHED'
   if (taskMs >= 0) cx.after(key, taskMs, () => end(state, task, last, cx))
 }

@@ -81,6 +81,10 @@ export default nodeModule({
       default: 0,
       minimum: -1,
     }),
+    ignore_sleep: Type.Boolean({
+      description: 'tasks whose command is `sleep SECONDS` run as long as the others',
+      default: false,
+    }),
     registration_backoff_ms: Type.Integer({
       description: 'longest wait before the first attempt to register, in milliseconds',
       default: 1000,
@@ -107,6 +111,7 @@ export default nodeModule({
       (size): Script => ({
         resources: resourcesOf(size),
         taskMs: task_ms,
+        ignoresSleep: options.ignore_sleep,
         backoffMs: registration_backoff_ms,
         ...(frameworks > 0 && { inventory: { frameworks, tasks } }),
       }),

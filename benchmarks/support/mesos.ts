@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { BenchError } from '../../src/bench/failure.ts'
 import type { RunOptions } from '../../src/bench/frameworks.ts'
 import type { BenchHost } from '../../src/bench/hosts.ts'
+import { describeMachine, machineTimes } from '../../src/bench/machine.ts'
 import { type BenchProcess, environmentFor, Processes, usageOf } from '../../src/bench/processes.ts'
 import { agentsPerProcess, type Testbed } from '../../src/bench/testbed.ts'
 import { installedFile } from '../../src/installed.ts'
@@ -40,6 +41,8 @@ export async function measureMesos<Case, Result>(
   const mesos: BenchHost = {
     start: () => Promise.reject(new BenchError('Mesos starts no parts of Meseta')),
     usage: async () => running.map(({ part, pid }) => ({ part, ...usageOf(pid) })),
+    times: async () => machineTimes(running.reduce((ms, { pid }) => ms + usageOf(pid).cpuMs, 0)),
+    describe: async () => describeMachine(),
     async clear() {
       for (const { kill } of running.splice(0)) await kill()
     },

@@ -2,7 +2,8 @@
 import { installedFile } from '../installed.ts'
 import type { NatsConnection } from './bare-nats.ts'
 import { BenchError } from './failure.ts'
-import type { BenchProcess, Processes, Usage } from './processes.ts'
+import { describeMachine, type Machine, type MachineTimes, machineTimes } from './machine.ts'
+import { type BenchProcess, ownUsage, type Processes, type Usage } from './processes.ts'
 
 /** The module of simulated agents for `meseta start`. */
 export const simulatedAgentsModule = installedFile('actors/simulated-agents/index')
@@ -35,6 +36,8 @@ export interface BenchHost {
   start(launch: Launch): Promise<void>
   /** Of each process, including a broker. */
   usage(): Promise<readonly PartUsage[]>
+  times(): Promise<MachineTimes>
+  describe(): Promise<Machine>
   /** Ends the processes that `start` has started. */
   clear(): Promise<void>
 }
@@ -59,38 +62,46 @@ function resourcesFor(cpus: number): string {
   return `cpus:${cpus};mem:${cpus * 4096};disk:${cpus * 16_384};ports:[31000-32000]`
 }
 
-export function localHost(processes: Processes, { url, broker, profile }: LocalOptions): BenchHost {
-  const running: Array<readonly [Launch['part'], BenchProcess]> = []
-  let started = 0
-  const node = (name: string, module: string, flags: Record<string, string | number | true>) => [
+/** The arguments with which Node runs a module of Meseta. */
+export function nodeArguments(
+  name: string,
+  module: string,
+  flags: Record<string, string | number | true>,
+): string[] {
+  return [
     ...[installedFile('src/cli/main'), 'start', '--name', name, '--log-level', 'warn', module],
     ...Object.entries(flags).map(([flag, value]) =>
       value === true ? `--${flag}` : `--${flag}=${value}`,
     ),
   ]
+}
+
+export function localHost(processes: Processes, { url, broker, profile }: LocalOptions): BenchHost {
+  const running: Array<readonly [Launch['part'], BenchProcess]> = []
+  let started = 0
   const argumentsOf = (launch: Launch): string[] => {
     switch (launch.part) {
       case 'master':
-        return node('master', 'master', {
+        return nodeArguments('master', 'master', {
           'work-dir': processes.directory(),
           ...(launch.intervalMs && { 'allocation-interval-ms': launch.intervalMs }),
           ...(launch.exclusiveOffers && { 'exclusive-offers': true }),
           'lease-ms': leaseMs,
         })
       case 'agents':
-        return node(`simulated-${started++}`, simulatedAgentsModule, {
+        return nodeArguments(`simulated-${started++}`, simulatedAgentsModule, {
           count: launch.count,
           'task-ms': launch.taskMs,
           'registration-backoff-ms': 0,
           ...(launch.agentCpus && { resources: launch.agentCpus.map(resourcesFor).join('|') }),
         })
       case 'gateway':
-        return node('gateway', 'gateway', {
+        return nodeArguments('gateway', 'gateway', {
           listen: `127.0.0.1:${launch.port}`,
           'call-timeout-ms': 60_000,
         })
       case 'replica':
-        return node(`replica-${launch.index}`, entitiesModule, {
+        return nodeArguments(`replica-${launch.index}`, entitiesModule, {
           'work-dir': processes.directory(),
           replicas: 'replica-0,replica-1,replica-2',
         })
@@ -100,6 +111,11 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
         return [installedFile('src/bench/peer-main')]
     }
   }
+  const usage = () =>
+    [...(broker ? [['broker', broker] as const] : []), ...running].map(([part, each]) => ({
+      part,
+      ...each.usage(),
+    }))
   return {
     async start(launch) {
       const { part } = launch
@@ -108,11 +124,10 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
       const args = [...probe, ...argumentsOf(launch)]
       running.push([part, await processes.start(`the ${part}`, args, url)])
     },
-    usage: async () =>
-      [...(broker ? [['broker', broker] as const] : []), ...running].map(([part, each]) => ({
-        part,
-        ...each.usage(),
-      })),
+    usage: async () => usage(),
+    times: async () =>
+      machineTimes(usage().reduce((ms, { cpuMs }) => ms + cpuMs, ownUsage().cpuMs)),
+    describe: async () => describeMachine(),
     async clear() {
       const all = running.splice(0)
       await Promise.all(
@@ -122,7 +137,7 @@ export function localHost(processes: Processes, { url, broker, profile }: LocalO
   }
 }
 
-type Order = { readonly start: Launch } | 'usage' | 'clear' | 'end'
+type Order = { readonly start: Launch } | 'usage' | 'times' | 'describe' | 'clear' | 'end'
 
 const subjectOf = (index: number) => `bench.host.${index}`
 /** Longer than a process may take to start. */
@@ -146,6 +161,8 @@ export function remoteHost(nats: NatsConnection, index: number, name: string): R
   return {
     start: (launch) => send({ start: launch }),
     usage: () => send('usage'),
+    times: () => send('times'),
+    describe: () => send('describe'),
     clear: () => send('clear'),
     end: () => send('end'),
   }
@@ -154,7 +171,7 @@ export function remoteHost(nats: NatsConnection, index: number, name: string): R
 /** Carries out orders until the last one. Rejects if one fails. */
 export function serveHost(nats: NatsConnection, index: number, host: BenchHost): Promise<void> {
   const obey = async (order: Order) => {
-    if (order === 'usage') return host.usage()
+    if (order === 'usage' || order === 'times' || order === 'describe') return host[order]()
     await (typeof order === 'string' ? host.clear() : host.start(order.start))
     return null
   }

@@ -1,8 +1,8 @@
 /** Measures a load that is running: its rate, its latencies, and the CPU time of each part. */
-import { cpus } from 'node:os'
 import { createHistogram, type Histogram } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BareLoad, receiveFlood } from './bare-nats.ts'
+import { type MachineTimes, type OtherPrograms, otherProgramsBetween } from './machine.ts'
 import { ownUsage } from './processes.ts'
 import { clear, figure, reach, type Testbed } from './testbed.ts'
 
@@ -34,6 +34,8 @@ export interface Figures {
   readonly spread: number
   readonly latency_ms?: Latency
   readonly cpu: Readonly<Record<string, Cpu>>
+  /** On the host where they took the most. */
+  readonly other_programs?: OtherPrograms
 }
 
 /** What bare NATS clients reach with the same messages. */
@@ -103,7 +105,7 @@ export async function measure(
     for (const ms of latenciesMs?.splice(0) ?? [])
       histogram.record(Math.max(1, Math.round(ms * 1e6)))
   }
-  const before = await cpuMsOf(testbed, part)
+  const before = await timesOf(testbed, part)
   latenciesMs?.splice(0)
   const [beginMs, first] = [performance.now(), load.count()]
   const rates = await watch(testbed, step, load, durationMs, record)
@@ -112,44 +114,62 @@ export async function measure(
   if (latenciesMs) await reach(testbed, step, () => histogram.count + latenciesMs.length, 1)
   record()
   const [count, seconds] = [load.count() - first, (performance.now() - beginMs) / 1000]
-  const cpu = cpuBetween(before, await cpuMsOf(testbed, part), seconds, count)
+  const spent = spentBetween(before, await timesOf(testbed, part), seconds, count)
   // If all windows were empty, the count came after them.
   const fastest = Math.max(...rates, count / seconds)
   return {
     ...{ unit, count, seconds, per_second: count / seconds },
     spread: (fastest - Math.min(...rates)) / 2 / (count / seconds),
     ...(latenciesMs && { latency_ms: latencyOf(histogram) }),
-    cpu,
+    ...spent,
   }
 }
 
-function latencyOf(nanoseconds: Histogram): Latency {
+export function latencyOf(nanoseconds: Histogram): Latency {
   const ms = (percent: number) => nanoseconds.percentile(percent) / 1e6
   return { p50: ms(50), p90: ms(90), p99: ms(99), max: ms(100), samples: nanoseconds.count }
 }
 
-export type CpuTimes = ReadonlyMap<string, number>
+type CpuTimes = ReadonlyMap<string, number>
 
-/** CPU time of each part so far, ms. @param own the name of this process, if it counts */
-export async function cpuMsOf({ hosts }: Testbed, own?: string): Promise<CpuTimes> {
-  const usages = await Promise.all([...new Set(Object.values(hosts))].map((host) => host.usage()))
-  const times = new Map<string, number>()
-  for (const { part, cpuMs } of usages.flat()) times.set(part, (times.get(part) ?? 0) + cpuMs)
-  if (own !== undefined) times.set(own, ownUsage().cpuMs)
-  return times
+/** CPU times so far, ms. */
+export interface Times {
+  readonly parts: CpuTimes
+  readonly machines: readonly MachineTimes[]
 }
 
-/** Of all cores of this machine, since its boot. */
-export function machineTimes(): { readonly busyMs: number; readonly allMs: number } {
-  let [busyMs, idleMs] = [0, 0]
-  for (const { times } of cpus()) {
-    busyMs += times.user + times.nice + times.sys + times.irq
-    idleMs += times.idle
-  }
-  return { busyMs, allMs: busyMs + idleMs }
+/**
+ * @param own the name of this process, if it counts as a part
+ * @param programMs of the user's program, which only a benchmark on one host has
+ */
+export async function timesOf(
+  { hosts }: Testbed,
+  own?: string,
+  programMs?: number,
+): Promise<Times> {
+  const all = [...new Set(Object.values(hosts))]
+  const [usages, machines] = await Promise.all([
+    Promise.all(all.map((host) => host.usage())),
+    Promise.all(all.map((host) => host.times())),
+  ])
+  const parts = new Map<string, number>()
+  for (const { part, cpuMs } of usages.flat()) parts.set(part, (parts.get(part) ?? 0) + cpuMs)
+  if (own !== undefined) parts.set(own, ownUsage().cpuMs)
+  if (programMs !== undefined) parts.set('program', programMs)
+  const ownMsOn = (id: string) =>
+    machines.reduce((ms, { bootId, ownMs }) => (bootId === id ? ms + ownMs : ms), programMs ?? 0)
+  return { parts, machines: machines.map((each) => ({ ...each, ownMs: ownMsOn(each.bootId) })) }
 }
 
-export function cpuBetween(
+/** Where the time went. @param count of what `microseconds_each` refers to */
+export function spentBetween(before: Times, after: Times, seconds: number, count: number) {
+  const [worst] = after.machines
+    .map((machine, at) => otherProgramsBetween(before.machines[at]!, machine))
+    .sort((a, b) => Number(b.interfered) - Number(a.interfered) || b.cores - a.cores)
+  return { cpu: cpuBetween(before.parts, after.parts, seconds, count), other_programs: worst! }
+}
+
+function cpuBetween(
   before: CpuTimes,
   after: CpuTimes,
   seconds: number,

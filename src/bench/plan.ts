@@ -10,7 +10,8 @@ import {
   type TasksCase,
   type TasksResult,
 } from './frameworks.ts'
-import type { Testbed } from './testbed.ts'
+import type { Environment } from './machine.ts'
+import { environmentOf, type Testbed } from './testbed.ts'
 
 export type Plan = { readonly durationMs: number } & (
   | { readonly benchmark: 'offers'; readonly cases: readonly OffersCase[] }
@@ -25,6 +26,7 @@ export type CaseResult = OffersResult | TasksResult | ActorsResult | EntitiesRes
 /** What a run reports. Each case ends with its result. */
 export type RunEvent =
   | { readonly step: string; readonly detail: string }
+  | { readonly environment: Environment }
   | { readonly result: CaseResult }
 
 /** Measures the cases in order. */
@@ -45,6 +47,7 @@ export async function runPlan(
   ) => {
     for (const given of cases) report({ result: await run(reporting, given, options) })
   }
+  report({ environment: await environmentOf(testbed) })
   if (plan.benchmark === 'offers') await each(plan.cases, measureOffers)
   else if (plan.benchmark === 'tasks') await each(plan.cases, measureTasks)
   else if (plan.benchmark === 'entities') await each(plan.cases, measureEntities)

@@ -3,7 +3,7 @@
  * killed, and no setting of the host leads them to a real cluster.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -11,6 +11,7 @@ import {
   type NatsServerOptions,
   startNatsServer,
 } from '../adapters/nats/nats-server.ts'
+import { attempt } from '../base/attempt.ts'
 import { withResolvers } from '../base/with-resolvers.ts'
 import { BenchError } from './failure.ts'
 
@@ -181,12 +182,32 @@ export function ownUsage(): Usage {
 /** Linux reports CPU time to programs in ticks of 10 ms. NaN on other systems. */
 export function usageOf(pid: number): Usage {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    // The program's name in parentheses may contain any character.
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+    const fields = statOf(pid)
     const kiB = /^VmRSS:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]
     return { cpuMs: (Number(fields[11]) + Number(fields[12])) * 10, rssBytes: Number(kiB) * 1024 }
   } catch {
     return { cpuMs: Number.NaN, rssBytes: Number.NaN }
   }
+}
+
+/** The fields of /proc/PID/stat from the third on. */
+function statOf(pid: number | string): string[] {
+  const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
+  // The program's name in parentheses may contain any character.
+  return text.slice(text.lastIndexOf(')') + 2).split(' ')
+}
+
+/**
+ * CPU time of the processes of a child's session, including those that have ended. Linux adds
+ * their time to their parents, so any other child of this process that has ended counts too.
+ */
+export function sessionCpuMs(session: number): number {
+  const sum = (fields: readonly string[]) => fields.reduce((ms, each) => ms + 10 * Number(each), 0)
+  const own = attempt(() => statOf(process.pid))
+  if (own === undefined) return Number.NaN
+  const members = readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map((pid) => attempt(() => statOf(pid)) ?? [])
+    .filter((fields) => Number(fields[3]) === session)
+  return sum([...own.slice(13, 15), ...members.flatMap((fields) => fields.slice(11, 15))])
 }

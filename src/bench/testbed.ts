@@ -5,6 +5,7 @@ import { defaultCluster, subjects } from '../../protocol/subjects.ts'
 import { connectBare, type NatsConnection } from './bare-nats.ts'
 import { BenchError } from './failure.ts'
 import { type BenchHost, localHost, type Profile } from './hosts.ts'
+import type { Environment } from './machine.ts'
 import { Processes } from './processes.ts'
 
 export interface Testbed {
@@ -86,6 +87,12 @@ export async function runOn<T>(
     controller.abort()
     await place.nats.close()
   }
+}
+
+/** Of the master's host. Call it before the parts start, because they raise the load. */
+export async function environmentOf({ hosts, nats }: Testbed): Promise<Environment> {
+  const broker = nats.info?.version ?? 'unknown'
+  return { ...(await hosts.master.describe()), broker, date: new Date().toISOString() }
 }
 
 /** How long a benchmark may make no progress. */

@@ -87,7 +87,10 @@ test('offers has a median rate, latencies, CPU times, a comparison and a chart',
   const [chart, saved] = ['svg', 'json'].map((type) => join(temporaryDirectory(type), `a.${type}`))
   const line = 'offers --agents 20 --frameworks 2 --duration 200ms -o json'
   const bench = new Bench(`${line} --chart ${chart} --save ${saved}`)
-  const { results, warnings } = await bench.document()
+  const { results, warnings, environment } = await bench.document()
+  assert.is(environment.node, process.versions.node)
+  assert.match(`${environment.broker} ${environment.date}`, /^2\.\d+\.\d+ \d{4}-/)
+  assert.is(results[0].other_programs.machine_cores, environment.cores)
   assert.is(results.length, 1)
   checkFigures(results[0], 'agents broker frameworks master')
   assert.is(results[0].per_second, results[0].runs.toSorted((a: number, b: number) => a - b)[1])
@@ -193,7 +196,16 @@ const framework = `
 
 test("a user's framework gets simulated agents, and its result and exit code", slow, async () => {
   const program = [process.execPath, '--input-type=module', '--eval', framework]
-  const { counts } = await new Bench('framework --agents 3 -o json --', ...program).document(7)
+  const file = join(temporaryDirectory('saved'), 'saved.json')
+  const line = 'framework --agents 3 -o json'
+  const { counts, cpu, answer_ms } = await new Bench(
+    `${line} --save ${file} --`,
+    ...program,
+  ).document(7)
+  assert.ok(cpu.program.seconds >= 0)
+  const { compared } = await new Bench(`${line} --compare ${file} --`, ...program).document(7)
+  assert.is(compared.figures.answer_p50_ms?.saved, answer_ms?.p50)
+  assert.ok(compared.figures.offers_per_second.ratio > 0)
   assert.ok(counts.offers >= 3)
   assert.equal(
     [counts.accepts, counts.tasks_launched, counts.tasks_finished, counts.tasks_failed],

@@ -1,4 +1,6 @@
 /** The jobs, the figures, the options and the report of `meseta bench workload`. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { createColors } from 'picocolors'
 import Type from 'typebox'
 import Value from 'typebox/value'
@@ -11,8 +13,13 @@ import { slowRole, Tally } from '../../src/bench/workload/tally.ts'
 import { workloadSettings } from '../../src/cli/commands/bench/settings.ts'
 import { workloadOf } from '../../src/cli/commands/bench/workload.ts'
 import { drawWorkload } from '../../src/cli/commands/bench/workload-chart.ts'
-import { renderWorkload, workloadReport } from '../../src/cli/commands/bench/workload-report.ts'
+import {
+  readSavedWorkload,
+  renderWorkload,
+  workloadReport,
+} from '../../src/cli/commands/bench/workload-report.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('bench workload')
 const options = (given: object) =>
@@ -168,6 +175,21 @@ test('the load is a percentage or a fraction', () => {
   assert.equal(loads, [0.7, 0.7, 0.7, 1.5, 0.02])
   for (const load of ['', '0', '500%', '0,7', 'high'])
     assert.throws(() => options({ load }), /--load: .* must be from 1% to 400%/)
+})
+
+test('runs with the same jobs are compared, and their other options are named', () => {
+  const waiting = (ms: number) => {
+    const { submit, closeAt } = setUp()
+    submit('a', 3)
+    return { cpus: 10, cpu: {}, ...closeAt(ms) }
+  }
+  const file = join(temporaryDirectory('saved'), 'saved.json')
+  writeFileSync(file, JSON.stringify(workloadReport(options({}), waiting(100))))
+  const now = options({ frozen: 1 })
+  const report = workloadReport(now, waiting(200), 2, readSavedWorkload(file, now))
+  const text = renderWorkload(report, { color: createColors(false), columns: () => 80 })
+  assert.match(text, /^wait, P99 in ms +100 +200 +\+100%$.*differs in\n {2}frozen: 0, now 1\n\n/ms)
+  assert.throws(() => readSavedWorkload(file, options({ seed: 2 })), /seed 1 instead of 2/)
 })
 
 test.run()

@@ -2,6 +2,9 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { encode } from '../../protocol/codec.ts'
+import { AnswerSampler } from '../../src/bench/answer-times.ts'
+import { frameIn } from '../../src/bench/faults/relay.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('bench')
@@ -42,6 +45,50 @@ test('it takes the options that the manual lists, and each benchmark declares it
     return !new RegExp(`\\b${option.slice(2)}'?: \\{ type:`).test(source)
   })
   assert.equal(undeclared, [])
+})
+
+test('the relay splits a stream into whole frames, whatever their payloads hold', () => {
+  const frames = ['PING\r\n', 'pub a r 6\r\nPING\r\n\r\n', 'HMSG b 1 3 5\r\nhdrxy\r\n']
+  const read = frames.map((text) => frameIn(Buffer.from(`${text}PONG`)))
+  assert.equal(
+    read.map((frame) => [`${frame?.bytes}`, frame?.subject, frame?.payload?.toString()]),
+    [
+      [frames[0], undefined, undefined],
+      [frames[1], 'a', 'PING\r\n'],
+      [frames[2], 'b', 'xy'],
+    ],
+  )
+  for (const text of frames) assert.is(frameIn(Buffer.from(text.slice(0, -1))), undefined)
+})
+
+test('only the answer to the sampled offer counts, and a silent framework is left alone', () => {
+  const listeners = new Map<string, (error: null, message: { data: Uint8Array }) => void>()
+  const nats = {
+    isClosed: () => false,
+    subscribe(subject: string, { callback }: { callback: never }) {
+      const end = subject.split('.').at(-1)!
+      listeners.set(end, callback)
+      return { unsubscribe: () => listeners.delete(end) }
+    },
+  }
+  const send = (end: string, message: object) =>
+    listeners.get(end)?.(null, { data: encode(message) })
+  const decline = (first: number) => {
+    const offer_ranges = [{ id_prefix: 'm-O', first, count: 2 }]
+    send('call', { type: 'DECLINE', framework_id: { value: 'f' }, decline: { offer_ranges } })
+  }
+  const sampler = new AnswerSampler(nats as never)
+  for (const _ of [1, 2]) send('event', { type: 'HEARTBEAT' })
+  assert.equal([...listeners.keys()], ['call'])
+  decline(0)
+  const compact = { sequence: 1, id_prefix: 'm-O', first: 7, agents: [0, 1], allocations: [0, 0] }
+  send('event', { type: 'OFFERS', offers: { compact } })
+  decline(5)
+  assert.is(sampler.figures().answer_ms, null)
+  decline(7)
+  assert.is(sampler.figures().answer_ms?.samples, 1)
+  assert.is(listeners.size, 0)
+  sampler.stop()
 })
 
 test.run()

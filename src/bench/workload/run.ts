@@ -7,8 +7,9 @@ import { defaultCluster } from '../../../protocol/subjects.ts'
 import { stream } from '../../adapters/memory/seeded-random.ts'
 import { type Connected, connectScheduler } from '../../framework/connect.ts'
 import { BenchError } from '../failure.ts'
-import { type Cpu, cpuBetween, cpuMsOf, machineTimes } from '../measure.ts'
-import { figure, reach, startCluster, type Testbed } from '../testbed.ts'
+import type { Environment, OtherPrograms } from '../machine.ts'
+import { type Cpu, spentBetween, timesOf } from '../measure.ts'
+import { environmentOf, figure, reach, startCluster, type Testbed } from '../testbed.ts'
 import { Backlog } from './backlog.ts'
 import { type Behaviour, frozen, idle, reviving, slow, wanting } from './behaviours.ts'
 import { agentCpus, clusterCpus, divideLoad, type Job, jobsFor } from './jobs.ts'
@@ -44,6 +45,8 @@ export interface WorkloadResult extends WorkloadFigures {
   readonly cpu: Readonly<Record<string, Cpu>>
   /** The share of the time in which this machine's cores were busy, with any program. */
   readonly machine_utilisation?: number
+  readonly other_programs?: OtherPrograms
+  readonly environment?: Environment
 }
 
 interface Member {
@@ -67,6 +70,7 @@ export async function measureWorkload(
   const giveUp = () => testbed.fail(stop.reason)
   stop.throwIfAborted()
   stop.addEventListener('abort', giveUp)
+  const environment = await environmentOf(testbed)
   await startCluster(testbed, {
     agents,
     agentCpus,
@@ -91,7 +95,7 @@ export async function measureWorkload(
     for (const [at, member] of members.entries())
       submitJobs(member, connections[at]!, now, over.signal)
     stop.removeEventListener('abort', giveUp)
-    return { cpus, ...(await observe(testbed, workload, tally, stop)) }
+    return { environment, cpus, ...(await observe(testbed, workload, tally, stop)) }
   } finally {
     over.abort()
     await Promise.all(connections.map((each) => each.close()))
@@ -198,17 +202,16 @@ async function observe(
   }
   await pass('warming up', warm_up_ms)
   stop.throwIfAborted()
-  const before = await cpuMsOf(testbed, 'frameworks')
-  const machine = machineTimes()
+  const before = await timesOf(testbed, 'frameworks')
   tally.begin()
   await pass('measuring', duration_ms)
   tally.end()
-  const { busyMs, allMs } = machineTimes()
-  const machine_utilisation = (busyMs - machine.busyMs) / Math.max(1, allMs - machine.allMs)
-  const after = await cpuMsOf(testbed, 'frameworks')
+  const after = await timesOf(testbed, 'frameworks')
+  const passed = (name: 'busyMs' | 'allMs') => after.machines[0]![name] - before.machines[0]![name]
+  const machine_utilisation = passed('busyMs') / Math.max(1, passed('allMs'))
   // Jobs keep arriving, or the last tasks would find an emptier cluster than the others did.
   await pass('waiting for the last tasks', grace_ms, () => tally.tasksAwaited === 0)
   const figures = tally.close()
-  const cpu = cpuBetween(before, after, figures.seconds, figures.counts.tasks_started)
-  return { ...figures, cpu, machine_utilisation }
+  const spent = spentBetween(before, after, figures.seconds, figures.counts.tasks_started)
+  return { ...figures, ...spent, machine_utilisation }
 }

@@ -5,8 +5,14 @@ import { createColors } from 'picocolors'
 import Type from 'typebox'
 import Value from 'typebox/value'
 import type { OffersResult } from '../../../src/bench/frameworks.ts'
+import { otherProgramsBetween } from '../../../src/bench/machine.ts'
 import { inRounds, mediansOf } from '../../../src/bench/repeats.ts'
 import { readSaved } from '../../../src/cli/commands/bench/comparison.ts'
+import {
+  frameworkReport,
+  readSavedFramework,
+  renderFramework,
+} from '../../../src/cli/commands/bench/framework-report.ts'
 import { placementOf } from '../../../src/cli/commands/bench/orders.ts'
 import { actorsPlan, entitiesPlan, offersPlan } from '../../../src/cli/commands/bench/plans.ts'
 import { drawReport, renderReport, reportOf } from '../../../src/cli/commands/bench/report.ts'
@@ -66,6 +72,12 @@ for (const [line, problem] of [
   ['offers --compare /no/such/a.json', /--compare: cannot read/],
   ['tasks --frameworks 10 --in-flight 5', /5 is too few for 10 frameworks/],
   ['actors --bytes 60k --in-flight 1k', /at most 16 MiB/],
+  ['workload --compare /no/such/a.json', /--compare: cannot read/],
+  ['framework --save /no/such/a.json', /--save: cannot write/],
+  ['framework --faults', /--faults needs a command/],
+  ['framework --faults --only failure -- true', /there is no check 'failure'/],
+  ['framework --faults --duration 1s -- true', /--duration does not apply to --faults/],
+  ['framework --only failover -- true', /--only applies only to --faults/],
   ['worker', /runs only as a task/],
 ] as const) {
   test(`bench ${line} is refused before anything starts`, async () => {
@@ -184,6 +196,89 @@ test('a comparison tells a change from noise', () => {
   assert.match(text, /^100 agents +1,000 +1,100 +\+10%, within the noise$/m)
   assert.match(text, /^1,000 agents +20,000 +10,000 +-50%$/m)
   assert.match(reportOf(plan, now, ['h2'], saved).warnings.join(), 'other hosts')
+})
+
+test('other programs interfere if they take much of a machine that has little to spare', () => {
+  const start = { bootId: '', allMs: 0, busyMs: 0, ownMs: 0 }
+  const interfere = (cores: number, own: number, others: number) => {
+    const end = { allMs: 1000 * cores, busyMs: 1000 * (own + others), ownMs: 1000 * own }
+    return otherProgramsBetween({ ...start, cores }, { ...start, cores, ...end }).interfered
+  }
+  assert.equal(
+    [interfere(2, 0.5, 1.5), interfere(2, 1.5, 0.5), interfere(64, 3, 60)],
+    [true, true, true],
+  )
+  assert.equal(
+    [interfere(2, 1.9, 0.1), interfere(2, 0.3, 0.5), interfere(64, 3, 20)],
+    [false, false, false],
+  )
+})
+
+const other_programs = { cores: 1.5, machine_cores: 2, interfered: true }
+
+test('a run on a busy machine says so, and is neither slower nor faster than another', () => {
+  const [idle, busy] = [result(1000, 9000), result(1000, 1000, { other_programs })]
+  const beside = (now: OffersResult, before: OffersResult) => {
+    const saved = readSaved(savedFile(reportOf(plan, [before])), plan)
+    return reportOf(plan, [now], undefined, saved)
+  }
+  assert.match(
+    beside(busy, idle).warnings[0]!,
+    /^Other programs took 1\.5 of the machine's 2 cores/,
+  )
+  assert.match(beside(idle, busy).warnings[0]!, /^Other programs interfered with the saved run/)
+  for (const report of [beside(busy, idle), beside(idle, busy)]) {
+    const { within_noise, busy_machine } = report.results[0]!.compared!
+    assert.equal([within_noise, busy_machine], [true, true])
+    assert.match(
+      renderReport(report, screen),
+      /^1,000 agents +\S+ +\S+ +not comparable: a busy machine$/m,
+    )
+  }
+})
+
+const environment = { processor: 'P', cores: 2, load: 0.1, node: '20', broker: '2.9', date: 'then' }
+
+test('a comparison names what differs between the machines and versions', () => {
+  const before = {
+    ...reportOf(plan, medians(1000), ['h1'], undefined, environment),
+    version: '0.1',
+  }
+  const now = { ...environment, cores: 4, load: 0.6, broker: '2.10', date: 'now' }
+  const report = reportOf(plan, medians(1000), ['h1'], readSaved(savedFile(before), plan), now)
+  const text = renderReport(report, screen)
+  assert.match(text, /^P, 4 cores, load 0\.6, Node 20, nats-server 2\.10\.$/m)
+  assert.match(
+    text,
+    /differs in\n {2}Meseta: 0\.1, now \S+\n {2}cores: 2, now 4\n {2}nats-server: 2\.9, now 2\.10\n\n/,
+  )
+})
+
+test("a framework's result is compared with one of 0.8.0, but not with one of other options", () => {
+  const given = { agents: 10, interval_ms: 10, task_time_ms: 0 }
+  const old = { benchmark: 'framework', agents: 10, interval_ms: 10, per_second: { offers: 400 } }
+  const rates = { offers: 100, tasks_launched: 5 }
+  const textWith = (others: object) => {
+    const figures = {
+      seconds: 1,
+      counts: rates,
+      per_second: rates,
+      cpu: {},
+      other_programs: others,
+    }
+    const saved = readSavedFramework(savedFile(old), given)
+    return renderFramework(frameworkReport(given, figures as never, environment, saved), screen)
+  }
+  assert.match(textWith({ interfered: false }), /CHANGE\noffers per second +400 +100 +-75%\n$/)
+  assert.match(
+    textWith(other_programs),
+    /^offers per second +400 +100 +not comparable.*^Other programs/ms,
+  )
+  const more = { ...given, agents: 20 }
+  assert.throws(
+    () => readSavedFramework(savedFile(old), more),
+    /other options: agents 10 instead of 20/,
+  )
 })
 
 test('a result of 0.4.0 can be compared, but not one of other options', () => {

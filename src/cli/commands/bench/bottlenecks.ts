@@ -2,6 +2,7 @@
 import { agentsPerProcess } from '../../../bench/testbed.ts'
 import { sum } from '../../../bench/workload/jobs.ts'
 import type { Workload, WorkloadResult } from '../../../bench/workload/run.ts'
+import { busyWarning } from './environment.ts'
 import { percent, several } from './names.ts'
 import { rounded } from './report.ts'
 
@@ -11,7 +12,7 @@ const saturated = 0.85
 const piledUpMs = 1000
 
 export function bottlenecks({ agents }: Workload, result: WorkloadResult, cores: number): string[] {
-  const { cpu, utilisation, machine_utilisation = 0, not_started, wait_ms } = result
+  const { cpu, utilisation, other_programs, not_started, wait_ms } = result
   const isSaturated = (part: string, processes = 1) =>
     (cpu[part]?.cores ?? 0) >= saturated * processes
   const used = sum(
@@ -30,10 +31,7 @@ export function bottlenecks({ agents }: Workload, result: WorkloadResult, cores:
       'The simulated agents needed about a whole core in each process, so they may have limited the rate.',
     used >= saturated * cores &&
       `Together, the processes needed ${ofMachine}, so the machine may have limited the rate.`,
-    hasPiledUp &&
-      used < saturated * cores &&
-      machine_utilisation >= saturated &&
-      `The processes had ${ofMachine}, and other programs took most of the rest. Repeat the run on an idle machine.`,
+    busyWarning([other_programs]),
     hasPiledUp &&
       utilisation >= saturated &&
       `Tasks used ${percent(utilisation)} of the cluster's CPUs, so the others waited for room.`,

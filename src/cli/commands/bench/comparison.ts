@@ -1,9 +1,10 @@
 /** Compares results with the results of a saved run. */
 import { readFileSync } from 'node:fs'
-import Type, { type Static } from 'typebox'
+import Type, { type Static, type TSchema } from 'typebox'
 import Value from 'typebox/value'
 import { usage } from '../../../base/command-error.ts'
 import type { Case, Plan } from '../../../bench/plan.ts'
+import { SavedOthers, savedFields } from './environment.ts'
 import { namesOf, wordsOf } from './names.ts'
 
 const Rate = Type.Object({
@@ -11,14 +12,15 @@ const Rate = Type.Object({
   spread: Type.Number(),
   /** Absent in the results of 0.4.0. */
   runs: Type.Optional(Type.Array(Type.Number())),
+  other_programs: SavedOthers,
 })
 type Measured = Omit<Static<typeof Rate>, 'runs'> & { readonly runs?: readonly number[] }
 
 const Saved = Type.Object({
-  benchmark: Type.String(),
+  ...savedFields,
   version: Type.String(),
   hosts: Type.Record(Type.String(), Type.String()),
-  results: Type.Array(Rate),
+  results: Type.Array(Rate, { minItems: 1 }),
 })
 export type Saved = Static<typeof Saved>
 
@@ -28,25 +30,41 @@ export interface Comparison {
   readonly per_second: number
   /** The new rate as a multiple of that. */
   readonly ratio: number
-  /** Whether the ranges of the two measurements overlap. */
+  /** Whether the ranges of the two measurements overlap, or other programs interfered with one. */
   readonly within_noise: boolean
+  /** Only if they did. */
+  readonly busy_machine?: true
+}
+
+export function refusalToCompare(benchmark: string, problem: string): Error {
+  return usage(`--compare: ${problem}`, `To save a run: meseta bench ${benchmark} --save FILE`)
+}
+
+/** @throws CommandError USAGE unless the file has a result of this benchmark */
+export function readResult<Schema extends TSchema>(
+  path: string,
+  benchmark: string,
+  schema: Schema,
+): Static<Schema> {
+  let saved: { readonly benchmark?: unknown } | null
+  try {
+    saved = JSON.parse(readFileSync(path, 'utf8'))
+  } catch (error) {
+    throw refusalToCompare(benchmark, `cannot read ${path}: ${(error as Error).message}`)
+  }
+  if (saved?.benchmark === benchmark && Value.Check(schema, saved)) return saved
+  throw refusalToCompare(benchmark, `${path} is not a result of "meseta bench ${benchmark}"`)
 }
 
 /** @throws CommandError USAGE unless the file has a result for a case of the plan */
 export function readSaved(path: string, { benchmark, cases }: Plan): Saved {
-  const refusal = (problem: string) =>
-    usage(`--compare: ${problem}`, `To save a run: meseta bench ${benchmark} --save FILE`)
-  let saved: unknown
-  try {
-    saved = JSON.parse(readFileSync(path, 'utf8'))
-  } catch (error) {
-    throw refusal(`cannot read ${path}: ${(error as Error).message}`)
-  }
-  if (!Value.Check(Saved, saved) || saved.benchmark !== benchmark || saved.results.length === 0)
-    throw refusal(`${path} is not a result of "meseta bench ${benchmark}"`)
+  const saved = readResult(path, benchmark, Saved)
   if (cases.some((each) => resultFor(saved, each))) return saved
   const { own, common } = namesOf(saved.results as unknown as Case[])
-  throw refusal(`${path} has only other options: ${own.join('; ')}${common && ` with ${common}`}`)
+  throw refusalToCompare(
+    benchmark,
+    `${path} has only other options: ${own.join('; ')}${common && ` with ${common}`}`,
+  )
 }
 
 /** Undefined if the saved run has no result with the same options. */
@@ -54,10 +72,12 @@ export function compare(result: Case & Measured, saved: Saved): Comparison | und
   const before = resultFor(saved, result)
   if (before === undefined) return undefined
   const [then, now] = [rangeOf(before), rangeOf(result)]
+  const isBusy = [before, result].some(({ other_programs }) => other_programs?.interfered)
   return {
     per_second: before.per_second,
     ratio: result.per_second / before.per_second,
-    within_noise: now.low <= then.high && then.low <= now.high,
+    within_noise: isBusy || (now.low <= then.high && then.low <= now.high),
+    ...(isBusy && { busy_machine: true }),
   }
 }
 

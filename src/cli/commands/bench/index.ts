@@ -71,6 +71,7 @@ const workload = command({
     ['meseta bench workload --slow 1 --think 10s', 'beside a slow framework'],
     ['meseta bench workload --idle 12 --frozen 1', 'beside frameworks that launch nothing'],
     ['meseta bench workload --load 150%', 'fairness when roles compete'],
+    ['meseta bench workload --compare before.json', 'beside a run that had --save before.json'],
     ['meseta bench workload --chart waits.svg -o json', 'a chart, and figures for scripts'],
   ],
   shared: outputSetting,
@@ -110,12 +111,16 @@ const framework = command({
   name: 'framework',
   operands: '[command...]',
   passThrough: true,
-  summary: 'Run a simulated cluster for your framework, and show its rate.',
+  summary: 'Run a simulated cluster for your framework, and measure or check it.',
   about:
-    'It starts a broker, a master, a gateway and simulated agents, on loopback and without logins. The agents run nothing: a task finishes after --task-time, and "sleep 5" after 5 seconds. A command gets the addresses in MESETA_NATS_URL and MESOS_MASTER, its output goes to standard error, and its end is that of the cluster. Without a command, the cluster runs until Ctrl-C.',
+    'It starts a broker, a master, a gateway and simulated agents, on loopback and without logins. The agents run nothing: a task finishes after --task-time, and "sleep 5" after 5 seconds. A command gets the addresses in MESETA_NATS_URL and MESOS_MASTER, its output goes to standard error, and its end is that of the cluster. Without a command, the cluster runs until Ctrl-C. With --faults, the command runs once for each of six faults, and the report says what it did and what it should have done. The exit code is then 1 if a check fails.',
   examples: [
     ['meseta bench framework -- python3 framework.py', 'against 10,000 agents'],
     ['meseta bench framework --agents 500', 'prints the addresses, and waits'],
+    [
+      'meseta bench framework --faults -- python3 framework.py',
+      'failovers, lost messages and more',
+    ],
   ],
   shared: outputSetting,
   own: frameworkSettings,

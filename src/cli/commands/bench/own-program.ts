@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { CommandError } from '../../../base/command-error.ts'
+import { sessionCpuMs } from '../../../bench/processes.ts'
 
 const stopTimeoutMs = 5000
 
@@ -37,6 +38,11 @@ export class Program {
     this.ended = new Promise((resolve) => {
       this.#child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]))
     })
+  }
+
+  /** Grows by the CPU time of the program and of what it starts, ms. */
+  cpuMs(): number {
+    return sessionCpuMs(this.#child.pid ?? -1)
   }
 
   /** Resolves when it has ended. What it has started is killed. */

@@ -2,6 +2,7 @@
 import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { drawBars } from '../../../bench/bar-chart.ts'
+import type { Environment } from '../../../bench/machine.ts'
 import type { Cpu } from '../../../bench/measure.ts'
 import type { CaseResult, Plan } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
@@ -9,6 +10,14 @@ import { renderTable } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { version } from '../../../version.ts'
 import { type Comparison, compare, type Saved } from './comparison.ts'
+import {
+  busySavedWarning,
+  busyText,
+  type Differences,
+  differencesOf,
+  differencesText,
+  environmentText,
+} from './environment.ts'
 import { namesOf, percent } from './names.ts'
 import { placementOf } from './orders.ts'
 import { warningsOf } from './warnings.ts'
@@ -20,11 +29,13 @@ type Result = CaseResult & { readonly runs?: readonly number[]; readonly compare
 export interface Report {
   readonly benchmark: Plan['benchmark']
   readonly version: string
+  readonly environment?: Environment
   /** Part -> the host that ran it. */
   readonly hosts: Readonly<Record<string, string>>
   readonly results: readonly Result[]
   /** The release of the saved run. */
   readonly compared_version?: string
+  readonly differences?: Differences
   readonly warnings: readonly string[]
 }
 
@@ -34,6 +45,7 @@ export function reportOf(
   medians: readonly Result[],
   names: readonly string[] = [hostname()],
   saved?: Saved,
+  environment?: Environment,
 ): Report {
   const hosts = placementOf(plan, names)
   const results = medians.map((result) => {
@@ -43,8 +55,14 @@ export function reportOf(
   const warnings = warningsOf(results)
   if (saved && !isDeepStrictEqual(saved.hosts, hosts))
     warnings.push('The saved run was on other hosts, which may explain a change.')
-  const ofSaved = saved && { compared_version: saved.version }
-  return { benchmark: plan.benchmark, version, hosts, results, ...ofSaved, warnings }
+  if (saved?.results.some(({ other_programs }) => other_programs?.interfered))
+    warnings.push(busySavedWarning)
+  const own = { benchmark: plan.benchmark, version, ...(environment && { environment }) }
+  const ofSaved = saved && {
+    compared_version: saved.version,
+    differences: differencesOf(saved, own),
+  }
+  return { ...own, hosts, results, ...ofSaved, warnings }
 }
 
 export type Screen = Pick<Terminal, 'color' | 'columns'>
@@ -90,7 +108,7 @@ export function renderReport(report: Report, screen: Screen): string {
   const beside = `Beside the saved run of ${compared_version}`
   const parts = [...new Set(results.flatMap(({ cpu }) => Object.keys(cpu)))].sort()
   return [
-    `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n`,
+    `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n${environmentText(report.environment)}`,
     table(
       `Rate, ${statisticOf(results)}`,
       ['PER SECOND', 'ALL RUNS', 'SPREAD', 'BARE NATS', 'RATIO'],
@@ -114,10 +132,16 @@ export function renderReport(report: Report, screen: Screen): string {
     ),
     ...(compared_version === undefined
       ? []
-      : [table(beside, ['SAVED', 'NOW', 'CHANGE'], changeOf)]),
+      : [
+          table(beside, ['SAVED', 'NOW', 'CHANGE'], changeOf) + differencesText(report.differences),
+        ]),
     renderChart(results, screen),
-    ...warnings.map((warning) => `${warning.replaceAll('. ', '.\n')}\n`),
+    ...renderWarnings(warnings),
   ].join('\n')
+}
+
+export function renderWarnings(warnings: readonly string[]): string[] {
+  return warnings.map((warning) => `${warning.replaceAll('. ', '.\n')}\n`)
 }
 
 /** After an interruption, the last cases have a run less. */
@@ -132,7 +156,8 @@ function changeOf({ per_second, compared }: Result): string[] {
   return [figure(compared.per_second), figure(per_second), changeText(compared)]
 }
 
-function changeText({ ratio, within_noise }: Comparison): string {
+function changeText({ ratio, within_noise, busy_machine }: Comparison): string {
+  if (busy_machine) return busyText
   const change = `${ratio < 1 ? '-' : '+'}${percent(Math.abs(ratio - 1))}`
   return within_noise ? `${change}, within the noise` : change
 }

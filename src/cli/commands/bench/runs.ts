@@ -1,6 +1,7 @@
 /** What the commands of `meseta bench` do. */
 import { writeFileSync } from 'node:fs'
 import { exitCodes, usage } from '../../../base/command-error.ts'
+import type { Environment } from '../../../bench/machine.ts'
 import { type CaseResult, type Plan, type RunEvent, runPlan } from '../../../bench/plan.ts'
 import { inRounds, mediansOf } from '../../../bench/repeats.ts'
 import { figure, onThisHost } from '../../../bench/testbed.ts'
@@ -48,11 +49,16 @@ async function run(plan: Plan, { options, terminal, sources }: Invocation<Common
   const rounds = inRounds(plan, options.runs)
   const progress = new Progress(terminal)
   const results: CaseResult[] = []
+  let environment: Environment | undefined
   const { own } = namesOf(rounds.cases)
   const hear = (event: RunEvent) => {
     const number = own.length > 1 ? `[${results.length + 1}/${own.length}] ` : ''
     const name = `${number}${own[results.length]}`
     if ('step' in event) return progress.show(`${name}: ${event.step}`, event.detail)
+    if ('environment' in event) {
+      environment = event.environment
+      return
+    }
     const { per_second, unit } = event.result
     if (own.length > 1) progress.note(`${name}: ${figure(per_second)} ${unit}/s`)
     results.push(event.result)
@@ -74,7 +80,7 @@ async function run(plan: Plan, { options, terminal, sources }: Invocation<Common
     progress.clear()
     // What was measured before a failure is still worth having.
     if (results.length > 0) {
-      const report = reportOf(plan, mediansOf(plan, results), hosts, saved)
+      const report = reportOf(plan, mediansOf(plan, results), hosts, saved, environment)
       terminal.out(options.output === 'json' ? renderJson(report) : renderReport(report, terminal))
       if (options.chart !== '') writeFileSync(options.chart, drawReport(report))
       if (options.save !== '') writeFileSync(options.save, renderJson(report))

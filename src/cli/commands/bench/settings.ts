@@ -23,10 +23,12 @@ export const outputSetting = {
   }),
 }
 
-const files = {
-  chart: option.text('also write the chart to this SVG file', 'FILE'),
+const results = {
   save: option.text('also write the result to this JSON file', 'FILE'),
+  compare: option.text('compare with the result in this file, from --save or -o json', 'FILE'),
 }
+
+const files = { chart: option.text('also write the chart to this SVG file', 'FILE'), ...results }
 
 const ofAll = (duration: string, sweep: string) => ({
   duration: time('how long each measurement lasts', duration),
@@ -36,7 +38,6 @@ const ofAll = (duration: string, sweep: string) => ({
   }),
   sweep: option.flag(`measure with ${sweep}`),
   ...files,
-  compare: option.text('compare with the result in this file, from --save or -o json', 'FILE'),
   on_cluster: option.flag('run the parts as tasks on different hosts of the cluster'),
 })
 
@@ -122,4 +123,8 @@ export const frameworkSettings = {
   duration: time('end this long after the first framework has subscribed', ''),
   port: port('port of the broker; 0: any free one'),
   http_port: port('port of the gateway; 0: any free one'),
+  ...results,
+  faults: option.flag('check how the command copes with faults, on 10 agents'),
+  only: option.text('with --faults: run only these checks', 'LIST'),
+  timeout: time('with --faults: how long the framework may take to react', '20s'),
 }

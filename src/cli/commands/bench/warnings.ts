@@ -1,6 +1,7 @@
 /** What a reader must know before she trusts a rate. The terminal, the chart and the JSON all have it. */
 import type { CaseResult } from '../../../bench/plan.ts'
 import { figure } from '../../../bench/testbed.ts'
+import { busyWarning } from './environment.ts'
 import { namesOf, percent } from './names.ts'
 
 /** The warm-up takes half as long, and the compiler needs that. */
@@ -33,6 +34,7 @@ export function warningsOf(results: readonly CaseResult[]): string[] {
   const transports = new Set(results.map((each) => 'transport' in each && each.transport))
   return [
     needed > 0 && `The run is too short for a steady rate. Use --duration ${needed}s or more.`,
+    busyWarning(results.map(({ other_programs }) => other_programs)),
     unsteady.length > 0 && `${unsteady.join(' ')} Use an idle machine, or a longer --duration.`,
     capped.length > 0 &&
       `${capped.join(' ')} For the master's limit, use more --agents or a shorter --interval.`,

@@ -91,7 +91,7 @@ function reach<T>(what: string, signal: AbortSignal, attempt: () => Promise<T>):
 function lead(testbed: Testbed, plan: Plan, terminal: Terminal): Promise<void> {
   const isDue = throttle(500)
   const report = (event: RunEvent) => {
-    if ('result' in event || isDue(event.step)) terminal.out(`${JSON.stringify(event)}\n`)
+    if (!('step' in event) || isDue(event.step)) terminal.out(`${JSON.stringify(event)}\n`)
   }
   return runPlan(testbed, plan, () => freePort(0), report)
 }

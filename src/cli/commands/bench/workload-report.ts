@@ -1,5 +1,6 @@
 /** The result of `meseta bench workload`, as a document and for the terminal. */
 import { availableParallelism } from 'node:os'
+import Type from 'typebox'
 import { figure } from '../../../bench/testbed.ts'
 import { sum } from '../../../bench/workload/jobs.ts'
 import type { Workload, WorkloadResult } from '../../../bench/workload/run.ts'
@@ -8,15 +9,43 @@ import type { WaitFigures } from '../../../bench/workload/waits.ts'
 import { renderTable } from '../../../terminal/listing.ts'
 import { version } from '../../../version.ts'
 import { bottlenecks } from './bottlenecks.ts'
+import { busySavedWarning, environmentText } from './environment.ts'
 import { percent, several } from './names.ts'
-import { rounded, type Screen } from './report.ts'
+import { renderWarnings, rounded, type Screen } from './report.ts'
+import {
+  type Compared,
+  compareSingle,
+  readSingle,
+  renderSingle,
+  type SingleComparison,
+} from './single-comparison.ts'
 
 /** As in `-o json`. */
 export interface WorkloadReport extends WorkloadResult {
   readonly benchmark: 'workload'
   readonly version: string
   readonly options: Workload
+  readonly compared?: SingleComparison
   readonly warnings: readonly string[]
+}
+
+const compared: Compared = [
+  ['wait_p50_ms', 'wait, P50 in ms', 'wait_ms.p50'],
+  ['wait_p90_ms', 'wait, P90 in ms', 'wait_ms.p90'],
+  ['wait_p99_ms', 'wait, P99 in ms', 'wait_ms.p99'],
+  ['not_started', 'tasks not started', 'not_started'],
+  ['tasks_per_second', 'tasks started per second', 'per_second.tasks_started'],
+  ['fairness', 'fairness', 'fairness'],
+  ['master_microseconds_each', 'master, µs for each task', 'cpu.master.microseconds_each'],
+]
+
+/** The teams must get the same jobs. The other options are what a comparison is about. @throws CommandError USAGE */
+export function readSavedWorkload(
+  path: string,
+  { agents, frameworks, roles, load, seed }: Workload,
+) {
+  const jobs = { agents, frameworks, roles, load, seed }
+  return readSingle(path, 'workload', { options: Type.Object({}) }, jobs, (saved) => saved.options)
 }
 
 /** With fewer tasks, one large job decides the 99th percentile. */
@@ -26,6 +55,7 @@ export function workloadReport(
   options: Workload,
   result: WorkloadResult,
   cores = availableParallelism(),
+  saved?: ReturnType<typeof readSavedWorkload>,
 ): WorkloadReport {
   const { roles, tasks } = result
   const notStarted = sum(roles.map(({ not_started }) => not_started))
@@ -34,8 +64,10 @@ export function workloadReport(
       `${several(notStarted, 'task')} did not start. Each counts with its wait so far, so the true waits are longer.`,
     tasks < leastTasks && 'There were too few tasks for a steady P99. Use a longer --duration.',
     ...bottlenecks(options, result, cores),
+    saved?.other_programs?.interfered === true && busySavedWarning,
   ].filter((each) => each !== false)
-  return { benchmark: 'workload', version, options, ...result, warnings }
+  const report = { benchmark: 'workload' as const, version, options, ...result }
+  return { ...report, ...(saved && { compared: compareSingle(compared, report, saved) }), warnings }
 }
 
 export function clusterText({ options, cpus }: WorkloadReport): string {
@@ -89,7 +121,7 @@ export function renderWorkload(report: WorkloadReport, screen: Screen): string {
   const teams = roles.filter(({ role }) => role !== slowRole)
   const slow = roles.filter(({ role }) => role === slowRole)
   return [
-    `${bold('Benchmark of a workload')}: ${clusterText(report)}, ${seconds.toFixed(1)} s\n${frameworksText(report)}\n`,
+    `${bold('Benchmark of a workload')}: ${clusterText(report)}, ${seconds.toFixed(1)} s\n${frameworksText(report)}\n${environmentText(report.environment)}`,
     table(
       'Wait from submission to TASK_RUNNING, ms',
       ['TASKS', 'NOT STARTED', 'P50', 'P90', 'P99', 'MAX'],
@@ -133,7 +165,8 @@ export function renderWorkload(report: WorkloadReport, screen: Screen): string {
           percent(cores),
         ]),
     ),
-    ...warnings.map((warning) => `${warning.replaceAll('. ', '.\n')}\n`),
+    ...renderSingle(compared, report.compared, screen),
+    ...renderWarnings(warnings),
   ].join('\n')
 }
 

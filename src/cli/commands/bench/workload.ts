@@ -12,7 +12,7 @@ import { agentsMax, countOf, durationOf, timeOf } from './plans.ts'
 import { Progress } from './progress.ts'
 import type { outputSetting, workloadSettings } from './settings.ts'
 import { drawWorkload } from './workload-chart.ts'
-import { renderWorkload, workloadReport } from './workload-report.ts'
+import { readSavedWorkload, renderWorkload, workloadReport } from './workload-report.ts'
 
 type Options = Values<typeof workloadSettings> & Values<typeof outputSetting>
 
@@ -25,13 +25,14 @@ export async function workload({ options, terminal, sources }: Invocation<Option
     throw usage('--think applies only to slow frameworks', 'Add one with --slow 1.')
   if (options.chart !== '') checkWritable('--chart', options.chart)
   if (options.save !== '') checkWritable('--save', options.save)
+  const saved = options.compare === '' ? undefined : readSavedWorkload(options.compare, given)
   const progress = new Progress(terminal)
   const show = (step: string, detail?: string) => progress.show(step, detail)
   const isComplete = await untilInterrupted(terminal, async (signal) => {
     const result = await onThisHost({ progress: show }, (testbed) =>
       measureWorkload(testbed, given, signal),
     ).finally(() => progress.clear())
-    const report = workloadReport(given, result)
+    const report = workloadReport(given, result, result.environment?.cores, saved)
     terminal.out(options.output === 'json' ? renderJson(report) : renderWorkload(report, terminal))
     if (options.chart !== '') writeFileSync(options.chart, drawWorkload(report))
     if (options.save !== '') writeFileSync(options.save, renderJson(report))

@@ -1,0 +1,93 @@
+/**
+ * A framework on a bare NATS client that keeps three tasks running. Its argument names the one
+ * mistake that it makes; with `none` it is correct.
+ */
+import { randomUUID } from 'node:crypto'
+import { connect } from 'nats'
+
+const makes = (mistake) => process.argv[2] === mistake
+const nats = await connect({
+  servers: process.env.MESETA_NATS_URL,
+  maxReconnectAttempts: -1,
+  reconnectTimeWait: 200,
+})
+const tasks = new Map()
+const offers = new Map()
+const acknowledged = new Set()
+let [id, missing, ends] = [{ value: 'mistaken' }, 3, 0]
+let [stream_id, firstStream, isSubscribing, early] = [undefined, undefined, false, []]
+
+const subject = () => `meseta.framework.${id.value}.call`
+const encode = (type, body, stream) =>
+  JSON.stringify({ type, framework_id: id, stream_id: stream, [type.toLowerCase()]: body })
+const send = (type, body, stream = stream_id) => nats.publish(subject(), encode(type, body, stream))
+
+async function subscribe() {
+  if (isSubscribing) return
+  if (makes('takes a new id')) id = { value: randomUUID() }
+  ;[isSubscribing, stream_id, early] = [true, undefined, []]
+  offers.clear()
+  const framework_info = { id, name: 'mistaken', user: 'nobody', failover_timeout: 600 }
+  while (stream_id === undefined) {
+    const asked = nats.request(subject(), encode('SUBSCRIBE', { framework_info }), {
+      timeout: 2000,
+    })
+    stream_id = (await asked.catch(() => undefined))?.json().stream_id
+    if (stream_id === undefined) await new Promise((resolve) => setTimeout(resolve, 200))
+  }
+  isSubscribing = false
+  firstStream ??= stream_id
+  const named = makes('names no tasks') ? [] : [...tasks.values()]
+  const stream = makes('keeps its stream id') ? firstStream : stream_id
+  if (!makes('never reconciles')) send('RECONCILE', { tasks: named }, stream)
+  for (const event of early) onEvent(event)
+}
+
+function launch() {
+  const [offer] = offers.values()
+  if (offer === undefined || missing === 0) return
+  offers.delete(offer.id.value)
+  const resources = ['cpus', 'mem'].map((name) => ({ name, type: 'SCALAR', scalar: { value: 1 } }))
+  const task_infos = Array.from({ length: missing }, () => {
+    const ids = { task_id: { value: randomUUID() }, agent_id: offer.agent_id }
+    tasks.set(ids.task_id.value, ids)
+    return { name: 'task', ...ids, resources, command: { value: 'sleep 0.1' } }
+  })
+  missing = 0
+  send('ACCEPT', {
+    offer_ids: [offer.id],
+    operations: [{ type: 'LAUNCH', launch: { task_infos } }],
+  })
+  if (!makes('never revives')) return
+  send('SUPPRESS', {})
+  send('DECLINE', { offer_ids: [...offers.values()].map((each) => each.id) })
+  offers.clear()
+}
+
+function onStatus({ task_id, agent_id, state, uuid }) {
+  const isEnd = state === 'TASK_LOST' || state === 'TASK_KILLED'
+  if (isEnd && makes('counts every end') && ++ends === 3) send('TEARDOWN')
+  const isNews = isEnd && (tasks.delete(task_id.value) || makes('replaces after every end'))
+  if (isNews && !makes('replaces nothing')) missing++
+  launch()
+  if (uuid === undefined || (makes('acknowledges once') && acknowledged.has(uuid))) return
+  acknowledged.add(uuid)
+  const bytes = makes('sends a list as the uuid') ? [...Buffer.from(uuid, 'base64')] : uuid
+  send('ACKNOWLEDGE', { task_id, agent_id, uuid: bytes })
+}
+
+function onEvent(event) {
+  if (isSubscribing) early.push(event)
+  if (isSubscribing || event.stream_id !== stream_id) return
+  if (event.type === 'UPDATE') onStatus(event.update.status)
+  if (event.type === 'RESCIND' && !makes('keeps rescinded offers'))
+    offers.delete(event.rescind.offer_id.value)
+  for (const offer of event.offers?.offers ?? []) offers.set(offer.id.value, offer)
+  launch()
+}
+
+nats.subscribe('meseta.framework.*.event', { callback: (_, message) => onEvent(message.json()) })
+if (!makes('ignores new leaders')) nats.subscribe('meseta.events.leader.*', { callback: subscribe })
+void subscribe()
+for await (const { type } of nats.status())
+  if (type === 'reconnect' && !makes('ignores reconnections')) void subscribe()
