@@ -55,11 +55,12 @@ export function endTasks(state: AgentState, cx: Context): void {
 /** A leaving agent ends when nothing is left, or when no more acknowledgements arrive. */
 export function endStop(state: AgentState, cx: Context): void {
   if (state.phase === 'TERMINATING') {
-    if (executorsOf(state).length === 0)
-      cx.job(
-        () => closeStore(state),
-        () => cx.raise({ type: 'GONE' }),
-      )
+    if (executorsOf(state).length > 0 || state.stop === 'CLOSING') return
+    state.stop = 'CLOSING'
+    cx.job(
+      () => closeStore(state),
+      () => cx.raise({ type: 'GONE' }),
+    )
   } else if (state.stop === 'ENDING') {
     if (isAnyAlive(state)) return
     if (state.frameworks.size === 0) close(state, cx)

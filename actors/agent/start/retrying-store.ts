@@ -50,6 +50,9 @@ export class RetryingStore implements Store {
   commit(operations: readonly StoreOperation[]): Promise<void> {
     this.changes++
     return new Promise((resolve, reject) => {
+      // The agent's actors run until the store is closed. A refusal would crash them, and their
+      // supervisor would restart them on this store. So a late commit is lost, as in a kill.
+      if (this.#closed.signal.aborted) return
       if (this.#waiting.size >= waitingMax) {
         reject(new DiskError('NO_SPACE', '', `${waitingMax} commits are waiting for disk space`))
         return
