@@ -7,6 +7,7 @@ import { findDependencyCycle } from './dependencies.ts'
 import { followHosts } from './global-hosts.ts'
 import { followDemand, retirePreempted } from './scaling/demand.ts'
 import type { Service } from './service.ts'
+import { awaitsSilentAgents } from './silent-update.ts'
 import type { ServicesState } from './state.ts'
 import { reassignRoutes } from './traffic/routing.ts'
 import { renumberInstances } from './updates/versions.ts'
@@ -19,6 +20,7 @@ export function serviceContext(state: ServicesState): ServiceContext {
     fitsNowhere: (name) => state.placement.feasibility.reasons.has(name),
     subscribedMs: () => state.master.subscribedMs,
     followHosts: ({ document, record }) => followHosts(state, document, record),
+    awaitsSilentAgents: ({ document, record }) => awaitsSilentAgents(state, document, record),
     followDemand: (workload) => followDemand(state, workload),
     retirePreempted: (workload) => retirePreempted(state, workload),
     find,

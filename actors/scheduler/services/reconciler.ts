@@ -48,14 +48,19 @@ export interface Decision {
 }
 
 /** Returns whether the service changed. */
-export function settle(service: Service, nowMs: number, isBlocked = false): boolean {
+export function settle(
+  service: Service,
+  nowMs: number,
+  isBlocked = false,
+  holdsUpdate = () => false,
+): boolean {
   const changes = service.members.map((task) => settleInstance(service, task, nowMs))
   return (
     changes.includes(true) ||
     renumberInstances(service) ||
     settleCompletions(service) ||
     settleReplicas(service, nowMs) ||
-    advanceUpdate(service, nowMs) ||
+    (!holdsUpdate() && advanceUpdate(service, nowMs)) ||
     (!isBlocked && !isGlobal(service) && advanceTurn(service, nowMs))
   )
 }

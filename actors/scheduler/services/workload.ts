@@ -79,6 +79,8 @@ export interface ServiceContext {
   subscribedMs(): number | undefined
   /** Brings the hosts of a global service up to date. Returns whether they changed. */
   followHosts(workload: ServiceWorkload): boolean
+  /** Whether its update must not complete yet, because none of its agents may answer. */
+  awaitsSilentAgents(workload: ServiceWorkload): boolean
   /** Begins to scale it by demand, if its document says so. */
   followDemand(workload: ServiceWorkload): void
   /** Asks its engine to move the work off preempted instances. */
@@ -109,6 +111,7 @@ export class ServiceWorkload implements Workload {
   readonly #context: ServiceContext
   /** By instance: since when its replacement has waited for room beside it. */
   #waitingSinceMs = new Map<number, number>()
+  #isUpdateHeld = false
 
   constructor(service: Service, context: ServiceContext) {
     this.record = servicePrefix + service.name
@@ -127,7 +130,7 @@ export class ServiceWorkload implements Workload {
       this.#context.followHosts(this) ||
       settlePreempted(service, nowMs) ||
       this.#followSetups(nowMs) ||
-      settle(service, nowMs, this.#isBlocked())
+      settle(service, nowMs, this.#isBlocked(), () => this.#holdsUpdate())
     if (service.document !== before) this.#context.onRestored(service, before)
     return trackDeployments(service, nowMs) || hasChanged
   }
@@ -145,7 +148,7 @@ export class ServiceWorkload implements Workload {
     )
     const times = [...this.#waitingSinceMs.values()].map((sinceMs) => sinceMs + ROOM_MS)
     times.push(...(this.document.preempted ?? []).map(({ end_ms }) => end_ms))
-    if (isBlocked || isGlobal(this.document)) times.push(nowMs + POLL_MS)
+    if (isBlocked || this.#isUpdateHeld || isGlobal(this.document)) times.push(nowMs + POLL_MS)
     // An instance that exits because it is being retired must not be replaced.
     const waits = this.awaited().length > 0 || this.demand?.isRetiring === true
     return {
@@ -176,6 +179,11 @@ export class ServiceWorkload implements Workload {
     if (awaited.some(({ isWorking }) => isWorking)) update.progress_ms = nowMs
     const [failure] = awaited.flatMap(({ failure }) => failure ?? [])
     return failure !== undefined && abandonUpdate(this.document, failure, nowMs)
+  }
+
+  #holdsUpdate(): boolean {
+    this.#isUpdateHeld = this.#context.awaitsSilentAgents(this)
+    return this.#isUpdateHeld
   }
 
   #isBlocked(): boolean {

@@ -17,6 +17,7 @@ const context = {
   fitsNowhere: () => false,
   subscribedMs: () => 0,
   followHosts: () => false,
+  awaitsSilentAgents: () => false,
   followDemand: () => {},
   onRestored() {},
   save() {},
