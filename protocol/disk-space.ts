@@ -1,12 +1,25 @@
 /** The room on a node's disk, and when it counts as full. */
 import Type, { type Static } from 'typebox'
 
+/** Bytes, by what an agent keeps. A very large tree counts only in part. */
+const DiskContents = Type.Object({
+  ended_sandboxes: Type.Number(),
+  running_sandboxes: Type.Number(),
+  volumes: Type.Number(),
+  /** What restores have set aside. */
+  replaced_data: Type.Number(),
+  images: Type.Number(),
+})
+export type DiskContents = Static<typeof DiskContents>
+
 export const DiskSpace = Type.Object({
   /** A directory of the node. */
   path: Type.String(),
   /** Bytes. Nothing is free on a disk without inodes. */
   total: Type.Number(),
   free: Type.Number(),
+  /** Only of an agent whose disk is full, once it has measured them. */
+  contents: Type.Optional(DiskContents),
 })
 export type DiskSpace = Static<typeof DiskSpace>
 

@@ -5,7 +5,7 @@
  */
 import Type, { type Static } from 'typebox'
 import { type AnyOf, member, validator } from './family.ts'
-import { Bytes, mapOf, Uint64 } from './schema.ts'
+import { Bytes, Double, mapOf, Uint64 } from './schema.ts'
 
 const id = Type.String({ pattern: '^[\\w-]{1,64}$' })
 /** Ids of volumes, by the directory that the service's document names. */
@@ -121,6 +121,14 @@ export const CheckRoom = member(
   Type.Object({ full: Type.Optional(Type.String()) }),
 )
 
+export const StatVolumes = member(
+  'STAT_VOLUMES',
+  'Asks how long ago a file in these volumes was last changed.',
+  { volumes },
+  /** Absent if the agent cannot read them. */
+  Type.Object({ age_ms: Type.Optional(Double) }),
+)
+
 export const CloseVolumes = member(
   'CLOSE_VOLUMES',
   'Ends a copy, and deletes the contents that are in no volume.',
@@ -137,6 +145,7 @@ export const volumeCopyCalls = [
   SwapSnapshots,
   RemoveSnapshots,
   CheckRoom,
+  StatVolumes,
   CloseVolumes,
 ] as const
 export type VolumeCopyCall = AnyOf<typeof volumeCopyCalls>

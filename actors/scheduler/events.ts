@@ -17,6 +17,7 @@ import {
 import { applyStatus } from './core/task-records.ts'
 import { noteStorageUse } from './data/named.ts'
 import { followRemovedTask } from './data/removed-tasks.ts'
+import { noteReturnedData } from './data/unrestored.ts'
 import { followVolumes } from './data/volumes/moved.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
 import { addOffer, dropAgent, dropOffer, onSubscribed } from './placement/place.ts'
@@ -141,6 +142,7 @@ export function onStatusUpdate(
   }
   const { workload, task } = known
   noteStorageUse(state.data, known, status)
+  if (status.state === 'TASK_RUNNING') noteReturnedData(state.data, workload, task)
   const container = status.container_status?.container_id
   if (container !== undefined) setContainer(state, task, container)
   const [network] = status.container_status?.network_infos ?? []

@@ -7,6 +7,8 @@ import { Image } from '../v1/resources.ts'
 const pruned = Type.Object({
   /** Size of what was removed. */
   freed_bytes: Uint64,
+  /** With `ended_sandboxes`: the room that came free. Agents up to 0.8.0 remove none, and leave it out. */
+  freed_sandbox_bytes: Type.Optional(Uint64),
 })
 export interface ImagesPruned extends Static<typeof pruned> {}
 export const ImagesPruned = named<ImagesPruned>('Images.Pruned', pruned)
@@ -16,6 +18,8 @@ export const PruneImages = member(
   'Removes the images that no container uses, other than the excluded ones.',
   {
     prune_images: Type.Optional(Type.Object({ excluded_images: Type.Optional(Type.Array(Image)) })),
+    /** Also removes the sandboxes of all ended tasks, with their output. */
+    ended_sandboxes: Type.Optional(Type.Boolean()),
   },
   ImagesPruned,
 )

@@ -4,9 +4,10 @@
  */
 import Type, { type Static } from 'typebox'
 import { answered } from '../calls.ts'
+import { member } from '../family.ts'
 import { named, Uint32 } from '../schema.ts'
 import { identified, name } from './fields.ts'
-import { ReplacedData } from './services.ts'
+import { homeIds, ReplacedData } from './services.ts'
 
 /** The scheduler reverts a restore whose caller is silent for this long. */
 export const restoreLeaseMs = 20_000
@@ -69,6 +70,11 @@ export const StartRestore = answered(
       number: Type.Optional(Uint32),
       /** Takes replaced data although some of its volumes are gone. Those keep their present data. */
       partial: Type.Optional(Type.Boolean()),
+      /**
+       * The ids of the homes that the caller has found lost. The restore fails rather than replace their
+       * data, and its commit ends the marks of MARK_RESTORE.
+       */
+      lost: Type.Optional(homeIds),
     }),
     ...identified,
   },
@@ -107,4 +113,50 @@ export const DiscardReplacedData = answered(
   { discard_replaced_data: Type.Object({ discarded: Type.Array(ReplacedData) }) },
 )
 
-export const workRestoreCalls = [StartRestore, ContinueRestore, DiscardReplacedData] as const
+export const StartProvisionalVolumes = member(
+  'START_PROVISIONAL_VOLUMES',
+  'Lets a service whose volumes are lost start on empty ones, to load a dump or a state. Unless a restore commits, it gets the lost ones back.',
+  {
+    start_provisional_volumes: Type.Object({
+      name,
+      /** The ids of its lost homes, and of the locations of its lost named storage. */
+      lost: homeIds,
+      /** Goes on even if they come back. */
+      force: Type.Optional(Type.Boolean()),
+    }),
+    ...identified,
+  },
+  Type.Object({}),
+)
+
+export const ContinueProvisionalVolumes = answered(
+  'CONTINUE_PROVISIONAL_VOLUMES',
+  'Keeps the provisional volumes of a service. The scheduler deletes them 20 s after the last call.',
+  {
+    continue_provisional_volumes: Type.Object({
+      name,
+      /** Gives the service these lost homes back now. */
+      revert: Type.Optional(homeIds),
+    }),
+  },
+  {
+    continue_provisional_volumes: Type.Object({
+      /** The lost homes that it gets back, or has got back. It is `reverting` until its tasks have ended. */
+      reverts: Type.Array(
+        Type.Object({
+          id: Type.String(),
+          phase: Type.Enum(['reverting', 'reverted']),
+          failure: Type.String(),
+        }),
+      ),
+    }),
+  },
+)
+
+export const workRestoreCalls = [
+  StartRestore,
+  ContinueRestore,
+  DiscardReplacedData,
+  StartProvisionalVolumes,
+  ContinueProvisionalVolumes,
+] as const

@@ -33,9 +33,26 @@ const Unrestored = Type.Object({
   index: Type.Optional(Uint32),
   /** When a restore last found the data lost, in seconds since the Unix epoch. Absent if it replaces data. */
   lost: Type.Optional(Double),
+  /** The ids of the homes that it found lost. If one of them comes back, the restore is over. */
+  homes: Type.Optional(Type.Array(Type.String())),
 })
 /** Data whose restore has begun, and has not finished. */
 export type Unrestored = Static<typeof Unrestored>
+
+const UnusedVolume = Type.Object({
+  /** Adopting it also takes the other volumes of the same home. */
+  volume: Type.String(),
+  hostname: Type.String(),
+  /** The instance that has had it, or else the full name of the named storage. */
+  index: Type.Optional(Uint32),
+  storage: Type.Optional(Type.String()),
+  /** Since the last change of a file in it. Absent if its agent does not tell. */
+  age_ms: Type.Optional(Double),
+  /** Of the backup that the service was last restored from, if any. */
+  backup_age_ms: Type.Optional(Double),
+})
+/** A volume that an agent has for a service, while the service uses another one or none. */
+export type UnusedVolume = Static<typeof UnusedVolume>
 
 const StateReplicas = Type.Object({
   /** Its `state_replicas`. */
@@ -100,6 +117,10 @@ const serviceState = Type.Object({
   replicas: Type.Optional(StateReplicas),
   /** What restores have set aside, oldest first. Absent: nothing. */
   replaced: Type.Optional(Type.Array(ReplacedData)),
+  /** Its document asks for a backup of its data. */
+  has_backup: Type.Optional(Type.Boolean()),
+  /** The first 100. Absent: none. */
+  unused_volumes: Type.Optional(Type.Array(UnusedVolume)),
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */
@@ -261,6 +282,8 @@ export const RetryService = member(
   Type.Object({}),
 )
 
+export const homeIds = Type.Array(Type.String({ maxLength: 512 }), { maxItems: 10_000 })
+
 export const MarkRestore = member(
   'MARK_RESTORE',
   'Records that a restore of the data of a service begins or is done. Backups leave that data out meanwhile.',
@@ -271,6 +294,10 @@ export const MarkRestore = member(
       index: Type.Optional(Uint32),
       /** A restore begins with `lost` if the data is gone, and otherwise with `replacing`. */
       phase: Type.Enum(['lost', 'replacing', 'done']),
+      /** For `lost`: the ids of the lost homes, and of the locations of lost named storage. */
+      homes: Type.Optional(homeIds),
+      /** For `done`: when the backup was saved, in seconds since the Unix epoch. */
+      saved: Type.Optional(Double),
     }),
     ...identified,
   },
@@ -433,7 +460,15 @@ export const GetStorage = answered(
 export const ForgetStorage = answered(
   'FORGET_STORAGE',
   'Lets instances start with empty volumes. The old volumes remain until they are destroyed.',
-  { forget_storage: Type.Object({ name, index: Type.Optional(Uint32) }), ...identified },
+  {
+    forget_storage: Type.Object({
+      name,
+      index: Type.Optional(Uint32),
+      /** Also ends the unfinished restore of these instances. */
+      end_restore: Type.Optional(Type.Boolean()),
+    }),
+    ...identified,
+  },
   { forget_storage: Type.Object({ role: Type.String(), homes: Type.Array(WorkHome) }) },
 )
 

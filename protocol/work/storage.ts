@@ -64,6 +64,8 @@ export const ForgetNamedStorage = answered(
       name,
       /** Only its data is given up, and it starts empty. Documents may mount it, but no task. */
       keep: Type.Optional(Type.Boolean()),
+      /** Also ends the unfinished restores of the services that mount it. */
+      end_restore: Type.Optional(Type.Boolean()),
     }),
     ...identified,
   },

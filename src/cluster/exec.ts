@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { PassThrough } from 'node:stream'
 import type { Payload, Reply } from '../../protocol/message.ts'
+import { GetAgentHealth } from '../../protocol/operator/index.ts'
 import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Task } from '../../protocol/v1/task.ts'
@@ -11,6 +12,7 @@ import { withResolvers } from '../base/with-resolvers.ts'
 import { InputSender, withRetry } from '../sandbox/retrying.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
+import { ignoreRefusal } from './refusals.ts'
 import { type Input, readSession, type SessionCall, writeSession } from './session.ts'
 import { containerOf } from './tasks.ts'
 
@@ -44,7 +46,7 @@ export async function execInTask(
   client: ClusterClient,
   task: Task,
   { program: value, args, input, tty, user }: Exec,
-  { env: { TERM = 'xterm' }, onClosed }: Terminal,
+  { env: { TERM = 'xterm' }, onClosed, note }: Terminal,
 ): Promise<number> {
   const agentId = task.agent_id.value
   const containerId = { value: randomUUID(), parent: containerOf(task) }
@@ -65,12 +67,35 @@ export async function execInTask(
     })
     .catch(inPlainWords)
   const code = await joinSession({ client, agentId, containerId, input, terminal: tty, onClosed })
+  const hint = await explainExitCode(client, agentId, code)
+  if (hint !== undefined) note(hint)
   if (code >= 0) return code
   throw new CommandError(
     'SESSION_LOST',
     'The connection to the command was lost, so its exit code is unknown.',
     `Check its effects, and whether the task is still running: meseta task info ${task.task_id.value}`,
   )
+}
+
+/** The output of a session passes through files on its host (containers/exec/session.pl). */
+const outputCutOff = 74
+const diskMs = 2000
+
+/** Undefined unless the exit code may be the session's own, and not the command's. */
+export async function explainExitCode(
+  client: ClusterClient,
+  agentId: string,
+  code: number,
+): Promise<string | undefined> {
+  if (code !== outputCutOff) return undefined
+  const call = { type: GetAgentHealth.name }
+  const answer = await client.request(client.subjects.masterCall, call, diskMs).catch(ignoreRefusal)
+  const { agents = [] } =
+    (answer as Reply<typeof GetAgentHealth> | undefined)?.get_agent_health ?? {}
+  const { hostname, full_disk } = agents.find(({ id }) => id === agentId) ?? {}
+  return full_disk === undefined
+    ? `If the command has not exited with ${code} by itself, some of its output was lost, as on a host with a full disk. See "meseta status".`
+    : `The disk of ${hostname} is full, so some output of the command was lost. "meseta status" says what fills it.`
 }
 
 /** A refusal names the rule, which tells a member nothing. */

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { taskOfPrincipal } from '../../protocol/task-logins.ts'
 import { loginTags } from '../../protocol/teams.ts'
 import { isUntrusted } from '../adapters/nats/failures.ts'
@@ -26,6 +27,9 @@ export function explainRefusal(
   if (!isIssued(credentials)) return undefined
   if (/authorization violation/i.test(refusal) && taskOfPrincipal(String(name)) !== undefined)
     return `${refusal}. The login of a task ends with that task, and a server that has just started does not know it yet`
+  // The login of an agent never waits for a confirmation.
+  if (/authorization violation/i.test(refusal) && basename(file) === 'agent.creds')
+    return `${refusal}. The login ${name} may be revoked, as by "meseta security rotate agent". To get a new one, run the line here that "meseta join-token create agent" prints on a server. The tasks and volumes stay`
   if (/authorization violation/i.test(refusal))
     return `${refusal}. The login ${name} may be revoked. After a restore, it waits until an administrator runs "meseta security confirm"`
   if (isUntrusted(cause))

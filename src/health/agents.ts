@@ -1,6 +1,7 @@
 /** Problems of agents. Each one covers all agents that have it, because there may be thousands. */
 import { isFull } from '../../protocol/disk-space.ts'
 import type { AgentHealth } from '../../protocol/operator/index.ts'
+import { contentsText, freeingAdvice } from './disk-contents.ts'
 import type { Agents } from './facts.ts'
 import { spaceText } from './hosts.ts'
 import { isDown, type Picture } from './picture.ts'
@@ -58,9 +59,12 @@ function* ofEachKind(picture: Picture, agents: readonly AgentHealth[]): Generato
   yield* about(
     'agent-disk-full',
     inState('active', 'deactivated').filter(({ full_disk }) => full_disk !== undefined),
-    [({ full_disk }) => `has a full disk: ${spaceText(full_disk!)}`, 'have full disks'],
-    ({ id, hostname }) =>
-      `Free space on ${hostname}, or enlarge its disk; "meseta agent prune ${id}" deletes images that no task uses, and "meseta service move NAME" moves a service's storage away. Nothing needs a restart.`,
+    [
+      (agent) => `has a full disk: ${spaceText(agent.full_disk!)}${contentsText(agent)}`,
+      'have full disks',
+    ],
+    (agent) =>
+      `Free space on ${agent.hostname}, or enlarge its disk. ${freeingAdvice(agent)}Nothing needs a restart.`,
   )
   // These may only be restarting, or looking for a new leader, so nobody is told to give them up.
   yield* about(

@@ -6,8 +6,9 @@ import { shellWord } from '../base/input/shell.ts'
 import type { Server } from '../security/servers/server.ts'
 import { age } from '../terminal/times.ts'
 import { daemonName, type Picture } from './picture.ts'
-import { type Problem, problem } from './problems.ts'
+import { listed, type Problem, problem } from './problems.ts'
 import { stepsOn } from './steps.ts'
+import { adoptFirst } from './unused-volumes.ts'
 
 /** With these errors, a backup has not reached the cluster, so its directory is not the cause. */
 const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT)$/
@@ -16,9 +17,11 @@ export function unrestoredAdvice(service: string): string {
   return `If the restore no longer runs, repeat "meseta backup restore-data FILE ${service}", or the command with --as that made this service. To keep the data as it is, run "meseta backup accept ${service}".`
 }
 
-export function restoreProblems({ name, unrestored }: ServiceState): Problem[] {
+export function restoreProblems(service: ServiceState): Problem[] {
+  const { name, unrestored } = service
   const cause = `the restore of the data of ${name} has not finished, so backups leave it out`
-  return unrestored ? [problem('data-unrestored', name, cause, unrestoredAdvice(name))] : []
+  const next = adoptFirst(service) + unrestoredAdvice(name)
+  return unrestored ? [problem('data-unrestored', name, cause, next)] : []
 }
 
 /** The last complete backup of a server that saves regular ones. */
@@ -34,6 +37,22 @@ export function lastBackups(picture: Picture): LastBackup[] {
   return [...viewsIn(picture)]
     .map(([{ name }, { age_ms }]) => defined({ server: name, age_ms }))
     .sort((a, b) => order(a) - order(b))
+}
+
+export const scheduleAdvice =
+  'Set dir and passphrase_file under [backup.schedule] in the config.toml of a server.'
+
+/** A service asks for backups that nobody makes, as after the removal of the server that made them. */
+export function noBackupNotices(picture: Picture, services: readonly ServiceState[]): Problem[] {
+  const asking = services.flatMap(({ name, has_backup }) => (has_backup ? name : []))
+  const views = picture.servers.map(
+    (server) => picture.reports.find(({ node }) => node === daemonName(server))?.server,
+  )
+  // A server that is down may be the one that makes them.
+  if (asking.length === 0 || views.length === 0 || views.some((view) => !view || view.backups))
+    return []
+  const cause = `no server makes regular backups, so none has the data of ${listed(asking)}`
+  return [problem('no-backups', undefined, cause, scheduleAdvice)]
 }
 
 /** The line of `meseta status`. It has none without a schedule. */

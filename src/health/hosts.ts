@@ -5,6 +5,7 @@ import { mebibyte } from '../base/bytes.ts'
 import { groupBy } from '../base/group-by.ts'
 import { durationText } from '../terminal/times.ts'
 import type { Failure } from './checks.ts'
+import { contentsText, freeingAdvice } from './disk-contents.ts'
 import type { Agents } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
@@ -21,7 +22,11 @@ function hostOf({ reports, serverOf }: Picture, node: string): string {
 }
 
 /** One problem for each host, because its replicas usually share a disk. */
-export function* diskProblems(picture: Picture, failures: readonly Failure[]): Generator<Problem> {
+export function* diskProblems(
+  picture: Picture,
+  failures: readonly Failure[],
+  known: Agents | undefined,
+): Generator<Problem> {
   const measured = picture.reports.flatMap(({ node, disk }) => (disk ? [{ node, disk }] : []))
   const latest = [...groupBy(measured, ({ node }) => node).values()].map(([each]) => each!)
   const failed = picture.logs.flatMap(({ members }) => members.filter((each) => each.disk_error))
@@ -40,10 +45,19 @@ export function* diskProblems(picture: Picture, failures: readonly Failure[]): G
       .flatMap(({ disk }) => disk ?? [])
       .sort((a, b) => a.path.length - b.path.length)
     const [full, low] = [disks.find(isFull), disks.find(isNearlyFull)]
-    const next = `Free space on ${host}, or enlarge its disk. Nothing needs a restart.`
+    const agent = known?.agents.find(
+      ({ hostname, full_disk }) =>
+        hostname?.split('.')[0] === host && full && full_disk?.total === full.total,
+    )
+    const next = `Free space on ${host}, or enlarge its disk. ${agent ? freeingAdvice(agent) : ''}Nothing needs a restart.`
     if (full !== undefined || error?.code === 'NO_SPACE') {
       const detail = full ? spaceText(full) : `there is no space for ${error?.path}`
-      yield problem('disk-full', host, `the disk of ${host} is full: ${detail}`, next)
+      yield problem(
+        'disk-full',
+        host,
+        `the disk of ${host} is full: ${detail}${agent ? contentsText(agent) : ''}`,
+        next,
+      )
     } else if (error !== undefined) yield diskFailed(host, error.path, error.message)
     else if (low !== undefined) {
       const cause = `the disk of ${host} is nearly full: ${spaceText(low)}`

@@ -104,7 +104,7 @@ function fromReports(picture: Picture, facts: Facts): Problem[] {
     ...ofNodes,
     ...lateReplicas(picture, explained),
     ...routeProblems(picture, blocked),
-    ...diskProblems(picture, failures),
+    ...diskProblems(picture, failures, agents),
     ...checkProblems(failures),
     ...clockProblems(picture, agents),
     ...(scheduler === 'silent' && !isSchedulerExplained ? [unexplainedSilence(picture)] : []),

@@ -45,6 +45,8 @@ export const severities = {
   'entities-old-mail': 'warning',
   'backup-overdue': 'warning',
   'quorum-on-one-host': 'notice',
+  'no-backups': 'notice',
+  'volume-unused': 'notice',
   'data-replaced': 'notice',
   'entities-given-up': 'notice',
   'entities-short-of-room': 'notice',

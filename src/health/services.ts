@@ -1,6 +1,6 @@
 /** Services and routes that are down for a reason of the cluster's. A program that fails is its owner's matter. */
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
-import { restoreProblems } from './backups.ts'
+import { lastBackups, noBackupNotices, restoreProblems } from './backups.ts'
 import type { Facts } from './facts.ts'
 import type { Picture } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
@@ -9,6 +9,7 @@ import { replacedNotices } from './replaced-data.ts'
 import { reportedProblems } from './reported.ts'
 import { lacksInstances } from './service-state.ts'
 import { stepsOnAny } from './steps.ts'
+import { unusedNotices } from './unused-volumes.ts'
 import { tellOperator } from './verdict.ts'
 
 /** The scheduler's own messages contain advice that not every login may follow. */
@@ -37,7 +38,10 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   for (const each of services.flatMap(restoreProblems))
     yield verdict ? { ...each, next: tellOperator } : each
   yield* services.flatMap(reportedProblems)
+  const [last] = lastBackups(picture)
+  yield* services.flatMap((each) => unusedNotices(each, last?.age_ms))
   yield* services.flatMap(replacedNotices)
+  yield* noBackupNotices(picture, services)
   yield* quorumNotices(facts)
   if (without_proxy.length > 0)
     yield problem(

@@ -30,6 +30,7 @@ import { isUnknownCall } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { poll, realTime } from '../base/time.ts'
 import { agentsOf, idOf } from '../cluster/agents.ts'
+import { forEachAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
 import { partOf, reservationsOf, volumesOf } from '../cluster/reserved.ts'
@@ -39,6 +40,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { callScheduler, roleOf, unlessMissing } from './client.ts'
 
 const LOOK_MS = 200
+const REQUESTS_AT_ONCE = 16
 /** Longer than most tasks take to end after their service was removed. */
 const RELEASE_MS = 90_000
 
@@ -104,7 +106,9 @@ export async function deleteData(
   const { homes } = (await callScheduler(client, GetStorage, { get_storage: { name } })).get_storage
   const meant = homes.filter((home) => (index ?? home.index) === home.index)
   if (!meant.some(({ used }) => used)) await awaitRelease(client, meant, name)
-  const forgotten = await callScheduler(client, ForgetStorage, { forget_storage })
+  const forgotten = await callScheduler(client, ForgetStorage, {
+    forget_storage: { ...forget_storage, end_restore: true },
+  })
   for (const home of forgotten.forget_storage.homes)
     await destroy(client, home, `the data of instance ${home.index}`, terminal)
 }
@@ -123,7 +127,9 @@ export async function deleteNamedStorage(
   // Without a role, the name would get the login's role.
   const name = qualifyName(present.name, '*')
   const { storage } = (
-    await callScheduler(client, ForgetNamedStorage, { forget_named_storage: { name, keep } })
+    await callScheduler(client, ForgetNamedStorage, {
+      forget_named_storage: { name, keep, end_restore: true },
+    })
   ).forget_named_storage
   const location = locationOf(storage)
   if (location !== undefined) await destroy(client, location, `the data of ${what}`, terminal)
@@ -200,7 +206,7 @@ async function destroy(
 }
 
 /** The master accepts operations for an agent that does not know its id yet, which drops them. */
-function isListening(client: ClusterClient, agent: string): Promise<boolean> {
+export function isListening(client: ClusterClient, agent: string): Promise<boolean> {
   return client.agent(agent, GetHealth).then(
     () => true,
     (error) => !['NO_RESPONDERS', 'TIMEOUT'].includes(codeOf(error) ?? ''),
@@ -234,4 +240,27 @@ export async function pathsOf(
 export async function homesOf(client: ClusterClient, name: string) {
   const call = callScheduler(client, GetStorage, { get_storage: { name } })
   return (await unlessMissing(call))?.get_storage.homes ?? []
+}
+
+/** Volumes with the data of an instance, or of named storage. */
+export interface ServiceVolumes extends Location {
+  /** As in `instance 0 of db`. */
+  readonly title: string
+}
+
+/** Where all services and all named storage have their data, also on agents that do not answer. */
+export async function listServiceVolumes(
+  client: ClusterClient,
+  services: ReadonlyArray<{ readonly name: string }>,
+): Promise<ServiceVolumes[]> {
+  const all: ServiceVolumes[] = []
+  await forEachAtOnce(services, REQUESTS_AT_ONCE, async ({ name }) => {
+    for (const home of await homesOf(client, name))
+      all.push({ ...home, title: `instance ${home.index} of ${name}` })
+  })
+  for (const storage of await listNamedStorage(client)) {
+    const location = locationOf(storage)
+    if (location !== undefined) all.push({ ...location, title: `the storage ${storage.name}` })
+  }
+  return all.sort((a, b) => (a.id < b.id ? -1 : 1))
 }

@@ -53,7 +53,7 @@ async function withTask() {
 }
 
 /** Calls that a read-only login may not send, although they change nothing that lasts. */
-const unrecorded = /^(?:REPORT_\w+|WAIT_\w+|SEND_FILE|CONTINUE_TRANSFER|CONTINUE_RESTORE)$/
+const unrecorded = /^(?:REPORT_\w+|WAIT_\w+|SEND_FILE|CONTINUE_\w+)$/
 
 test('each call that changes something leaves one record with its caller, and no other does', async () => {
   const { w, target, agent, end } = await withTask()

@@ -186,6 +186,7 @@ export const volumeCopyCallRows: Calls = {
   SWAP_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, take: 'a', keep: 'b' })],
   REMOVE_SNAPSHOTS: ['changes', 'admin', ofCopy({ volumes: {}, name: 'a' })],
   CHECK_ROOM: ['changes', 'admin', () => ({ reserve: 'a' })],
+  STAT_VOLUMES: ['changes', 'admin', () => ({ volumes: {} })],
   CLOSE_VOLUMES: ['changes', 'admin', ofCopy()],
   INSPECT_IMAGE: [
     'changes',
@@ -268,6 +269,8 @@ export const workCallRows: Calls = {
   START_RESTORE: ['changes', 'user', named({ source: 'replaced' })],
   CONTINUE_RESTORE: ['changes', 'user', named({ id: 'absent' })],
   DISCARD_REPLACED_DATA: ['changes', 'user', named()],
+  START_PROVISIONAL_VOLUMES: ['changes', 'deny', named({ lost: [] })],
+  CONTINUE_PROVISIONAL_VOLUMES: ['changes', 'user', named()],
   FORGET_STORAGE: ['changes', 'deny', named()],
   CREATE_STORAGE: ['changes', 'deny', named({ size: 1 })],
   FORGET_NAMED_STORAGE: ['changes', 'deny', named()],

@@ -75,6 +75,7 @@ const reporting = (problems: Record<string, number>): Facts => {
   const state = { name: 'shop', count: 3, running: 3, available: 3, version: 1, problems }
   return { ...facts(), services: [{ ...state, state: 'running' }] }
 }
+const unused = { volume: 'v1', hostname: 'w', index: 2, age_ms: 60_000, backup_age_ms: 3_600_000 }
 const lone = { version: 0, replicas: ['s'], quorum: 1 }
 
 function replicasOn(hosts: readonly string[], active = 3, tied = false): Facts {
@@ -100,6 +101,14 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'data-unrestored': [
     { ...facts(), services: [{ ...reporting({}).services![0]!, unrestored: [{ index: 0 }] }] },
     /data of shop has not finished.*backup accept shop/,
+  ],
+  'no-backups': [
+    { ...facts(), services: [{ ...reporting({}).services![0]!, has_backup: true }] },
+    /no server makes regular backups, so none has the data of shop.*backup.schedule/,
+  ],
+  'volume-unused': [
+    { ...facts(), services: [{ ...reporting({}).services![0]!, unused_volumes: [unused] }] },
+    /shop does not use its volume v1 on w, last written 1m0s ago; .* is 1h0m old, so the volume is newer.*service adopt shop 2 --volume v1/,
   ],
   'data-replaced': [
     {
@@ -438,6 +447,30 @@ test('a backup that has not reached the cluster does not blame its directory', (
   const backups = { dir: '/b', overdue: true, failure: 'CONNECTION_FAILED: no broker answers' }
   const [problem] = judge(facts({ server: { c: { backups } } })).problems
   assert.match(`${problem?.next}`, /^Run "meseta doctor" on c\. The settings/)
+})
+
+test('the advice to repeat a restore names a newer volume first', () => {
+  const state = { ...reporting({}).services![0]!, unrestored: [{}], unused_volumes: [unused] }
+  const [{ next }] = judge({ ...facts(), services: [state] }).problems
+  assert.match(
+    next,
+    /newer than your backup: "meseta service adopt shop 2 --volume v1".*restore-data/,
+  )
+})
+
+test('a full disk is named with its contents, and the command for the largest comes first', () => {
+  const mb = 2 ** 20
+  const none = { running_sandboxes: 0, replaced_data: 0, images: 0 }
+  const contents = { ...none, volumes: 200 * mb, ended_sandboxes: 690 * mb }
+  const [{ cause, next }] = judge(
+    agent({ full_disk: { path: '/d', total: 1000 * mb, free: 0, contents } }),
+  ).problems
+  assert.match(
+    cause,
+    '690 MB of sandboxes of ended tasks, 200 MB of volumes, 110 MB of other files',
+  )
+  assert.match(next, /disk\. "meseta agent prune S1 --sandboxes".*service move/)
+  assert.not.match(next, 'images')
 })
 
 test.run()

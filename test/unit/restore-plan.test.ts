@@ -19,7 +19,13 @@ function decide(
   const places = states
     ?.split(' ')
     .filter(Boolean)
-    .map((state, index) => ({ state, index, hostname: `h${index}`, agent_id: `S${index}` }))
+    .map((state, index) => ({
+      id: `v${index}`,
+      state,
+      index,
+      hostname: `h${index}`,
+      agent_id: `S${index}`,
+    }))
   const facts = places && {
     document,
     count: 3,
@@ -69,6 +75,12 @@ const table = [
     /^leave out: .* no instance/,
   ],
   ['a loss from an hour ago', 'present', lostAgo(1), /^restore: none/],
+  [
+    'lost data that has come back',
+    'present',
+    { unfinished: { ...lostAgo(1).unfinished, homes: ['v0'] } },
+    /^leave out: it has data on h0/,
+  ],
   ['a loss from two days ago', 'present', lostAgo(48), /^refuse: an earlier restore has not/],
   ['a failure in place', 'present', { unfinished: {} }, /^refuse: an earlier restore has not/],
   ['a quorum', 'present present unreachable', { ...state, quorum: 'held' }, /^leave out: most/],

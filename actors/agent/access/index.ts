@@ -109,7 +109,12 @@ export function requiredPermissions(
     case 'GET_METRICS':
       return permissionsForMetrics(state.access.acls, principal)
     case 'PRUNE_IMAGES':
-      return [['prune_images', undefined]]
+      return call.ended_sandboxes
+        ? [
+            ['prune_images', undefined],
+            ['access_sandboxes', undefined],
+          ]
+        : [['prune_images', undefined]]
     case 'LIST_FILES':
     case 'READ_FILE':
     case 'FOLLOW_FILE':

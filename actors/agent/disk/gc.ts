@@ -111,20 +111,47 @@ function prune(state: AgentState, cx: Context, most = 0): void {
       const due = dueOf(state, usage, total, cx.monotonic())
       if (due.length === 0) return rest()
       if (most === 0) return cx.job(() => removeAllDownloads(disk, due), next)
-      const taken = take(state, due.slice(0, most))
-      if (taken.length > 0) cx.log('info', `removing ${taken.length} directories`, { usage })
-      cx.job(
-        () => removeAll(disk, taken),
-        (outcome) => {
-          const failed = outcome.ok ? outcome.value : taken.length
-          state.counts['slave/gc/path_removals_failed'] += failed
-          state.counts['slave/gc/path_removals_succeeded'] += taken.length - failed
-          state.removing.clear()
-          // Otherwise a round would not end while tasks keep ending on a full disk.
-          if (due.length > most) next()
-          else rest()
-        },
-      )
+      // Otherwise a round would not end while tasks keep ending on a full disk.
+      remove(state, due.slice(0, most), { usage }, cx, due.length > most ? next : rest)
+    },
+  )
+}
+
+/** For an operator: removes all sandboxes of ended executors. Calls `then` with the bytes that came free. */
+export function pruneSandboxes(
+  state: AgentState,
+  cx: Context,
+  then: (bytes: number) => void,
+): void {
+  const withFree = (use: (bytes: number) => void) =>
+    cx.job(
+      () => cx.ports.disk.space(state.options.work_dir),
+      (space) => use(space.ok ? space.value.free : 0),
+    )
+  withFree((before) => {
+    const all = queuesOf(state).flatMap((queue) => Array.from(queue, ([path]) => ({ path, queue })))
+    const done = () => withFree((after) => then(Math.max(0, after - before)))
+    remove(state, all, { reason: 'an operator has asked for it' }, cx, done)
+  })
+}
+
+function remove(
+  state: AgentState,
+  due: readonly Due[],
+  why: Record<string, string | number>,
+  cx: Context,
+  then: () => void,
+): void {
+  const taken = take(state, due)
+  if (taken.length > 0) cx.log('info', `removing ${taken.length} directories`, why)
+  cx.job(
+    () => removeAll(cx.ports.disk, taken),
+    (outcome) => {
+      const failed = outcome.ok ? outcome.value : taken.length
+      state.counts['slave/gc/path_removals_failed'] += failed
+      state.counts['slave/gc/path_removals_succeeded'] += taken.length - failed
+      for (const path of taken) state.removing.delete(path)
+      then()
     },
   )
 }
@@ -163,11 +190,10 @@ function take(state: AgentState, chosen: readonly Due[]): string[] {
   // A kept directory also keeps all directories around it.
   for (const queue of queuesOf(state))
     for (const [path] of queue) for (const each of around(path)) unneeded.delete(each)
-  for (const paths of due) {
-    const largest = paths.find((each) => unneeded.has(each))
-    if (largest !== undefined) state.removing.add(largest)
-  }
-  return [...state.removing]
+  const largest = due.flatMap((paths) => paths.find((each) => unneeded.has(each)) ?? [])
+  const taken = [...new Set(largest)].filter((path) => !state.removing.has(path))
+  for (const path of taken) state.removing.add(path)
+  return taken
 }
 
 /** The directories of live and pending frameworks and executors. */

@@ -39,6 +39,7 @@ import { seal } from '../../../src/security/secrets/index.ts'
 import { versionInfo } from '../../../src/version.ts'
 import { auditOfAgent } from '../access/audit.ts'
 import { admit, admitLogin, onlyVisible } from '../access/index.ts'
+import { pruneSandboxes } from '../disk/gc.ts'
 import { agentStateDocument, agentTasks, operationDocuments } from '../documents.ts'
 import { type Copies, callCopy } from '../resources/copies.ts'
 import { type AgentState, agentId } from '../state.ts'
@@ -144,8 +145,10 @@ export function listen(state: AgentState, cx: Context): void {
         free()
         if (!outcome.ok) return respond(fail('INTERNAL', { reason: outcome.error.message }))
         const { value } = outcome
-        if (value.ok) tell(value.value)
-        else respond(value)
+        if (!value.ok) respond(value)
+        else if (call.type === 'PRUNE_IMAGES' && call.ended_sandboxes)
+          pruneSandboxes(state, cx, (bytes) => tell({ ...value.value, freed_sandbox_bytes: bytes }))
+        else tell(value.value)
       },
     )
   })

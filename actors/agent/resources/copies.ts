@@ -28,6 +28,7 @@ import { closedMode } from '../../containers/index.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { heldBy } from '../usage/held.ts'
+import { lastChangeMs } from './last-change.ts'
 import { whenWritten } from './operations.ts'
 import { hasFilledUp, makeReserves, removeReserves } from './reserves.ts'
 import { makeSnapshots, removeSnapshots, rename, swapSnapshots } from './snapshots.ts'
@@ -40,7 +41,7 @@ const ANSWER_MS = 2000
 const ROOM_BYTES = 2 ** 20
 
 /** The calls that belong to a copy. */
-type CopyCall = Exclude<VolumeCopyCall, { type: 'CHECK_ROOM' }>
+type CopyCall = Exclude<VolumeCopyCall, { type: 'CHECK_ROOM' | 'STAT_VOLUMES' }>
 type Outcome = Result<object, Failure>
 type Respond = (outcome: Outcome) => void
 
@@ -63,6 +64,10 @@ export function callCopy(
 ): void {
   if (call.type === 'CHECK_ROOM') {
     checkRoom(state, call.reserve, cx, respond)
+    return
+  }
+  if (call.type === 'STAT_VOLUMES') {
+    statVolumes(state, Object.values(call.volumes), cx, respond)
     return
   }
   // New volumes have their directories then, and destroyed ones cannot return.
@@ -114,6 +119,25 @@ function checkRoom({ options }: AgentState, reserve: string, cx: Context, respon
     (outcome) => {
       if (outcome.ok) respond(ok(outcome.value ? { full: options.work_dir } : {}))
       else respond(fail('INTERNAL', { reason: outcome.error.message }))
+    },
+  )
+}
+
+function statVolumes(
+  state: AgentState,
+  ids: readonly string[],
+  cx: Context,
+  respond: Respond,
+): void {
+  const paths = state.ledger.total
+    .filter(({ disk }) => disk?.persistence !== undefined && ids.includes(disk.persistence.id))
+    .map((volume) => volumeLocation(state.options.work_dir, volume).path)
+  const { disk, clock } = cx.ports
+  cx.job(
+    () => lastChangeMs(disk, paths),
+    (outcome) => {
+      const changedMs = outcome.ok ? outcome.value : undefined
+      respond(ok(changedMs === undefined ? {} : { age_ms: Math.max(0, clock.now() - changedMs) }))
     },
   )
 }

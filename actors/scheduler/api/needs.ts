@@ -134,6 +134,12 @@ export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): S
       // The handler refuses a member's chown, without a word about the names in it.
       if (call.start_transfer.kind === 'chown' && isInTeam(caller)) return []
       return needs.toTransfer(call.start_transfer)
+    case 'START_PROVISIONAL_VOLUMES':
+      return [
+        ...needs.toTransfer({ name, kind: 'restore', index: 0 }),
+        ...needs.toForget(name, service?.document.homes),
+      ]
+    case 'CONTINUE_PROVISIONAL_VOLUMES':
     case 'START_RESTORE':
     case 'DISCARD_REPLACED_DATA':
       return needs.toTransfer({ name, kind: 'restore', index: 0 })

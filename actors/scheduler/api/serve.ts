@@ -222,6 +222,7 @@ function audited(call: WorkCall, person: Person, send: Respond, audit: Audit): R
     call.type === 'SEND_FILE' ||
     (call.type === 'LEASE_LOGIN' && call.lease_login.renew) ||
     (call.type === 'CONTINUE_RESTORE' && call.continue_restore.step === undefined) ||
+    (call.type === 'CONTINUE_PROVISIONAL_VOLUMES' && !call.continue_provisional_volumes.revert) ||
     (call.type === 'CONTINUE_TRANSFER' && !call.continue_transfer.cancel)
   )
     return send

@@ -2,7 +2,7 @@
 
 import type { NameEntry } from '../../../protocol/names.ts'
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
-import type { Reason, WorkChange } from '../../../protocol/work/index.ts'
+import type { Reason, Unrestored, WorkChange } from '../../../protocol/work/index.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskGroup, VolumeBinding, VolumeBindings } from './groups.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -81,6 +81,10 @@ export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   readonly owner?: string
   /** Where its instances keep their data. */
   homes?: VolumeBindings
+  /** Data whose restore from a backup has not finished (data/unrestored.ts). Never empty. */
+  unrestored?: Unrestored[]
+  /** When the backup was saved that its data was last restored from. */
+  backup_ms?: number
   /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
   addresses?: readonly number[]
 }

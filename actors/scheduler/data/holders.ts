@@ -47,6 +47,17 @@ export function setBinding(
   saveHolder(state, holder, then)
 }
 
+/** Lets it start on empty volumes. Calls `then` when that is written. */
+export function dropBinding(state: DataState, holder: Holder, then: () => void): void {
+  const document = serviceWith(state, holder)?.document
+  if ('storage' in holder) delete state.namedStorage.get(holder.storage)?.binding
+  else if (document !== undefined) {
+    const { [holder.index]: _, ...others } = document.homes ?? {}
+    document.homes = others
+  }
+  saveHolder(state, holder, then)
+}
+
 /** Writes its record as it is. That fails if another leader has written it since. */
 export function saveHolder(state: DataState, holder: Holder, then: () => void): void {
   const storage = 'storage' in holder ? state.namedStorage.get(holder.storage) : undefined

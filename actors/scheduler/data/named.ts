@@ -7,6 +7,7 @@ import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
 import { type NamedStorage, namedPrefix, usersOfStorage } from './mounts.ts'
 import type { DataState } from './state.ts'
+import { isSameHolder } from './subjects.ts'
 import { transfersWith } from './transfer.ts'
 
 export function saveNamed(state: DataState, storage: NamedStorage, then?: () => void): void {
@@ -40,7 +41,10 @@ export function dropUnplacedStorage(state: DataState): void {
   const users = usersOfStorage(state, 'all')
   for (const { name } of unplaced) {
     const isCopied = transfersWith(state.transfers, [{ storage: name }]).length > 0
-    if (users.has(name) || isCopied) continue
+    const isLost = [...state.restores.values()].some(({ record }) =>
+      record.lost?.some(({ holder }) => isSameHolder(holder, { storage: name })),
+    )
+    if (users.has(name) || isCopied || isLost) continue
     state.namedStorage.delete(name)
     state.records.remove(namedPrefix + name)
   }

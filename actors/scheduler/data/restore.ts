@@ -21,7 +21,8 @@ export interface Swap extends Data {
   readonly keep: string
 }
 
-export interface OpenRestore extends Pick<RestoreRequest, 'source' | 'indexes' | 'number'> {
+export interface OpenRestore
+  extends Pick<RestoreRequest, 'source' | 'indexes' | 'number' | 'lost'> {
   readonly id: string
   readonly request_id?: string | undefined
   /** The login that started it. */
@@ -51,6 +52,17 @@ export interface Replaced {
   readonly snapshots: readonly Snapshot[]
 }
 
+/** The lost volumes of a holder, which loads a dump or a state on provisional ones (provisional.ts). */
+export interface LostData extends Data {
+  readonly since_ms: number
+  /** The restore goes on even if they come back. */
+  readonly is_forced: boolean
+  /** Why the holder gets them back. No task runs on its provisional volumes from then on. */
+  failure?: string
+}
+
+export type Revert = Swap & { readonly is_replicated: boolean }
+
 export interface RestoreRecord {
   /** Of the service. */
   readonly name: string
@@ -60,9 +72,18 @@ export interface RestoreRecord {
   since_ms?: number
   open?: OpenRestore | undefined
   /** How the last one has ended. */
-  last?: OpenRestore & { readonly failure?: string | undefined; readonly ended_ms: number }
+  last?: OpenRestore & {
+    readonly failure?: string | undefined
+    readonly ended_ms: number
+    /** Absent if a release without provisional volumes has ended it. */
+    readonly knows_lost?: true
+  }
+  /** It stays the data of its holders until a restore commits. */
+  lost?: LostData[]
   /** The swaps that bring the former data back. No task runs on their volumes meanwhile. */
-  reverts: Array<Swap & { readonly is_replicated: boolean }>
+  reverts: Revert[]
+  /** Those whose volumes were given up first. They go on if the volumes are adopted. */
+  abandoned?: Revert[]
   /** They are deleted when their volumes are reverted. */
   garbage: Snapshot[]
   /** Oldest first. */
@@ -74,6 +95,10 @@ export interface Restore {
   readonly record: RestoreRecord
   /** When the caller of the open restore last called (monotonic). */
   heardMs: number
+  /** When a caller last asked to keep the provisional volumes (monotonic). */
+  keptMs: number
+  /** By id of a binding: why its holder has got it back, for that caller. */
+  readonly returned: Map<string, string>
   /** Its steps are running. */
   isActive: boolean
   /** What is left to revert waits for an agent that is away. */
@@ -81,4 +106,11 @@ export interface Restore {
   /** The caller of the restore `id` waits for a commit, once the agents have confirmed their room. */
   wantsCommit?: { readonly id: string; readonly discard: boolean; readonly sinceMs: number }
   roomCheckedMs?: number
+  /** When the scheduler last looked for the lost volumes (monotonic). */
+  lookedMs?: number
+}
+
+export function restoreFrom(record: RestoreRecord, heardMs: number): Restore {
+  const flags = { isActive: false, isWaiting: false }
+  return { record, heardMs, keptMs: heardMs, returned: new Map(), ...flags }
 }

@@ -4,7 +4,7 @@ import type { LaunchHook, VolumeBinding } from '../core/groups.ts'
 import { servicePrefix } from '../core/workload.ts'
 import { bindingOf } from './holders.ts'
 import { holdersOfTask } from './mounts.ts'
-import type { OpenRestore, Replaced, Snapshot, Swap } from './restore.ts'
+import type { LostData, OpenRestore, Replaced, Snapshot, Swap } from './restore.ts'
 import type { DataState } from './state.ts'
 import { type Holder, isSameHolder } from './subjects.ts'
 
@@ -19,14 +19,24 @@ export function isCurrent(
   return bindingOf(state, holder)?.id === binding.id
 }
 
-/** The data on which no task may run, because its contents are being exchanged. */
+/** Undefined unless it has provisional volumes, or waits for them. */
+export function lostDataOf({ restores }: DataState, holder: Holder): LostData | undefined {
+  return [...restores.values()]
+    .flatMap(({ record }) => record.lost ?? [])
+    .find((each) => isSameHolder(each.holder, holder))
+}
+
+/** The data on which no task may run, because its contents or its volumes are being exchanged. */
 export function heldByRestores(state: DataState): Holder[] {
-  return [...state.restores.values()]
+  const all = [...state.restores.values()]
+  const returning = all.flatMap(({ record }) => record.lost ?? []).filter(({ failure }) => failure)
+  return all
     .flatMap(({ record: { open, reverts } }): readonly Swap[] => [
       ...(open?.phase === 'switching' ? open.swaps : []),
       ...reverts,
     ])
     .flatMap((swap) => (isCurrent(state, swap) ? swap.holder : []))
+    .concat(returning.map(({ holder }) => holder))
 }
 
 /**
@@ -78,11 +88,16 @@ export function restoreStateOf(
   marked: Unrestored[] | undefined,
   isListed: boolean,
 ): { readonly unrestored?: Unrestored[]; readonly replaced?: ReplacedData[] } {
-  const { open, reverts = [], replaced: all = [] } = state.restores.get(name)?.record ?? {}
+  const {
+    open,
+    reverts = [],
+    lost = [],
+    replaced: all = [],
+  } = state.restores.get(name)?.record ?? {}
   const swaps = [...(open && hasSwitched(open) && !isListed ? open.swaps : []), ...reverts]
-  const changing = swaps
-    .filter((swap) => isCurrent(state, swap))
-    .map(({ holder }) => ('index' in holder ? { index: holder.index } : {}))
+  const changing = [...swaps.filter((swap) => isCurrent(state, swap)), ...(marked ? [] : lost)].map(
+    ({ holder }) => ('index' in holder ? { index: holder.index } : {}),
+  )
   const unrestored = [...(marked ?? []), ...changing]
   const replaced = all.flatMap((data) => describeReplaced(state, data))
   return { ...(unrestored.length > 0 && { unrestored }), ...(replaced.length > 0 && { replaced }) }
@@ -90,6 +105,10 @@ export function restoreStateOf(
 
 export function hasSwitched({ phase }: Pick<WorkRestore, 'phase'>): boolean {
   return phase !== 'preparing' && phase !== 'checking'
+}
+
+export function isProvisional(lost: readonly LostData[] = [], index: number): boolean {
+  return lost.some(({ holder }) => 'storage' in holder || holder.index === index)
 }
 
 /** An instance that is to load data gets no traffic, and its health check does not end it. */
@@ -101,7 +120,9 @@ export function restoreHook(state: DataState): LaunchHook {
   return {
     obstacleOf: () => undefined,
     addTo(info, { name, run }, task) {
-      const open = run === undefined ? state.restores.get(name)?.record.open : undefined
+      const record = run === undefined ? state.restores.get(name)?.record : undefined
+      if (isProvisional(record?.lost, task.index)) task.restoring = 'copy'
+      const open = record?.open
       if (open === undefined || !loads(open, task.index)) return info
       task.restoring = open.is_empty ? 'empty' : 'copy'
       const { command, health_check } = info

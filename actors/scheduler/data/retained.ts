@@ -3,7 +3,7 @@ import { volumeLabelPrefix } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import type { VolumeBindings } from '../core/groups.ts'
+import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
 import type { PendingRemoval } from '../core/state.ts'
 import type { Workload, WorkloadRecord } from '../core/workload.ts'
 import { type DataState, storagePrefix } from './state.ts'
@@ -54,4 +54,17 @@ export function dropRetainedVolumes(
     if (homes === undefined) state.records.remove(storagePrefix + name, done)
     else state.records.put(storagePrefix + name, { homes }, done)
   })
+}
+
+/** Gives an instance of a removed service other data. */
+export function setRetainedVolumes(
+  state: DataState,
+  { service, index }: { readonly service: string; readonly index: number },
+  binding: VolumeBinding,
+  then: () => void,
+): void {
+  const present = state.retainedVolumes.get(service)
+  const homes = { ...present, [index]: { ...present?.[index], ...binding } }
+  state.retainedVolumes.set(service, homes)
+  state.records.put(storagePrefix + service, { homes }, then)
 }

@@ -1,6 +1,6 @@
 /** The stored record of a service, and what can be read from it. */
 
-import type { FailureCause, Unrestored } from '../../../protocol/work/index.ts'
+import type { FailureCause } from '../../../protocol/work/index.ts'
 import type { Digests } from '../../../src/workloads/images.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
@@ -122,8 +122,6 @@ export interface Service extends WorkloadRecord {
 
   /** How many of its first instances may be members of its replicated state (state-replicas.ts). */
   state_holders?: number
-  /** Data whose restore from a backup has not finished. Never empty. */
-  unrestored?: Unrestored[]
 
   /** Percentages of the traffic by version, set by an operator. The next update resets them. */
   shares?: Readonly<Record<string, number>>

@@ -5,6 +5,7 @@ import type { RouteHolders } from '../../../src/workloads/route-claims.ts'
 import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
+import { UnusedVolumes } from '../data/volumes/unused.ts'
 import type { PlacementState } from '../placement/state.ts'
 import type { SecretsState } from '../secrets/store.ts'
 import { SilentAgents } from './silent-agents.ts'
@@ -22,6 +23,7 @@ export interface ServicesState extends Core {
   /** When any kind of proxy last asked for the routes, or else when this leader began (monotonic). */
   readonly proxies: { heardMs: number }
   readonly silentAgents: SilentAgents
+  readonly unusedVolumes: UnusedVolumes
   /** The last report of each instance that has a replicated state. */
   readonly nodeProblems: WeakMap<TaskRecord, NodeProblems>
   /** Ids of the agents that are being asked for the images of their instances. */
@@ -50,5 +52,6 @@ export function createServices(
     nodeProblems: new WeakMap(),
     lookups: new Map(),
     silentAgents: new SilentAgents(core),
+    unusedVolumes: new UnusedVolumes(given.data),
   }
 }

@@ -30,6 +30,7 @@ import { holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
 import { saveRestore, swapOf } from './restore.ts'
 import { CannotKeep } from './restore-scope.ts'
+import { resumeReverts } from './snapshots.ts'
 import { agentsNow, findSource, findUnrecorded } from './sources.ts'
 import {
   enter,
@@ -133,7 +134,10 @@ export class Copy {
       transfer.record.notes.push(
         `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,
       )
-    yield* waitFor((resume) => setBinding(state, subject, found, resume))
+    yield* waitFor((resume) => {
+      setBinding(state, subject, found, resume)
+      resumeReverts(state, found)
+    })
   }
 
   /** No task stops until every agent has found the new user. */
@@ -175,8 +179,22 @@ export class Copy {
       if (bindingOf(state, holder)?.id !== id)
         throw new TransferFailure('the instance has got other volumes in the meantime')
     }
+    if (record.restore !== undefined) this.#requireStillLost()
     if (record.kind !== 'move' && state.cx.monotonic() - heardMs > transferLeaseMs)
       throw new TransferFailure('the command has not answered', 'TIMEOUT')
+  }
+
+  /** Data that comes back during a restore is newer than the backup. */
+  #requireStillLost(): void {
+    const [state, { record }] = [this.#state, this.#transfer]
+    const { lost = [] } = state.restores.get(record.service)?.record.open ?? {}
+    for (const part of partsOf(record)) {
+      const binding = bindingOf(state, part)
+      if (binding === undefined || !lost.includes(binding.id)) continue
+      const runs = tasksOfHolders(state, [part]).some((task) => task.state === 'running')
+      if (runs || Object.keys(part.source?.volumes ?? {}).length > 0)
+        throw new TransferFailure(`its data on ${binding.host} has come back`)
+    }
   }
 
   /** Repeats a call until the agent has carried it out. */

@@ -12,10 +12,10 @@ import { type StoredRecord, storedUnder } from '../core/store.ts'
 import { admit } from '../data/admit.ts'
 import { claimsOn } from '../data/claims.ts'
 import { explainClaim } from '../data/explain.ts'
-import { bindingOf } from '../data/holders.ts'
-import { restorerOf } from '../data/restores.ts'
+import { bindingOf, tasksOfHolders } from '../data/holders.ts'
+import { lostDataOf, restorerOf } from '../data/restores.ts'
 import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
-import { type Holder, isSameHolder, nameOf, titleOf } from '../data/subjects.ts'
+import { type Data, type Holder, isSameHolder, nameOf, titleOf } from '../data/subjects.ts'
 import {
   isInPlace,
   partsOf,
@@ -25,6 +25,7 @@ import {
   transferPrefix,
   transfersWith,
 } from '../data/transfer.ts'
+import { endMarks, endMarksOn } from '../data/unrestored.ts'
 import { isGlobal } from '../services/global.ts'
 import { indexesOf } from '../services/scaling/indexes.ts'
 import { type Service, templateToLaunch } from '../services/service.ts'
@@ -33,6 +34,7 @@ import { cleanUp } from './cleanup.ts'
 import { Copy } from './copy.ts'
 import { holdersOfRequest, type TransferRequest } from './parts.ts'
 import type { Order } from './prepare.ts'
+import { endProvisional, revertProvisional } from './provisional.ts'
 import { revert } from './restore.ts'
 import { follow } from './snapshots.ts'
 import {
@@ -47,7 +49,7 @@ import {
   TransferFailure,
   waitFor,
 } from './steps.ts'
-import { bindTargets, sideOf, switchInPlace } from './switch.ts'
+import { bindTargets, PAUSE_MS, sideOf, switchInPlace } from './switch.ts'
 
 /** How long a call waits for news. */
 const WAIT_MS = 500
@@ -114,13 +116,31 @@ export function startTransfer(
     ...rights,
   }
   function* work(): Steps {
+    if (kind === 'adopt' || (kind === 'restore' && restore === undefined))
+      yield* leaveProvisional(state, transfer)
     const endMs = cx.monotonic() + TURN_MS
-    while (earlier.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
+    const before = transfersWith(state.transfers, holders).filter(
+      (each) => earlier.includes(each) || !isUnderWay(each),
+    )
+    while (before.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
       yield* pause(cx, 100)
     yield* new Copy(state, transfer, workload, order).run()
   }
   runSteps(carryOut(state, transfer, work()))
   return ok(transfer)
+}
+
+/** The command of an interrupted restore may be dead, and its provisional volumes still there. */
+function* leaveProvisional(state: DataState, transfer: Transfer): Steps {
+  const parts = partsOf(transfer.record)
+  const isMeant = ({ holder }: Data) => parts.some((part) => isSameHolder(part, holder))
+  for (const restore of state.restores.values())
+    revertProvisional(state, restore, isMeant, `a transfer (${transfer.record.kind}) has begun`)
+  for (; parts.some((part) => lostDataOf(state, part)); yield* pause(state.cx, PAUSE_MS)) {
+    if (transfer.cancelled !== undefined) throw new TransferFailure(transfer.cancelled, 'CANCELLED')
+    const silent = tasksOfHolders(state, parts).find((task) => task.state === 'unreachable')
+    if (silent !== undefined) throw new TransferFailure(`${silent.host} does not answer`)
+  }
 }
 
 /** Cancels the earlier transfers of dead callers. Returns the answer if another one goes on. */
@@ -238,10 +258,28 @@ function* noteChoice({ doubts: choices }: DataState, record: TransferRecord): St
   }
 }
 
+/** Data that was adopted or restored has value, so only `--force` may replace it from now on. */
+function* endUnfinishedRestore(state: DataState, record: TransferRecord): Steps {
+  const parts = partsOf(record)
+  // Otherwise its restore can still be reverted, and ends the marks when it commits.
+  const isFinal = parts.every(
+    ({ source, target }) => target === undefined || target.id !== source?.id,
+  )
+  if (record.kind !== 'adopt' && !(record.kind === 'restore' && (!record.restore || isFinal)))
+    return
+  const own = serviceOf(state, record.service)
+  if (own !== undefined) endMarks(state, own, [record.index])
+  const users = record.restore ? [] : parts.flatMap((part) => endMarksOn(state, part))
+  for (const { record: name } of [...users, ...(own ? [own] : [])])
+    yield* waitFor((resume) => state.records.whenWritten(name, resume))
+  yield* waitFor((resume) => endProvisional(state, parts, resume))
+}
+
 function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   const { record } = transfer
   try {
     yield* work
+    yield* endUnfinishedRestore(state, record)
     yield* noteChoice(state, record)
     record.isDone = true
   } catch (error) {

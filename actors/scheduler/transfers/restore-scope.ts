@@ -72,6 +72,18 @@ export function requireUndisturbed(
   if (claim?.by === 'doubt') throw new CannotKeep(explainClaim(claim).message)
 }
 
+/** @throws TransferFailure if the load would go into data that its caller has found lost */
+export function requireOtherVolumes(state: DataState, name: string, open: OpenRestore): void {
+  const workload = serviceOf(state, name)
+  const indexes = open.indexes ?? [0, ...Object.keys(workload?.document.homes ?? {}).map(Number)]
+  for (const index of indexes)
+    for (const holder of workload ? holdersOfTask(name, workload.templateToLaunch(), index) : []) {
+      const binding = bindingOf(state, holder)
+      if (binding !== undefined && open.lost?.includes(binding.id))
+        throw new TransferFailure(`it has its former volumes on ${binding.host} again`)
+    }
+}
+
 /** The replicas, and the other instances that have run: they may have been replicas once. */
 function holdersOfState(state: DataState, { document: service }: ServiceWorkload): Holder[] {
   return indexesOf(service)
@@ -105,7 +117,7 @@ function holdersToKeep(state: DataState, workload: ServiceWorkload, open: OpenRe
   })
 }
 
-function writesTo(template: Template, storage: string): boolean {
+export function writesTo(template: Template, storage: string): boolean {
   return tasksOf(template)
     .flatMap(namedMounts)
     .some(([, { name, read_only }]) => name === shortName(storage) && !read_only)

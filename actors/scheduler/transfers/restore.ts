@@ -20,15 +20,24 @@ import {
   type Replaced,
   type Restore,
   type RestoreRequest,
+  restoreFrom,
   restorePrefix,
   type Snapshot,
   type Swap,
 } from '../data/restore.ts'
-import { describeReplaced, hasSwitched, isCurrent, usableSnapshots } from '../data/restores.ts'
+import {
+  describeReplaced,
+  hasSwitched,
+  isCurrent,
+  isProvisional,
+  usableSnapshots,
+} from '../data/restores.ts'
 import { addRestore, type DataState } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder, titleOf } from '../data/subjects.ts'
 import type { Transfer } from '../data/transfer.ts'
+import { endMarks } from '../data/unrestored.ts'
 import { serviceOf } from '../services/workload.ts'
+import { writesTo } from './restore-scope.ts'
 
 /** A caller that is silent for this long has been killed, and may make way for its repetition. */
 const DEAD_MS = 5000
@@ -41,10 +50,10 @@ export function startRestore(
   request: RestoreRequest,
   asker: Asker,
 ): Result<Restore, Failure> {
-  const { name, source, indexes, number } = request
+  const { name, source, indexes, number, lost } = request
   const service = serviceOf(state, name)?.document
   if (service === undefined) return err(notFound('service', name))
-  const restore = state.restores.get(name) ?? newRestore(state, name)
+  const restore = restoreOf(state, name)
   const { record } = restore
   if (asker.request_id !== undefined && record.open?.request_id === asker.request_id)
     return ok(restore)
@@ -58,7 +67,7 @@ export function startRestore(
   const id = state.cx.newId()
   const snapshots = found ? usableSnapshots(state, name, found.value) : []
   record.open = {
-    ...{ id, source, ...asker, ...defined({ indexes, number: found?.value.number }) },
+    ...{ id, source, ...asker, ...defined({ indexes, lost, number: found?.value.number }) },
     is_empty:
       (source === 'dump' && service.document.backup?.empty === true) ||
       (source === 'state' && request.empty === true),
@@ -73,9 +82,10 @@ export function startRestore(
   return ok(restore)
 }
 
-function newRestore({ restoredMs: restored_ms }: DataState, name: string): Restore {
+/** A new one is not in the state yet. */
+export function restoreOf({ restores, restoredMs: restored_ms }: DataState, name: string): Restore {
   const record = { name, restored_ms, reverts: [], garbage: [], replaced: [] }
-  return { record, heardMs: 0, isActive: false, isWaiting: false }
+  return restores.get(name) ?? restoreFrom(record, 0)
 }
 
 function findReplaced(
@@ -110,8 +120,11 @@ function refusalOfUndo(
 
 /** Deletes the replaced data that can no longer come back. */
 export function discardUseless(state: DataState, restore: Restore): void {
-  for (const data of restore.record.replaced)
-    if (describeReplaced(state, data).length === 0) discardReplaced(restore, data)
+  const { replaced, lost = [] } = restore.record
+  const mayReturn = ({ binding }: Snapshot) => lost.some((each) => each.binding.id === binding.id)
+  for (const data of replaced)
+    if (describeReplaced(state, data).length === 0 && !data.snapshots.some(mayReturn))
+      discardReplaced(restore, data)
 }
 
 export function swapOf({ id }: Pick<OpenRestore, 'id'>, data: Data): Swap {
@@ -153,6 +166,7 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     ...data,
     snapshots: data.snapshots.filter((each) => !isTaken(each)),
   }))
+  if (open.source === 'dump' || open.source === 'state') keepProvisional(state, restore, open)
   discardUseless(state, restore)
   if (discard) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)
@@ -166,6 +180,31 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     )
   }
   end(state, restore, undefined)
+  const workload = open.lost && serviceOf(state, record.name)
+  // The caller may die before it says so.
+  if (workload)
+    state.records.whenWritten(restorePrefix + record.name, () =>
+      endMarks(state, workload, open.indexes),
+    )
+}
+
+/** The volumes that have got the data are no longer provisional. One write decides this and the commit. */
+function keepProvisional(state: DataState, restore: Restore, open: OpenRestore): void {
+  const isLoaded = ({ holder }: Data) =>
+    'storage' in holder || (open.indexes?.includes(holder.index) ?? true)
+  const kept = restore.record.lost?.filter(isLoaded) ?? []
+  const template = serviceOf(state, restore.record.name)?.templateToLaunch()
+  // Storage that it only reads still waits for the restore of a service that writes to it.
+  const written = kept.filter(
+    ({ holder }) => 'storage' in holder && template && writesTo(template, holder.storage),
+  )
+  for (const each of state.restores.values()) {
+    const { lost = [] } = each.record
+    const ids = (each === restore ? kept : written).map(({ binding }) => binding.id)
+    if (!lost.some(({ binding }) => ids.includes(binding.id))) continue
+    each.record.lost = lost.filter(({ binding }) => !ids.includes(binding.id))
+    if (each !== restore) saveRestore(state, each, [], () => {})
+  }
 }
 
 /** Brings the former data back. It does nothing if no restore is open. */
@@ -203,7 +242,7 @@ function end(state: DataState, restore: Restore, failure: string | undefined): v
   const reserve = reserveOf(open)
   if (reserve !== undefined && hasSwitched(open))
     record.garbage.push(...open.swaps.map((swap) => snapshotOf(swap, reserve)))
-  record.last = { ...open, swaps: [], failure, ended_ms: state.cx.now() }
+  record.last = { ...open, swaps: [], failure, ended_ms: state.cx.now(), knows_lost: true }
   record.open = undefined
   const fields = { service: record.name, by: open.by, problem: failure }
   state.cx.log('info', `a restore of data ${failure ? 'is reverted' : 'has ended'}`, fields)
@@ -213,8 +252,9 @@ function end(state: DataState, restore: Restore, failure: string | undefined): v
 /** Lets the instances that have loaded the data get traffic. */
 export function admitClients(state: DataState, name: string): void {
   const workload = serviceOf(state, name)
-  const { open, reverts = [] } = state.restores.get(name)?.record ?? {}
-  const hidden = workload?.document.members.filter(({ restoring }) => restoring) ?? []
+  const { open, reverts = [], lost } = state.restores.get(name)?.record ?? {}
+  const { members = [] } = workload?.document ?? {}
+  const hidden = members.filter(({ restoring, index }) => restoring && !isProvisional(lost, index))
   if (!workload || hidden.length === 0 || (open && hasSwitched(open))) return
   // Those are about to stop.
   if (reverts.some((swap) => isCurrent(state, swap))) return

@@ -10,21 +10,24 @@ import { restoreLeaseMs } from '../../../protocol/work/index.ts'
 import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'
+import type { VolumeBinding } from '../core/groups.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
 import {
   type OpenRestore,
   type Restore,
   type RestoreRecord,
+  restoreFrom,
   restorePrefix,
   type Snapshot,
   type Swap,
 } from '../data/restore.ts'
-import { describeReplaced, hasSwitched, isCurrent } from '../data/restores.ts'
+import { describeReplaced, hasSwitched, isCurrent, lostDataOf } from '../data/restores.ts'
 import { addRestore, type DataState, removeRestore } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
 import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { serviceWorkloads } from '../services/workload.ts'
+import { followProvisional, resumeProvisional } from './provisional.ts'
 import {
   admitClients,
   commit,
@@ -35,7 +38,7 @@ import {
   swapOf,
   transfersOf,
 } from './restore.ts'
-import { CannotKeep, dataToKeep, requireUndisturbed } from './restore-scope.ts'
+import { CannotKeep, dataToKeep, requireOtherVolumes, requireUndisturbed } from './restore-scope.ts'
 import { noteFullDisks, SILENCE_MS, watchRoom } from './room.ts'
 import {
   listAgents,
@@ -53,16 +56,18 @@ const REVERT_AGAIN_MS = 2000
 const COLLECT_AGAIN_MS = 60_000
 /** The outcome stays this long, for a caller that has missed it. */
 const KEEP_MS = 120_000
+const ABANDONED_MAX = 100
 
 /** Call this when the services are loaded, and before their first evaluation. */
 export function resumeRestores(state: DataState, loaded: readonly StoredRecord[]): void {
   for (const [, stored] of storedUnder<RestoreRecord>(loaded, restorePrefix)) {
     const record = { ...stored, restored_ms: state.restoredMs }
-    const restore = { record, heardMs: state.cx.monotonic(), isActive: false, isWaiting: false }
+    const restore = restoreFrom(record, state.cx.monotonic())
     addRestore(state, restore)
+    resumeProvisional(state, restore, stored.restored_ms !== state.restoredMs)
     if (stored.restored_ms !== state.restoredMs) {
       // It comes from a backup, so nobody knows how it has ended. Both contents stay where they are.
-      Object.assign(record, { reverts: [], garbage: [] })
+      Object.assign(record, { reverts: [], abandoned: [], garbage: [] })
       if (record.open && hasSwitched(record.open)) commit(state, restore, false)
       record.open = undefined
     } else if (record.open?.phase === 'checking' || record.open?.phase === 'switching')
@@ -79,6 +84,21 @@ export function follow(state: DataState, restore: Restore): void {
   runSteps(run(state, restore))
 }
 
+/**
+ * Volumes that were lost in the middle of a restore get their former contents before a task has them.
+ * Call this in the turn in which their holder gets them back.
+ */
+export function resumeReverts(state: DataState, { id }: VolumeBinding): void {
+  for (const restore of state.restores.values()) {
+    const { record } = restore
+    const own = record.abandoned?.filter(({ binding }) => binding.id === id) ?? []
+    if (own.length === 0) continue
+    record.abandoned = (record.abandoned ?? []).filter((swap) => !own.includes(swap))
+    record.reverts.push(...own)
+    follow(state, restore)
+  }
+}
+
 function* run(state: DataState, restore: Restore): Steps {
   const { cx } = state
   const { record } = restore
@@ -87,8 +107,9 @@ function* run(state: DataState, restore: Restore): Steps {
   yield* save(state, restore)
   const left = () => record.reverts.length + record.garbage.length
   let [known, sinceMs, dueMs] = [0, 0, 0]
-  for (; record.open || left() > 0; yield* pause(cx, PAUSE_MS)) {
+  for (; record.open || record.lost?.length || left() > 0; yield* pause(cx, PAUSE_MS)) {
     expire(state, restore)
+    if (record.lost?.length) yield* followProvisional(state, restore)
     const { open } = record
     if (open?.phase === 'checking') yield* switchOrRevert(state, restore, open)
     if (open?.phase === 'switched' || open?.phase === 'loading')
@@ -104,7 +125,8 @@ function* run(state: DataState, restore: Restore): Steps {
   }
   restore.isActive = false
   cx.after(`forget ${restorePrefix}${record.name}`, KEEP_MS, () => {
-    if (restore.isActive || record.replaced.some((data) => describeReplaced(state, data)[0])) return
+    if (restore.isActive || record.lost?.length || record.abandoned?.length) return
+    if (record.replaced.some((data) => describeReplaced(state, data)[0])) return
     removeRestore(state, record.name)
   })
 }
@@ -145,6 +167,7 @@ class Switch {
     const loads = open.source === 'dump' || open.source === 'state'
     if (open.refusal !== undefined) throw new TransferFailure(open.refusal)
     while (transfersOf(state, open.id).length > 0) yield* this.#pause()
+    if (loads) requireOtherVolumes(state, restore.record.name, open)
     if (loads) yield* this.#orInPlace(this.#plan())
     if (open.source === 'replaced') requireUndisturbed(state, holdersOf(open), open)
     // No instance stops unless all agents answer.
@@ -295,6 +318,8 @@ function* revertSwaps(state: DataState, restore: Restore): Steps {
     })
     if (outcome === 'away') away++
     if (outcome !== 'done') continue
+    if (!isCurrent(state, swap))
+      record.abandoned = [...(record.abandoned ?? []), swap].slice(-ABANDONED_MAX)
     yield* forgetFailures(state, swap)
     record.reverts = record.reverts.filter((each) => each !== swap)
     yield* save(state, restore, [swap])
@@ -352,7 +377,8 @@ function* attempt(
   act: (agent: string, volumes: Record<string, string>) => Steps<boolean>,
   closes?: string,
 ): Steps<'done' | 'again' | 'away'> {
-  if (!isCurrent(state, data)) return 'done'
+  if (!isCurrent(state, data))
+    return lostDataOf(state, data.holder)?.binding.id === data.binding.id ? 'away' : 'done'
   const agents = yield* listAgents(state.cx)
   if (!agents.ok) return 'again'
   const found = agentOf(agents.value, data.binding)

@@ -9,7 +9,7 @@ import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, titleOf } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'
 import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
-import { unrecordedOf } from '../data/volumes/unrecorded.ts'
+import { otherBindingsOf, unrecordedOf } from '../data/volumes/unrecorded.ts'
 import { isGlobal } from '../services/global.ts'
 import { serviceOf } from '../services/workload.ts'
 import { listAgents, pause, request, type Steps, TransferFailure } from './steps.ts'
@@ -52,7 +52,7 @@ export function* findUnrecorded(
   holder: Holder,
   volume = '',
 ): Steps<VolumeBinding> {
-  const found = unrecordedOf(state, holder, yield* agentsNow(state)).find((each) =>
+  const found = otherBindingsOf(state, holder, yield* agentsNow(state)).find((each) =>
     Object.values(volumeIds(each)).includes(volume),
   )
   if (found === undefined)
@@ -115,7 +115,7 @@ export function* findSource(
       `the agent with its data on ${home.host} does not answer. If the data is lost, ${advice}`,
     )
   if ((yield* presentTasks(state, holder)).length > 0) throw mayStillRun(home, holder)
-  const note = `if the former data on ${home.host} returns, "meseta volume ls" shows it and "meseta volume rm" deletes it`
+  const note = `if the former data on ${home.host} returns, "meseta status" names it, with the commands that adopt or delete it`
   if (home.used && !notes.includes(note)) notes.push(note)
   return undefined
 }

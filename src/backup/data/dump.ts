@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto'
 import { OpenSession } from '../../../protocol/sessions.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { callTo } from '../../cluster/exec.ts'
+import { callTo, explainExitCode } from '../../cluster/exec.ts'
 import { type Input, readSession, type SessionCall, writeSession } from '../../cluster/session.ts'
 import { containerOf, findRunningTask } from '../../cluster/tasks.ts'
 import { listInstances, listVersions } from '../../submit/client.ts'
@@ -84,7 +84,9 @@ async function run(
     })
   if (code === 0) return
   const outcome = code < 0 ? 'was cut off' : `exited with ${code}`
-  throw new CommandError('COMMAND_FAILED', `its ${verb} command ${outcome}`, stderr.trim())
+  const hint = (await explainExitCode(client, agentId, code)) ?? ''
+  const advice = `${stderr.trim()}\n${hint}`.trim()
+  throw new CommandError('COMMAND_FAILED', `its ${verb} command ${outcome}`, advice)
 }
 
 export async function findCommand(

@@ -4,10 +4,13 @@
  */
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { mebibyte } from '../../base/bytes.ts'
-import { CommandError } from '../../base/command-error.ts'
+import { CommandError, codeOf } from '../../base/command-error.ts'
 import { defined } from '../../base/defined.ts'
+import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { unrestoredAdvice } from '../../health/backups.ts'
-import { instancesOf } from '../../submit/client.ts'
+import { readAgents } from '../../health/facts.ts'
+import { adoptFirst } from '../../health/unused-volumes.ts'
+import { describeService, instancesOf, listInstances } from '../../submit/client.ts'
 import { homesOf, listNamedStorage } from '../../submit/storage.ts'
 import { sizeText } from '../../terminal/amounts.ts'
 import { oneLine } from '../../terminal/plain-text.ts'
@@ -22,7 +25,7 @@ import { saveDump } from './dump.ts'
 import { partName, type Sink, type Subject, serviceData } from './part.ts'
 import { saveServiceState } from './state.ts'
 import { saveStorage } from './storage.ts'
-import { unfinishedRestore } from './unrestored.ts'
+import { markOf } from './unrestored.ts'
 
 /** All parts of a team together may take this many times as long as one part. */
 const timeoutsPerTeam = 4
@@ -74,7 +77,8 @@ export async function saveData(
       parts.push({ name, kind: serviceData.kind, content: await saveUnit(unit, settings) })
     } catch (error) {
       signal.throwIfAborted()
-      const { message, advice = '' } = error as CommandError
+      const away = isOwnDiskFull(error) ? undefined : await absenceOf(unit, settings, error)
+      const { message, advice = '' } = away ?? (error as CommandError)
       const [reason, rest] = splitReason(message)
       const cause = isOwnDiskFull(error)
         ? { reason: 'the disk of the backup is full', disk_full: true }
@@ -85,6 +89,33 @@ export async function saveData(
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
   }
   return { parts, missing }
+}
+
+/** The cause of a failure, if the host with the data does not answer. Whatever has failed is then a symptom. */
+async function absenceOf(
+  { service, index, document }: Unit,
+  { client }: DataOptions,
+  error: unknown,
+): Promise<CommandError | undefined> {
+  // A state does without some of its hosts, and the failure of a transfer names the host.
+  if (document.backup?.data !== 'dump') return undefined
+  if (!['NOT_RUNNING', 'TIMEOUT', 'NO_RESPONDERS'].includes(codeOf(error))) return undefined
+  const { agents = [] } = (await readAgents(client.master).catch(ignoreRefusal)) ?? {}
+  const instances = (await listInstances(client, service).catch(ignoreRefusal)) ?? []
+  const { reasons = [] } =
+    (await describeService(client, service).catch(ignoreRefusal))?.service ?? {}
+  const isMeant = (each: { readonly index?: number }) => each.index === (index ?? each.index)
+  const isAway = (id: string) =>
+    agents.some((each) => each.id === id && !['active', 'deactivated'].includes(each.state))
+  const host =
+    instances.find((each) => isMeant(each) && isAway(each.agent_id))?.hostname ??
+    reasons.find((each) => each.code === 'DATA_UNREACHABLE' && isMeant(each))?.host
+  if (host === undefined) return undefined
+  return new CommandError(
+    codeOf(error),
+    `it is not running, because its host ${host} is down or out of service`,
+    `Bring ${host} back, and repeat the backup. Keep your earlier backups: if ${host} is lost, only they have this data. See "meseta service info ${service}".`,
+  )
 }
 
 /** The first sentence of a message, cut after a word if it is too long, and the other sentences. */
@@ -157,12 +188,10 @@ async function saveUnit(
 
 /** Copies of empty or partial data would displace the good ones. */
 async function requireRestored(subject: Subject): Promise<void> {
-  if ((await unfinishedRestore(subject)) === undefined) return
-  throw new CommandError(
-    'CONFLICT',
-    'its restore has not finished',
-    unrestoredAdvice(subject.service),
-  )
+  const { service } = await describeService(subject.client, subject.service)
+  if (markOf(service, subject.index) === undefined) return
+  const advice = adoptFirst(service) + unrestoredAdvice(subject.service)
+  throw new CommandError('CONFLICT', 'its restore has not finished', advice)
 }
 
 /** An endless dump must not fill the disk that all backups share. */

@@ -6,12 +6,15 @@ import { callScheduler, describeService } from '../../submit/client.ts'
 import type { Subject } from './part.ts'
 
 type Data = Pick<Subject, 'client' | 'service' | 'index'>
+type Mark = Payload<typeof MarkRestore>['mark_restore']
 
 export async function markRestore(
   { client, service: name, index }: Data,
-  phase: Payload<typeof MarkRestore>['mark_restore']['phase'],
+  phase: Mark['phase'],
+  details: Pick<Mark, 'homes' | 'saved'> = {},
 ): Promise<void> {
-  await callScheduler(client, MarkRestore, { mark_restore: { name, phase, ...defined({ index }) } })
+  const mark_restore = { name, phase, ...defined({ index }), ...details }
+  await callScheduler(client, MarkRestore, { mark_restore })
 }
 
 export async function unfinishedRestore({

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import Type from 'typebox'
-import { CommandError, usage } from '../../base/command-error.ts'
+import { CommandError, codeOf, usage } from '../../base/command-error.ts'
 import { namesIn } from '../../cluster/ids.ts'
 import { dismissLostHosts } from '../../host/authority/lost-hosts.ts'
 import { Host, type HostFile, hostDirectorySetting, isRoot } from '../../host/files/host.ts'
@@ -215,7 +215,7 @@ const lost = command({
   operands: '<names...>',
   summary: 'Mark the agents of lost hosts as gone, and revoke their logins.',
   about:
-    'Run it on a server. It ends the logins of their agents and proxies. A lost host that reaches a server again ends its tasks, and keeps its data. ' +
+    'Run it on a server. It ends the logins of their agents and proxies, and lists the volumes that it gives up; without --yes, it only lists them. A lost host that reaches a server again ends its tasks, and keeps its data. ' +
     'If a new host has taken the name, the command means the old one.',
   examples: [['meseta host lost host3 host4 --yes', 'both are destroyed']],
   shared: yesSetting,
@@ -223,8 +223,14 @@ const lost = command({
   async run({ options, operands, terminal }) {
     const host = new Host(options.dir, terminal.env)
     host.requireServer()
-    confirmed(options, 'these hosts can return only as new ones')
-    await dismissLostHosts(host, namesIn(operands), terminal)
+    const risk = 'these hosts can return only as new ones'
+    await dismissLostHosts(host, namesIn(operands), terminal, (volumes) =>
+      confirmed(options, risk + listing(', and the cluster gives up these volumes', volumes)),
+    ).catch((error) => {
+      // Without --yes, the exit code is that of a usage error, whatever else is wrong.
+      if (codeOf(error) !== 'USAGE') confirmed(options, risk)
+      throw error
+    })
   },
 })
 

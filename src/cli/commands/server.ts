@@ -3,8 +3,17 @@
 import type { Leader } from '../../../protocol/leader.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { hostPortText } from '../../base/input/address.ts'
-import { withCluster } from '../../cluster/connection.ts'
-import { judge, type Problem, readFactsIfLed, type ServerHealth } from '../../health/index.ts'
+import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
+import { ignoreRefusal } from '../../cluster/refusals.ts'
+import { glanceAt } from '../../cluster/work-health.ts'
+import { scheduleAdvice } from '../../health/backups.ts'
+import {
+  judge,
+  type Problem,
+  readFacts,
+  readFactsIfLed,
+  type ServerHealth,
+} from '../../health/index.ts'
 import { lookFromServer } from '../../host/daemon/health.ts'
 import { dirFlag, Host, hostDirectorySetting } from '../../host/files/host.ts'
 import { dismiss, noteEvenCount } from '../../host/files/membership.ts'
@@ -92,8 +101,11 @@ const rm = command({
     }
     confirmed(options, `${name} stops being a server, and can return only as a new one`)
     const hasAgent = host.authority?.find(agentName(name)) !== undefined
+    const others = (await serversWithBackups(host))?.filter((each) => each !== name)
     await dismiss(host, server, terminal.note)
     terminal.out(`${name} is removed\n`)
+    if (others?.length === 0)
+      terminal.note(`warning: no server that is left makes regular backups. ${scheduleAdvice}`)
     if (hasAgent)
       terminal.note(
         `Its agent stays in the cluster. If the host is gone for good: meseta host lost ${name} --yes${dirFlag(host)}`,
@@ -101,5 +113,12 @@ const rm = command({
     noteEvenCount(servers.length - 1, terminal)
   },
 })
+
+/** The names of those that run. Undefined if no leader tells. */
+async function serversWithBackups({ connection }: Host): Promise<string[] | undefined> {
+  const read = (client: ClusterClient) => readFacts(glanceAt(client))
+  const facts = await withCluster(connection, read).catch(ignoreRefusal)
+  return facts && judge(facts).backups.map(({ server }) => server)
+}
 
 export const serverCommand = noun('server', 'List and remove the servers of a cluster.', [ls, rm])

@@ -89,7 +89,7 @@ export const instanceSubject: Subject = {
     adopt: {
       summary: "Give a service's instance back the volumes that it has left on a host.",
       about:
-        'A cluster that is restored from a backup does not know the volumes that an instance got later. This command copies and deletes nothing. An instance that runs is restarted.',
+        '"meseta status" names such volumes, as when a lost host has returned, or the cluster was restored from a backup. This command copies and deletes nothing. An instance that runs is restarted, and its unfinished restore ends.',
       examples: [
         [
           'meseta service adopt db --volume db-0-15e0d473-data',
@@ -180,7 +180,7 @@ export const namedStorageSubject: Subject = {
     adopt: {
       summary: 'Give named storage back a volume that it has left on a host.',
       about:
-        'A cluster that is restored from a backup does not know a volume that the storage got later. This command copies and deletes nothing. Its tasks are restarted.',
+        '"meseta status" names such a volume, as when a lost host has returned, or the cluster was restored from a backup. This command copies and deletes nothing. Its tasks are restarted.',
       examples: [
         [
           'meseta storage adopt media --volume media.named-0-15e0d473-data',

@@ -15,6 +15,7 @@ import { agentLoginFile } from '../../security/servers/shared-authority.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { changeShared } from '../files/changes.ts'
 import { dirFlag, type Host } from '../files/host.ts'
+import { lostVolumesAdvice, volumesOnAgents } from './lost-volumes.ts'
 
 interface Agent extends Pick<AgentHealth, 'id' | 'hostname' | 'since'> {
   readonly state?: AgentHealth['state']
@@ -49,15 +50,22 @@ interface Successor {
   readonly agent?: Agent | undefined
 }
 
-/** Checks all names before it changes anything. */
+/**
+ * Checks all names before it changes anything.
+ * @param confirm gets the lines that list the volumes, and throws to change nothing
+ */
 export async function dismissLostHosts(
   host: Host,
   names: readonly string[],
   { out, note }: Terminal,
+  confirm: (volumes: readonly string[]) => void,
 ): Promise<void> {
   await withCluster(host.connection, async (client) => {
     const known = await readKnown(host, client, names)
     const all = names.map((name) => ({ name, ...remainsOf(name, known) }))
+    const ids = all.flatMap(({ agents }) => agents.map(({ id }) => id))
+    const volumes = await volumesOnAgents(client, ids, note)
+    confirm(volumes.map(({ text }) => text))
     const ending = all.flatMap(({ logins }) => logins)
     if (ending.length > 0)
       await changeShared(host, (draft) => revokeAsLost(draft, ending, host.now()), note)
@@ -67,6 +75,8 @@ export async function dismissLostHosts(
       const revoked = [...new Set(logins.filter(isValid).map((each) => each.name))].join(' and ')
       const agent = agents.length > 0 ? 'its agent is gone' : 'no agent of this name is missing'
       out(`${name}: ${agent}; revoked ${revoked || 'no login'}\n`)
+      for (const { text } of volumes.filter((each) => agents.some(({ id }) => id === each.agent)))
+        out(`${name}: gave up the volume ${text}\n`)
       if (serverNamed(name, known))
         note(
           `The present server ${name} keeps its logins. If that server is lost: meseta server rm ${labelOf(name)} --yes${dirFlag(host)}`,
@@ -78,6 +88,7 @@ export async function dismissLostHosts(
           `If ${name} joined with --name, its logins still work. Repeat the command with only that name. "meseta security ls" shows it, after "agent-".`,
         )
     }
+    if (volumes.length > 0) note(lostVolumesAdvice)
     const others = known.absent.filter((each) => !all.some(({ agents }) => agents.includes(each)))
     for (const { id, hostname, state } of others)
       note(`The agent ${id} on ${hostname ?? 'an unknown host'} is still ${state}.`)

@@ -13,21 +13,24 @@ import { systemClock } from '../../adapters/index.ts'
 import { hostOf, parseAddress } from '../../adapters/nats/address.ts'
 import { findNatsServer } from '../../adapters/nats/nats-server.ts'
 import { CommandError, commandError } from '../../base/command-error.ts'
-import { missingFeatures } from '../../cluster/agents.ts'
+import { idOf, missingFeatures } from '../../cluster/agents.ts'
 import {
   type ClusterClient,
   type ConnectionOptions,
   connectCluster,
   credentialsFileOf,
   serversOf,
+  withCluster,
 } from '../../cluster/connection.ts'
 import { asNode } from '../../cluster/nodes.ts'
+import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { findReplicas, lookAtReplicas } from '../../cluster/replica-health.ts'
 import { readWork } from '../../cluster/work-health.ts'
 import { judge, readFactsIfLed } from '../../health/index.ts'
 import { clusterExpiries } from '../../health/node-expiries.ts'
 import { claimsOf, hasOwnAccount } from '../../security/broker/tokens.ts'
 import { readConfigFile, systemConfigDirectory } from '../../settings/config-file.ts'
+import { isListening } from '../../submit/storage.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { timestamp } from '../../terminal/times.ts'
 import { serverWith } from '../authority/place.ts'
@@ -118,7 +121,15 @@ async function* findAll(options: ConnectionOptions, env: Terminal['env']): Async
     const { message, advice } = retiredWithoutLogin(own, error) ?? error
     yield { check: 'cluster', level: 'bad', what: message, next: advice }
   }
-  yield* await checkNetwork(own, agents)
+  yield* await checkNetwork(own, agents, (unreached) => silentAmong(options, unreached))
+}
+
+/** None if the cluster cannot be asked. */
+async function silentAmong(options: ConnectionOptions, agents: readonly AgentState[]) {
+  const answers = await withCluster({ ...options, request_timeout_ms: agentAnswerMs }, (client) =>
+    Promise.all(agents.map((agent) => isListening(client, idOf(agent)))),
+  ).catch(ignoreRefusal)
+  return agents.filter((_, index) => answers?.[index] === false)
 }
 
 /** The host that keeps this login of an agent, or else the one that needs no `--dir`. */
@@ -175,6 +186,7 @@ export function checkLogin({ nats_url }: Pick<ConnectionOptions, 'nats_url'>): F
   }
 }
 
+const agentAnswerMs = 3000
 /** The default limit of brokers, bytes. */
 const payloadMin = 2 ** 20
 
@@ -248,7 +260,7 @@ async function* checkCluster(
   const facts = { ...told, ...work, reports: [...seen, ...told.reports] }
   yield* healthFindings(judge(facts), facts)
   if (work.scheduler === 'up') yield* checkServices(work.services)
-  if (work.scheduler === 'up') yield* await checkBackups(client, work.services, facts)
+  if (work.scheduler === 'up') yield* await checkBackups(client, work.services)
   yield* await checkMailboxes(client, work.scheduler === 'up' ? work.services : [], mayAskNodes)
   yield* checkFeatures(agents)
   yield* await checkRules(client)

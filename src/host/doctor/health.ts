@@ -17,6 +17,7 @@ const checks: Readonly<Partial<Record<Code, string>>> = {
   'agent-disconnected': 'agents',
   'agent-unreachable': 'agents',
   'agent-deactivated': 'agents',
+  'no-backups': 'backups',
 }
 
 export function findingOf({ code, severity, cause, next }: Problem): Finding {

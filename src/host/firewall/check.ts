@@ -18,6 +18,8 @@ import { type Firewall, firewallsIn, type PortRange, rangeText, ufwCommand } fro
 const CONNECT_MS = 4000
 const HOSTS_TRIED_MAX = 50
 
+type SilentAmong = (agents: readonly AgentState[]) => Promise<readonly AgentState[]>
+
 interface Need {
   /** Completes "so ...". */
   readonly consequence: string
@@ -27,10 +29,12 @@ interface Need {
 /**
  * @param host the one whose login the command has
  * @param agents undefined if the command cannot list them: the cause may be this very firewall
+ * @param silentAmong finds the agents that do not answer through the broker either
  */
 export async function checkNetwork(
   host: Host,
   agents: readonly AgentState[] | undefined,
+  silentAmong: SilentAmong,
 ): Promise<Finding[]> {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   const isOwn = (address = '') => addresses.some((each) => each.address === address)
@@ -77,7 +81,7 @@ export async function checkNetwork(
   if (isChecked && findings.length === 0) findings.push({ check: 'firewall', level: 'ok', what })
   // A machine outside the cluster need not reach its tasks.
   const isMember = server !== undefined || (here ?? []).length > 0
-  return [...findings, ...(isMember ? await checkAgents(others, firewalls[0]) : [])]
+  return [...findings, ...(isMember ? await checkAgents(others, silentAmong, firewalls[0]) : [])]
 }
 
 /** The ports of this host's agent, by its settings. None if it runs no agent. */
@@ -102,7 +106,11 @@ function checkFirewall(firewall: Firewall, { consequence, ports }: Need): Findin
 }
 
 /** @param firewall this host's, since the hosts of a cluster tend to be alike */
-async function checkAgents(agents: readonly AgentState[], firewall?: Firewall): Promise<Finding[]> {
+async function checkAgents(
+  agents: readonly AgentState[],
+  silentAmong: SilentAmong,
+  firewall?: Firewall,
+): Promise<Finding[]> {
   const tried = agents
     .filter((agent) => agent.active && !isLoopback(agent.agent_info.ip ?? '127.0.0.1'))
     .filter((agent) => freePortOf(agent) !== undefined)
@@ -116,16 +124,30 @@ async function checkAgents(agents: readonly AgentState[], firewall?: Firewall): 
       ),
     ),
   )
-  const blocked = tried.filter((_, index) => !answers[index])
-  if (blocked[0] === undefined)
+  const unreached = tried.filter((_, index) => !answers[index])
+  if (unreached.length === 0)
     return [
       { check: 'agent-ports', level: 'ok', what: 'this host reaches the ports of other agents' },
     ]
-  const hosts = [...new Set(blocked.map(({ agent_info }) => agent_info.hostname))].sort().join(', ')
+  // The master takes a host that has just lost power for active.
+  const silent = await silentAmong(unreached)
+  const ofSilent: Finding[] = silent.slice(0, 1).map(() => ({
+    check: 'agent-ports',
+    level: 'bad',
+    what: `neither the agent nor the ports of ${hostsOf(silent)} answer`,
+    next: 'The host may be off, or cut off. Start it, and check its network.',
+  }))
+  const blocked = unreached.filter((agent) => !silent.includes(agent))
+  if (blocked[0] === undefined) return ofSilent
+  const hosts = hostsOf(blocked)
   const command = (firewall?.command ?? ufwCommand)(portsOf(blocked[0].total_resources))
   const what = `a firewall blocks the ports of tasks on ${hosts}, so names and routes time out`
   const next = `Run "meseta doctor" there for the command, such as: ${command}`
-  return [{ check: 'agent-ports', level: 'bad', what, next }]
+  return [...ofSilent, { check: 'agent-ports', level: 'bad', what, next }]
+}
+
+function hostsOf(agents: readonly AgentState[]): string {
+  return [...new Set(agents.map(({ agent_info }) => agent_info.hostname))].sort().join(', ')
 }
 
 function portsOf(resources: readonly Resource[] | undefined): PortRange[] {

@@ -6,9 +6,11 @@ import type { OpenRestore, Restore } from '../../data/restore.ts'
 import { restorePrefix } from '../../data/restore.ts'
 import { describeReplaced } from '../../data/restores.ts'
 import type { DataState } from '../../data/state.ts'
+import { revertProvisional, startProvisional } from '../../transfers/provisional.ts'
 import {
   commit,
   discardReplaced,
+  restoreOf,
   restoreState,
   revert,
   saveRestore,
@@ -18,7 +20,12 @@ import { follow } from '../../transfers/snapshots.ts'
 import { stopProblem } from '../file-owners.ts'
 import type { Handlers } from '../handlers.ts'
 
-type Types = 'START_RESTORE' | 'CONTINUE_RESTORE' | 'DISCARD_REPLACED_DATA'
+type Types =
+  | 'START_RESTORE'
+  | 'CONTINUE_RESTORE'
+  | 'DISCARD_REPLACED_DATA'
+  | 'START_PROVISIONAL_VOLUMES'
+  | 'CONTINUE_PROVISIONAL_VOLUMES'
 
 export const restoreCalls: Handlers<DataState, Types> = {
   START_RESTORE(state, { start_restore: request, request_id }, answer, caller) {
@@ -63,6 +70,30 @@ export const restoreCalls: Handlers<DataState, Types> = {
       done(meant.flatMap((data) => describeReplaced(state, data))),
     )
     follow(state, restore)
+  },
+
+  START_PROVISIONAL_VOLUMES(state, { start_provisional_volumes: request }, answer) {
+    const refusal = startProvisional(state, request, (restore) => {
+      follow(state, restore)
+      answer.done()
+    })
+    if (refusal !== undefined) answer.refused(refusal)
+  },
+
+  CONTINUE_PROVISIONAL_VOLUMES(state, { continue_provisional_volumes: call }, answer) {
+    const { name, revert: ids = [] } = call
+    const restore = restoreOf(state, name)
+    restore.keptMs = state.cx.monotonic()
+    revertProvisional(state, restore, ({ binding }) => ids.includes(binding.id), 'it was cancelled')
+    const reverts = [
+      ...(restore.record.lost ?? []).flatMap(({ binding: { id }, failure }) =>
+        failure === undefined ? [] : { id, phase: 'reverting', failure },
+      ),
+      ...Array.from(restore.returned, ([id, failure]) => ({ id, phase: 'reverted', failure })),
+    ]
+    state.records.whenWritten(restorePrefix + name, () =>
+      answer.done({ continue_provisional_volumes: { reverts } }),
+    )
   },
 }
 

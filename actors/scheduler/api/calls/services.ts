@@ -10,6 +10,7 @@ import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { explained, invalid, maybe, notFound } from '../../core/reasons.ts'
 import { askAgents } from '../../core/requests.ts'
+import { afterEach } from '../../core/state.ts'
 import { restoreStateOf } from '../../data/restores.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
@@ -58,7 +59,7 @@ type Types = Exclude<(typeof workServiceCalls)[number]['name'], Elsewhere>
 
 export const serviceCalls: Handlers<ServicesState, Types> = {
   GET_SERVICES(state, _call, answer, caller) {
-    state.silentAgents.whenFresh(() => {
+    whenFresh(state, serviceWorkloads(state), () => {
       const visible = visibleServices(state, caller)
       const describe = (each: ServiceWorkload) => stateOf(state, each, caller, true)
       const records = visible.map(({ document }) => document)
@@ -69,7 +70,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 
   GET_SERVICE(state, { get_service: { name } }, answer, caller) {
-    state.silentAgents.whenFresh(() =>
+    whenFresh(state, [serviceOf(state, name) ?? []].flat(), () =>
       withService(state, name, answer, (workload) => {
         const { document: service } = workload
         const completed = completions(service)
@@ -126,7 +127,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
     })
   },
 
-  MARK_RESTORE(state, { mark_restore: { name, index, phase } }, answer) {
+  MARK_RESTORE(state, { mark_restore: { name, index, phase, homes, saved } }, answer) {
     changeService(state, name, answer, (service) => {
       const marks = (service.unrestored ?? []).filter(
         (each) => index !== undefined && each.index !== index,
@@ -134,7 +135,8 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
       if (marks.length >= UNRESTORED_MAX && phase !== 'done')
         return invalid(`${name} already has ${UNRESTORED_MAX} unfinished restores`)
       const lost = phase === 'lost' ? state.cx.now() / 1000 : undefined
-      if (phase !== 'done') marks.push(defined({ index, lost }))
+      if (phase !== 'done') marks.push(defined({ index, lost, homes: lost ? homes : undefined }))
+      else if (saved !== undefined) service.backup_ms = saved * 1000
       if (marks.length === 0) delete service.unrestored
       else service.unrestored = marks
     })
@@ -307,6 +309,15 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 }
 
+/** Calls `then` when what the master knows about these services is up to date. */
+function whenFresh(state: ServicesState, all: readonly ServiceWorkload[], then: () => void): void {
+  const refresh = [
+    (done: () => void) => state.silentAgents.whenFresh(done),
+    (done: () => void) => state.unusedVolumes.whenFresh(all, done),
+  ]
+  afterEach(refresh, (each, done) => each(done), then)
+}
+
 function withService(
   state: ServicesState,
   name: string,
@@ -352,8 +363,11 @@ function stateOf(
     'DATA_UNRESTORED',
     isOpen && !unrestored ? 'its data is being restored' : undefined,
   )
+  const unused_volumes = state.unusedVolumes.describe(workload)
   return {
     ...own,
+    ...((workload.document.document.backup?.data ?? 'none') !== 'none' && { has_backup: true }),
+    ...(unused_volumes.length > 0 && { unused_volumes }),
     ...explained([...(own.reasons ?? []), restoring]),
     ...restoreStateOf(state.data, name, unrestored, isListed),
   }

@@ -11,12 +11,15 @@ import { scheduleEvaluation } from '../../core/state.ts'
 import type { Workload } from '../../core/workload.ts'
 import { type NamedStorage, namedPrefix, usersOfStorage } from '../../data/mounts.ts'
 import { removeNamed, saveNamed } from '../../data/named.ts'
+import { lostDataOf } from '../../data/restores.ts'
 import { dropRetainedVolumes } from '../../data/retained.ts'
 import { type DataState, storagePrefix } from '../../data/state.ts'
 import { transfersWith } from '../../data/transfer.ts'
+import { endMarks, endMarksOn } from '../../data/unrestored.ts'
 import { volumeId } from '../../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../../data/volumes/named.ts'
 import { serviceOf } from '../../services/workload.ts'
+import { endProvisional } from '../../transfers/provisional.ts'
 import { maySee, mayUse } from '../access.ts'
 import type { Handlers } from '../handlers.ts'
 import { recordAnswer } from '../idempotency.ts'
@@ -31,7 +34,7 @@ export const storageCalls: Handlers<DataState, Types> = {
     else answer.done({ get_storage: { role: rolesOfName(state.roles, name).storage, homes } })
   },
 
-  FORGET_STORAGE(state, { forget_storage: { name, index } }, answer) {
+  FORGET_STORAGE(state, { forget_storage: { name, index, end_restore } }, answer) {
     const known = bindingsOf(state, name)
     if (known === undefined) return answer.refused(notFound('service', name))
     const homes = known.filter((binding) => index === undefined || binding.index === index)
@@ -47,10 +50,14 @@ export const storageCalls: Handlers<DataState, Types> = {
     const left = Object.fromEntries(
       all.filter(([key]) => !homes.some((each) => String(each.index) === key)),
     )
-    if (workload === undefined)
+    const holders = homes.map((home) => ({ service: name, index: home.index }))
+    if (workload === undefined) {
+      endProvisional(state, holders, () => {})
       return dropRetainedVolumes(state, name, left, answer.removing(storagePrefix + name, body))
+    }
     workload.document.homes = left
-    answer.save(workload, () => body)
+    if (end_restore) endMarks(state, workload, index === undefined ? undefined : [index])
+    endProvisional(state, holders, () => answer.save(workload, () => body))
   },
 
   GET_NAMED_STORAGE(state, _call, answer, caller) {
@@ -78,7 +85,8 @@ export const storageCalls: Handlers<DataState, Types> = {
     scheduleEvaluation(state)
   },
 
-  FORGET_NAMED_STORAGE(state, { forget_named_storage: { name, keep }, request_id: id }, answer) {
+  FORGET_NAMED_STORAGE(state, { forget_named_storage, request_id: id }, answer) {
+    const { name, keep, end_restore } = forget_named_storage
     const storage = state.namedStorage.get(name)
     if (storage === undefined) return answer.refused(notFound('storage', name))
     const users = usersOfStorage(state, keep ? 'running' : 'all').get(name) ?? []
@@ -96,6 +104,8 @@ export const storageCalls: Handlers<DataState, Types> = {
       return answer.refused(conflict(problem))
     }
     const body = { forget_named_storage: { storage: describer(state)(storage) } }
+    endProvisional(state, [{ storage: name }], () => {})
+    if (end_restore) endMarksOn(state, { storage: name })
     if (keep) {
       delete storage.binding
       const whole = { type: 'FORGET_NAMED_STORAGE', ...body }
@@ -112,8 +122,12 @@ export const storageCalls: Handlers<DataState, Types> = {
 function bindingsOf(state: DataState, name: string): WorkHome[] | undefined {
   const service = serviceOf(state, name)?.document
   const homes = service === undefined ? state.retainedVolumes.get(name) : (service.homes ?? {})
-  if (homes === undefined) return undefined
-  return Object.entries(homes).map(([index, binding]) => ({
+  // An instance that still waits for provisional volumes has only its lost ones.
+  const lost = (state.restores.get(name)?.record.lost ?? []).flatMap(({ holder, binding }) =>
+    'index' in holder ? [[holder.index, binding] as const] : [],
+  )
+  if (homes === undefined && lost.length === 0) return undefined
+  return Object.entries({ ...Object.fromEntries(lost), ...homes }).map(([index, binding]) => ({
     id: binding.id,
     index: Number(index),
     agent_id: binding.agent_id,
@@ -131,7 +145,8 @@ function bindingsOf(state: DataState, name: string): WorkHome[] | undefined {
 
 function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
   const [all, running] = [usersOfStorage(state, 'all'), usersOfStorage(state, 'running')]
-  return ({ name, size, external, binding, services: former = [] }) => {
+  return ({ name, size, external, binding: own, services: former = [] }) => {
+    const binding = own ?? lostDataOf(state, { storage: name })?.binding
     const namesOf = (isLasting: boolean) =>
       (all.get(name) ?? [])
         .flatMap((user) => (user.isLasting === isLasting ? user.document.name : []))

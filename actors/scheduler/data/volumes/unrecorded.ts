@@ -18,6 +18,18 @@ export function unrecordedOf(
   holder: Holder,
   agents: readonly AgentState[],
 ): VolumeBinding[] {
+  const { length } = Object.keys(declaredSizes(state, holder))
+  return otherBindingsOf(state, holder, agents).filter(
+    ({ volumes }) => Object.keys(volumes).length === length,
+  )
+}
+
+/** Also those that lack some of its directories, which it may have got since. */
+export function otherBindingsOf(
+  state: DataState,
+  holder: Holder,
+  agents: readonly AgentState[],
+): VolumeBinding[] {
   const storage = declaredSizes(state, holder)
   const role = rolesOfName(state.roles, nameOf(holder)).storage
   const prefix = bindingPrefixOf(holder)
@@ -40,6 +52,5 @@ export function unrecordedOf(
         defined({ id, owner, agent_id: '', host: '', volumes: storage, used: true }),
       )
       .map((binding) => presentOn(agent, binding))
-      .filter(({ volumes }) => Object.keys(volumes).length === Object.keys(storage).length)
   })
 }

@@ -40,7 +40,7 @@ export type PlaceState =
   | 'maintenance'
   | 'lost'
 
-export interface Place extends Pick<Location, 'agent_id' | 'hostname'> {
+export interface Place extends Pick<Location, 'id' | 'agent_id' | 'hostname'> {
   /** Of the instance. Absent for named storage. */
   readonly index?: number
   /** The name of named storage. */

@@ -10,7 +10,7 @@ import { type DataRestore, restoreData } from './index.ts'
 export interface FileRestore
   extends Pick<Cluster, 'client' | 'terminal'>,
     Pick<Subject, 'options' | 'signal'>,
-    Pick<DataRestore, 'force' | 'areNamed' | 'loadAfterMs'> {
+    Pick<DataRestore, 'force' | 'areNamed' | 'loadAfterMs' | 'savedMs'> {
   /** Of the backup file. */
   readonly descriptor: number
   /** Another service gets the data. */

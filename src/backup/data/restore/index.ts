@@ -1,36 +1,41 @@
 /**
  * Gives services their data from a backup.
  *
- *   facts.ts     reads the cluster, and asks the agents
- *   plan.ts      decides for each part: leave out, refuse, or restore
- *   machine.ts   restores the parts of one service: all of them, or none
+ *   facts.ts        reads the cluster, and asks the agents
+ *   plan.ts         decides for each part: leave out, refuse, or restore
+ *   provisional.ts  lets a service that has lost its data start, to load it
+ *   machine.ts      restores the parts of one service: all of them, or none
  */
-import { ForgetNamedStorage, ForgetStorage } from '../../../../protocol/work/index.ts'
-import { CommandError, codeOf } from '../../../base/command-error.ts'
+import { CommandError } from '../../../base/command-error.ts'
+import { defined } from '../../../base/defined.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { retry } from '../../../base/time.ts'
-import { callScheduler, describeService } from '../../../submit/client.ts'
+import { unusedNotices } from '../../../health/unused-volumes.ts'
+import { describeService } from '../../../submit/client.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { serviceData } from '../part.ts'
 import { markRestore } from '../unrestored.ts'
-import { Survey } from './facts.ts'
+import { type Place, Survey } from './facts.ts'
 import { warnIfUnhealthy } from './instances.ts'
 import { prepareJob } from './job.ts'
 import { runJob } from './machine.ts'
 import type { Request } from './open-restore.ts'
-import { type Flags, isLost, type Loss, mayReturn, plan } from './plan.ts'
+import { type Flags, isLost, type Loss, mayReturn, plan, returnedAmong } from './plan.ts'
 import type { RestorePorts, Restorer, Step } from './ports.ts'
-import { START_MS } from './readiness.ts'
+import { ProvisionalVolumes } from './provisional.ts'
 
 export interface DataRestore extends RestorePorts, Flags {
   /** How long a server that fails its health check runs before it gets a dump. Default: by the check. */
   readonly loadAfterMs?: number | undefined
+  /** When the backup was saved. */
+  readonly savedMs?: number | undefined
   /** For the results. */
   out(text: string): void
 }
 
 interface DueStep extends Step {
   readonly loss: Loss
+  /** The ids of the places that this command has found lost, or an interrupted one. */
+  readonly lost: readonly string[]
 }
 
 /** A service that fails does not hold up the others. Resolves with the names of the parts that have failed. */
@@ -57,30 +62,39 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
     await attempt([step], async () => {
       note(`checking ${step.name}`)
       await step.contents.check()
-      if (step.loss === 'all') await markRestore({ ...restore, ...step }, 'lost')
+      if (step.loss === 'all')
+        await markRestore({ ...restore, ...step }, 'lost', { homes: [...step.lost] })
     })
 
   // Data that exists is replaced for all instances of a service, or for none. Lost data has nothing to lose.
   const keyOf = ({ loss, name, service }: DueStep) => (loss === 'all' ? name : service)
   const groups = [...groupBy(due.filter(isIntact), keyOf).values()]
-  const replace = (steps: readonly DueStep[]) =>
+  const replace = (steps: readonly DueStep[], volumes?: ProvisionalVolumes) =>
     attempt(steps, async () => {
       const { service, loss } = steps[0] as DueStep
       const broken = all.find((step) => step.service === service && !isIntact(step))
       if (broken !== undefined && loss !== 'all')
         throw new CommandError('INCOMPLETE', `its data is replaced together with ${broken.name}`)
-      await replaceData(steps, restore)
+      await replaceData(steps, { ...restore, signal: volumes?.signal ?? signal })
+      await volumes?.close(true)
     })
   // Storage comes first, because the other services may mount it. Those then start all at once,
   // because they may wait for each other.
   const ofStorage = groups.filter(([step]) => step?.saved.source === 'storage')
   const others = groups.filter((steps) => !ofStorage.includes(steps))
   for (const steps of ofStorage) await replace(steps)
-  for (const steps of restore.isNew ? [] : others)
-    await attempt(steps, async () => {
-      for (const step of steps) await forgetLostVolumes(step, restore)
-    })
-  for (const steps of others) if (steps.every(isIntact)) await replace(steps)
+  const loads = others.map((steps) => {
+    const { service } = steps[0] as DueStep
+    return { steps, volumes: new ProvisionalVolumes({ ...restore, service }, lostIn(steps)) }
+  })
+  try {
+    for (const { steps, volumes } of restore.isNew ? [] : loads)
+      await attempt(steps, () => replaceLostVolumes(steps, volumes, restore))
+    for (const { steps, volumes } of loads) if (steps.every(isIntact)) await replace(steps, volumes)
+  } finally {
+    // Not before the end, because the others may need a service to run, even without its data.
+    await Promise.all(loads.map(({ volumes }) => volumes.close(false)))
+  }
   return all.map(({ name }) => name).filter((name) => failed.has(name))
 }
 
@@ -101,57 +115,61 @@ async function decide(step: Step, survey: Survey, restore: DataRestore): Promise
   const facts = await survey.factsOf(step, !restore.force && !restore.isNew)
   const decision = plan(step, facts, restore, restore.clock.now())
   if (decision.to === 'refuse') throw decision.error
-  if (decision.to === 'restore') return [{ ...step, index: facts?.index, loss: decision.loss }]
-  restore.out(`left out ${step.name}: ${decision.reason}\n`)
-  return []
+  if (decision.to === 'leave out') restore.out(`left out ${step.name}: ${decision.reason}\n`)
+  if (decision.to === 'leave out' || facts === undefined) return []
+  const { index, places, unfinished } = facts
+  const earlier = returnedAmong(places, unfinished?.homes) ? [] : (unfinished?.homes ?? [])
+  const lost = [...new Set([...earlier, ...places.filter(isLost).map(({ id }) => id)])]
+  return [{ ...step, index, loss: decision.loss, lost }]
 }
 
 /** @param steps of one service */
 async function replaceData(steps: readonly DueStep[], restore: DataRestore): Promise<void> {
-  const { client, loadAfterMs, out, note } = restore
+  const { client, loadAfterMs, savedMs, force, out, note } = restore
   const { service, saved, loss: first } = steps[0] as DueStep
   const loss = steps.some((step) => step.loss === 'some') ? 'some' : first
   const restorer = { ...restore, service }
-  const job = await prepareJob(restorer, steps, loss)
+  const job = await prepareJob(restorer, steps, loss, force ? [] : lostIn(steps))
   await runJob({ ...job, loadAfterMs })
-  for (const { index } of steps) await markRestore({ client, service, index }, 'done')
+  const details = defined({ saved: savedMs && savedMs / 1000 })
+  for (const { index } of steps) await markRestore({ client, service, index }, 'done', details)
   const { health } = job.document
   const indexes = steps.map(({ index }) => index)
   if (saved.source === 'dump' && health !== undefined)
     await warnIfUnhealthy(restorer, indexes, health.interval * 1000)
   const as = service === saved.service ? '' : ` as ${service}`
   for (const step of steps) out(`restored ${step.name}${as}: ${serviceData.describe(step.saved)}\n`)
-  if (loss === 'all') return
-  const last = (await describeService(client, service)).service.replaced?.at(-1)
+  const state = (await describeService(client, service)).service
+  for (const { cause, next } of unusedNotices(state)) note(`warning: ${cause}\n${next}`)
+  const last = loss === 'all' ? undefined : state.replaced?.at(-1)
   if (last !== undefined)
     note(
       `${service} keeps replaced data on ${last.hosts.join(', ')}. "meseta backup undo ${service}" brings it back, and "meseta backup discard ${service}" deletes it`,
     )
 }
 
-/** Lets the service start on empty volumes elsewhere. */
-async function forgetLostVolumes({ service, index }: Step, restore: DataRestore): Promise<void> {
-  const { client, clock, signal, force, note } = restore
+/** Lets the service start on empty volumes elsewhere, until its restore fails. */
+async function replaceLostVolumes(
+  steps: readonly DueStep[],
+  volumes: ProvisionalVolumes,
+  restore: DataRestore,
+): Promise<void> {
+  const { client, force } = restore
+  const { service } = steps[0] as DueStep
+  await volumes.takeOver()
   // Its storage may have been restored since the plan, or its host may have returned.
-  const { document } = await describeService(client, service)
-  const places = await new Survey(restore).placesOf(service, document as ServiceDocument, index)
+  const document = (await describeService(client, service)).document as ServiceDocument
+  const survey = new Survey(restore)
+  const places: Place[] = []
+  for (const { index } of steps) places.push(...(await survey.placesOf(service, document, index)))
   const refusal = mayReturn(service, places, force)
   if (refusal !== undefined) throw refusal
-  let refusals = 0
-  // The scheduler refuses until it has heard that the tasks of a gone agent have ended.
-  const mayPass = (error: unknown) => {
-    if (!['INVALID_MESSAGE', 'CONFLICT'].includes(codeOf(error))) return false
-    if (++refusals === 1)
-      note(`waiting to give up the lost volumes of ${service}: ${(error as Error).message}`)
-    return true
-  }
-  for (const { storage, index = 0 } of places.filter(isLost))
-    await retry(clock, { everyMs: 1000, forMs: START_MS, signal, mayPass }, async () => {
-      if (storage === undefined)
-        await callScheduler(client, ForgetStorage, { forget_storage: { name: service, index } })
-      else
-        await callScheduler(client, ForgetNamedStorage, {
-          forget_named_storage: { name: storage, keep: true },
-        })
-    })
+  const returned = force ? undefined : returnedAmong(places, lostIn(steps))
+  if (returned !== undefined)
+    throw new CommandError('CONFLICT', `its data on ${returned.hostname} has come back`)
+  await volumes.start(places.filter(isLost), force)
+}
+
+function lostIn(steps: readonly DueStep[]): string[] {
+  return [...new Set(steps.flatMap(({ lost }) => lost))]
 }

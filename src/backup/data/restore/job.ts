@@ -24,11 +24,15 @@ export interface Job {
   readonly loadAfterMs?: number | undefined
 }
 
-/** It fails before any instance stops, if it can tell that the load would. */
+/**
+ * It fails before any instance stops, if it can tell that the load would.
+ * @param lost the ids of the places whose data it must not replace
+ */
 export async function prepareJob(
   restorer: Restorer,
   steps: readonly Step[],
   loss: Loss,
+  lost: readonly string[],
 ): Promise<Job> {
   const { client, service } = restorer
   const first = steps[0] as Step
@@ -47,6 +51,7 @@ export async function prepareJob(
   const empty = !discards && (await first.contents.hasLostQuorum(replicas))
   const request = defined({
     source,
+    lost: [...lost],
     empty: empty || undefined,
     indexes: indexes.length > 0 ? indexes : undefined,
   })

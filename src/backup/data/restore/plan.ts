@@ -1,8 +1,9 @@
 /**
  * Decides whether a part is restored. Pure. Data that still exists is newer, and stays unless it is forced.
  *
- * A service that has lost its state or its database starts on empty volumes. Those look like data that
- * exists. So the scheduler marks the unfinished parts, and a repeated command goes on with them.
+ * A service may have volumes without its data, which look like data that exists: it had none before, or
+ * another service has brought back the storage that they share. So the scheduler marks the unfinished
+ * parts, and a repeated command goes on with them, unless their lost data has come back.
  */
 import { CommandError } from '../../../base/command-error.ts'
 import { usesStorage } from '../../../workloads/storage.ts'
@@ -35,7 +36,8 @@ export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: 
   const { service, saved } = part
   const { force, isNew } = flags
   if (facts === undefined) return withoutService(service, flags)
-  const { places, quorum, unfinished } = facts
+  const { places, quorum } = facts
+  const unfinished = returnedAmong(places, facts.unfinished?.homes) ? undefined : facts.unfinished
   const toReplace = `To replace it, add: ${saved.service} --force`
   // Then a replica that is away or lost does not call for a restore of the state.
   if (!force && !isNew && unfinished === undefined && quorum === 'held')
@@ -56,6 +58,14 @@ export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: 
     return refuse(`its state has lost most of its replicas, and cannot answer, but ${reason}`)
   if (unfinished !== undefined) return refuse(`an earlier restore has not finished, but ${reason}`)
   return leaveOut(reason)
+}
+
+/** @param lost the ids of places that were found lost */
+export function returnedAmong(
+  places: readonly Place[],
+  lost: readonly string[] = [],
+): Place | undefined {
+  return places.find((place) => !isLost(place) && lost.includes(place.id))
 }
 
 /** Once `mayReturn` has found nothing, these are given up. */

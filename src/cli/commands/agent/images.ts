@@ -12,15 +12,18 @@ const pruneMs = 120_000
 export const prune = clusterCommand({
   name: 'prune',
   operands: '[id...]',
-  summary: 'Remove the images that no container uses.',
+  summary:
+    'Remove the images that no container uses, and if you ask, the sandboxes of ended tasks.',
   about:
-    'Without an id, it does so on all agents. A task that needs such an image later fetches it again.',
+    'Without an id, it does so on all agents. A task that needs such an image later fetches it again. The output of an ended task goes with its sandbox. Volumes stay.',
   examples: [
     ['meseta agent prune host7', 'on one host'],
+    ['meseta agent prune host7 --sandboxes', 'when its disk is full'],
     ['meseta agent prune --keep alpine --keep docker://registry/shop:2', 'on all, but for these'],
   ],
   own: {
     keep: option.list('an image to keep, named as tasks name it', 'IMAGE'),
+    sandboxes: option.flag('also delete the sandboxes of ended tasks, of all teams'),
   },
   async run({ client, options, operands, terminal }) {
     const candidates = await agentCandidates(client)
@@ -32,13 +35,18 @@ export const prune = clusterCommand({
       type: 'DOCKER' as const,
       docker: { name },
     }))
-    const call = { type: 'PRUNE_IMAGES', prune_images: { excluded_images } }
+    const more = options.sandboxes && { ended_sandboxes: true }
+    const call = { type: 'PRUNE_IMAGES', prune_images: { excluded_images }, ...more }
     const done = chosen.map(async ({ id, names: [host] }) => {
       const subject = client.subjects.agentCall(id)
       try {
-        const { freed_bytes } = (await client.request(subject, call, pruneMs)) as ImagesPruned
-        terminal.out(`${host}: freed ${Math.round(freed_bytes / mebibyte)} MB\n`)
-        return true
+        const answer = (await client.request(subject, call, pruneMs)) as ImagesPruned
+        const { freed_bytes, freed_sandbox_bytes } = answer
+        const bytes = freed_bytes + (freed_sandbox_bytes ?? 0)
+        terminal.out(`${host}: freed ${Math.round(bytes / mebibyte)} MB\n`)
+        if (!options.sandboxes || freed_sandbox_bytes !== undefined) return true
+        terminal.note(`${host}: its sandboxes stay, because it runs an older release`)
+        return false
       } catch (error) {
         terminal.note(`${host}: ${(error as Error).message}`)
         return false

@@ -28,7 +28,7 @@ const restoreDataCommand = command({
   about:
     'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
     'Its instances then stop briefly, and their data is set aside. If the restore fails or is interrupted, the service gets that data back. After a success, "backup undo" does that, for up to three restores. ' +
-    'A service that has lost its state or its database first starts empty, so keep its clients away until the command has ended.',
+    'A service that has lost its state or its database loads it on provisional volumes, so keep its clients away until the command has ended. If that fails, or the lost host returns, the service goes back to its former volumes.',
   examples: [
     ['meseta backup restore-data cluster.backup --passphrase-file passphrase', 'all lost data'],
     ['meseta backup restore-data cluster.backup shop/db --force', 'take one service back'],
@@ -64,9 +64,10 @@ const restoreDataCommand = command({
       const parts = all.filter(({ name }) => selector({ only })(name))
       const failed = await withCluster(options, (client) =>
         untilStopped(async (signal) => {
+          const savedMs = Date.parse(backup.saved)
           const areNamed = only.length > 0
           const flags = { force, areNamed, loadAfterMs: options.load_after_ms || undefined }
-          const restore = { client, terminal, options, signal, descriptor, ...flags }
+          const restore = { client, terminal, options, signal, descriptor, savedMs, ...flags }
           if (as === '') return restoreParts(parts, restore)
           const { service, failed } = await restoreAs(as, backup, parts, restore)
           terminal.note(

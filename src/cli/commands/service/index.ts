@@ -3,6 +3,7 @@
 import { RemoveService, ScaleService, type ServiceState } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
 import { shownState } from '../../../health/service-state.ts'
 import * as option from '../../../settings/option.ts'
@@ -35,7 +36,7 @@ import { serviceImport } from './import.ts'
 import { info } from './info.ts'
 import { serviceLogs } from './logs.ts'
 import { pull } from './pull.ts'
-import { storage, wipe } from './storage.ts'
+import { keptDataNote, storage, wipe } from './storage.ts'
 import { routes, traffic } from './traffic.ts'
 import { promote, rebalance, restart, revert, update } from './updates.ts'
 
@@ -151,6 +152,8 @@ const rm = clusterCommand({
     const name = await resolveWorkload(client, 'service', operands[0]!, caution)
     await callScheduler(client, RemoveService, { remove_service: { name } })
     terminal.out(`${name} is removed\n`)
+    const kept = await keptDataNote(client, name).catch(ignoreRefusal)
+    if (kept !== undefined) terminal.note(kept)
   },
 })
 

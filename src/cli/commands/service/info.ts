@@ -13,6 +13,7 @@ import type { ClusterClient } from '../../../cluster/connection.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
 import { reportedProblems } from '../../../health/reported.ts'
 import { shownState } from '../../../health/service-state.ts'
+import { unusedNotices } from '../../../health/unused-volumes.ts'
 import { idOf } from '../../../sandbox/task-files.ts'
 import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
 import { describeService, listInstances, roleSetting } from '../../../submit/client.ts'
@@ -89,6 +90,7 @@ async function renderInfo(
     ...reportedProblems(service).map(
       ({ cause, next }) => ['problem', `${cause}. ${next}`] as const,
     ),
+    ...unusedNotices(service).map(({ cause, next }) => ['unused', `${cause}. ${next}`] as const),
     ...scaleFacts(service, described.document as ServiceDocument),
     [
       'version',

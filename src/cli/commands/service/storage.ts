@@ -101,6 +101,23 @@ export const wipe = command({
   },
 })
 
+/** For a service that was just removed. Undefined if it has left nothing that only it had. */
+export async function keptDataNote(
+  client: ClusterClient,
+  name: string,
+): Promise<string | undefined> {
+  const { homes, named } = await dataOf(client, name)
+  const own = named.filter(
+    (each) => each.services.length + each.jobs.length === 0 && !each.external,
+  )
+  const all = [...homes, ...own.flatMap((each) => locationOf(each) ?? [])]
+  if (all.length === 0) return undefined
+  const megabytes = all.flatMap(({ volumes }) => Object.values(volumes)).reduce((a, b) => a + b, 0)
+  const hosts = [...new Set(all.map(({ hostname }) => hostname))].join(', ')
+  const more = homes.length > 0 ? ', with the CPUs and memory of its instances' : ''
+  return `Its storage of ${sizeText(megabytes)} stays on ${hosts}. That is still reserved${more}, and counts in the limit of its role. To delete it: meseta service wipe ${name} --yes`
+}
+
 /** `service` is its full name. */
 async function dataOf(client: ClusterClient, name: string) {
   const { all, fullName } = await readNamedStorage(client)

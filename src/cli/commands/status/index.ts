@@ -203,6 +203,8 @@ function render(summary: Summary, terminal: Terminal): string {
 /** The notices that call for an action. */
 const shownNotices: readonly string[] = [
   'quorum-on-one-host',
+  'no-backups',
+  'volume-unused',
   'data-replaced',
   'entities-short-of-room',
 ]
