@@ -1,7 +1,15 @@
 /** The scripts for PostgreSQL in the manual, run by a team's user without a cluster. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'smol-toml'
 import { freePort } from '../../src/host/up/occupied.ts'
@@ -16,7 +24,7 @@ const servers = '/usr/lib/postgresql'
 const withServer = test.skipIf(programProblem(servers) ?? rootProblem())
 const slow = { timeoutMs: 240_000 }
 const nobody = 65_534
-const password = 'open sesame'
+const password = `-o'p"e\\n \\\\c$HOME $(id) %s \\`
 
 interface Recipe {
   readonly command: string
@@ -72,6 +80,52 @@ for (const name of ['postgresql', 'db'])
     assert.is(await serving(() => sql(rules)), '1')
   })
 
+for (const name of ['postgresql', 'db'])
+  withServer(
+    `${name} starts when another process has the pid of its former server`,
+    slow,
+    async () => {
+      const { run, sql, serving } = await sandbox(inTeam(recipeOf(name).command))
+      const pidFile = await serving(() => run('cat data/postmaster.pid'))
+      const other = spawn('sleep', ['1000'], { uid: nobody, gid: nobody })
+      try {
+        run('cat >data/postmaster.pid', pidFile.replace(/^\d+/, `${other.pid}`))
+        assert.is(await serving(() => sql('select 17')), '17')
+      } finally {
+        other.kill()
+      }
+    },
+  )
+
+withServer(
+  'a database keeps its major version, and only a new one gets the newest',
+  slow,
+  async () => {
+    const [own = ''] = readdirSync(servers).slice(-1)
+    const installed = temporaryDirectory('versions')
+    chmodSync(installed, 0o755)
+    symlinkSync(join(servers, own), join(installed, own))
+    const install = (version: number, ...programs: string[]) => {
+      mkdirSync(join(installed, `${version}/bin`), { recursive: true })
+      const script = `#!/bin/sh\necho ${version} >chosen; exit 1\n`
+      for (const name of programs)
+        writeFileSync(join(installed, `${version}/bin/${name}`), script, { mode: 0o755 })
+    }
+    const { command: printed, backup } = recipeOf('postgresql')
+    const [command = '', dump = ''] = [printed, backup.dump].map((each) =>
+      each.replace(servers, installed),
+    )
+    install(9.6, 'initdb', 'postgres')
+    install(Number(own) + 2, 'psql', 'pg_dumpall')
+    const old = await sandbox(command)
+    await old.serving(() => old.sql('create table orders as select 17'))
+    install(Number(own) + 1, 'initdb', 'postgres', 'pg_dumpall')
+    assert.match(await old.serving(() => old.run(dump)), 'CREATE TABLE public.orders')
+    const fresh = await sandbox(command)
+    assert.is(fresh.run(`(${command}) || cat chosen`), `${Number(own) + 1}\n`)
+  },
+)
+
 withServer('a read-only database is restored, and stays read-only', slow, async () => {
   const { command, backup } = recipeOf('postgresql')
   const live = await sandbox(command)
@@ -91,7 +145,7 @@ withServer('a read-only database is restored, and stays read-only', slow, async 
 })
 
 /** Sets the server up as the entrypoint of the official image does. */
-const asImage = `[ -s data/PG_VERSION ] || echo "$PASSWORD" | initdb -D data -U postgres --pwfile=/dev/stdin --no-sync $POSTGRES_INITDB_ARGS
+const asImage = `[ -s data/PG_VERSION ] || printf '%s\\n' "$PASSWORD" | initdb -D data -U postgres --pwfile=/dev/stdin --no-sync $POSTGRES_INITDB_ARGS
 exec postgres -D data -p "$PORT" -h 127.0.0.1 -k ""`
 const withoutPassword = 'psql -h 127.0.0.1 -p $PORT -U postgres -wAtc "select 1" 2>&1 || true'
 
@@ -109,5 +163,21 @@ withServer('the manual closes a server that trusts 127.0.0.1', slow, async () =>
   run(closing)
   assert.match(await serving(() => run(withoutPassword)), 'no password supplied')
 })
+
+const withRedis = test.skipIf(programProblem('redis-server') ?? rootProblem())
+
+for (const [page, name] of [
+  ['run/databases.md', 'redis'],
+  ['reference/database-access.md', 'cache'],
+])
+  withRedis(`the Redis of ${page} takes any password`, slow, async () => {
+    const { command } = parse(exampleOf(page, name)).service[name]
+    const { run, during } = await sandbox(command)
+    const ping = () => run('REDISCLI_AUTH=$PASSWORD redis-cli -p $PORT ping') === 'PONG\n'
+    await during('SIGKILL', async () => {
+      await until(ping, { what: 'a login', timeoutMs: 60_000, intervalMs: 250 })
+      assert.match(run('redis-cli -p $PORT ping'), 'NOAUTH')
+    })
+  })
 
 test.run()
