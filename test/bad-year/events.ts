@@ -1,7 +1,7 @@
 /** What happens in a bad year. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../support/hosts/index.ts'
-import { lostHostReturns, reinstalledHost } from './lost-hosts.ts'
+import { interruptedRestore, lostHostReturns, reinstalledHost } from './lost-hosts.ts'
 import { changedAddress, frozenDisk, hangs, readOnlyDisk } from './silent-faults.ts'
 import { soon, type Year } from './year.ts'
 
@@ -50,6 +50,7 @@ export const events = {
   keys: replaceKeys,
   move: moveDatabase,
   'lost-host': lostHostReturns,
+  'interrupted-restore': interruptedRestore,
   reinstall: reinstalledHost,
   replace: async (year) => replaceServer(year, await year.leader()),
   grow: growAndShrink,

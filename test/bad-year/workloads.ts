@@ -8,11 +8,15 @@ import type { People } from './people.ts'
 const password = 'open-sesame'
 const psql = `env PGPASSWORD=${password} $(ls /usr/lib/postgresql/*/bin/psql | tail -1) -h 127.0.0.1 -U postgres -Atq -v ON_ERROR_STOP=1`
 
+/** A restore of the database does not end on a host that has this file. */
+export const slowRestore = '/var/tmp/slow-restore'
+
 /** The database is that of docs/run/databases.md. */
 const shop = `
 [service.database]
 command = '''
-bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
+version=$(cat data/PG_VERSION data/ready/PG_VERSION 2>/dev/null)
+bin=$(dirname "$(ls -v /usr/lib/postgresql/\${version:-*}/bin/postgres | tail -1)")
 if [ ! -s data/PG_VERSION ]; then    # that file arrives last, so an interrupted setup continues
   if [ ! -d data/ready ]; then
     rm -rf data/new
@@ -22,6 +26,7 @@ if [ ! -s data/PG_VERSION ]; then    # that file arrives last, so an interrupted
   fi
   chmod 700 data && mv -n data/ready/[!P]* data/ready/PG_VERSION data && rmdir data/ready
 fi
+rm -f data/postmaster.pid
 "$bin/postgres" -D data -p "$PORT" -c listen_addresses='*' -c unix_socket_directories= & server=$!
 trap 'kill -INT $server' TERM INT
 while kill -0 $server 2>/dev/null; do wait $server && status=0 || status=$?; done
@@ -33,6 +38,17 @@ ports = ["postgresql"]
 storage = "500MB"
 route = { kind = "tcp", listen = 5432 }
 update = { healthy_after = "1s" }
+
+[service.database.backup]
+dump = 'PGPASSWORD=$(cat keys/postgres) pg_dumpall -h 127.0.0.1 -p "$PORT" -U postgres'
+empty = true
+restore = '''
+while [ -e ${slowRestore} ]; do sleep 1; done
+export PGPASSWORD="$(cat keys/postgres)" PGHOST=127.0.0.1 PGPORT="$PORT" PGUSER=postgres
+until pg_isready; do sleep 1; done
+sed -E '1,/^ALTER ROLE postgres WITH/{/ ROLE (IF EXISTS )?postgres(;| WITH)/d}' | psql -q -v ON_ERROR_STOP=1
+echo 'host all all all scram-sha-256' >>data/pg_hba.conf && psql -c 'select pg_reload_conf()'
+'''
 
 [service.web]
 command = ["/opt/node", "-e", "require('http').createServer((_, to) => to.end('hello')).listen(process.env.PORT)"]

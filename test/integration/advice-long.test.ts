@@ -452,6 +452,8 @@ test('each kind of problem has a row, unless the nodes of a service report it', 
   const codes = [...stages.flatMap(({ rows }) => Object.keys(rows)), ...nodeProblemCodes]
   // backup-data-long.test.ts follows the advice for these.
   codes.push('data-unrestored', 'data-replaced')
+  // lost-data-long.test.ts follows the advice for these.
+  codes.push('volume-unused', 'no-backups')
   // state-advice-long.test.ts follows the advice for this one.
   codes.push('quorum-on-one-host')
   assert.equal([...new Set(codes)].sort(), Object.keys(severities).sort())

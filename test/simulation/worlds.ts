@@ -20,6 +20,7 @@ const simulators: Readonly<Record<string, string>> = {
   'work:calm': 'workloads/simulator.ts',
   data: 'workloads/simulator.ts',
   'data:restore': 'workloads/simulator.ts',
+  'data:loss': 'workloads/simulator.ts',
   entities: 'entities/simulator.ts',
   'entities:large': 'entities/simulator.ts',
   'entities:long': 'entities/simulator.ts',

@@ -2,6 +2,8 @@
 import { serve } from '../runner.ts'
 import { drawDataPlan } from './data-plan.ts'
 import { runData } from './data-run.ts'
+import { drawLossPlan, isLossSeed } from './loss-plan.ts'
+import { runLoss } from './loss-run.ts'
 import { drawWorkPlan } from './plan.ts'
 import { drawRestorePlan, isRestoreSeed } from './restore-plan.ts'
 import { runRestore } from './restore-run.ts'
@@ -10,6 +12,8 @@ import { runWork } from './run.ts'
 serve(({ seed: whole }, options) => {
   const seed = whole.slice(whole.indexOf(':') + 1)
   if (whole.startsWith('work:')) return runWork(drawWorkPlan(seed), options)
-  if (isRestoreSeed(seed)) return runRestore(drawRestorePlan(seed), options)
+  if (isRestoreSeed(seed) && !seed.startsWith('loss:'))
+    return runRestore(drawRestorePlan(seed), options)
+  if (isLossSeed(seed)) return runLoss(drawLossPlan(seed), options)
   return runData(drawDataPlan(seed), options)
 })
