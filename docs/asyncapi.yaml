@@ -2,7 +2,7 @@ asyncapi: "3.0.0"
 info:
   title: "Meseta"
   version: "1.0.0"
-  description: "Subjects and messages of a Meseta cluster on NATS. A payload that begins with \"{\" is JSON and is answered in JSON; any other one is MessagePack (plain maps). Bytes are binary in MessagePack and Base64 text in JSON. Unknown fields are ignored. Ids within subjects are percent-encoded where they hold \".\", \"*\", \">\", \"%\", blanks or control characters. {cluster} is \"meseta\" unless chosen otherwise."
+  description: "Subjects and messages of a Meseta cluster on NATS. A payload that begins with \"{\" is JSON and is answered in JSON; any other one is MessagePack (plain maps). Bytes are binary in MessagePack and Base64 text in JSON. In MessagePack a whole number is an integer, also in a field of the type \"number\". Unknown fields are ignored, and null counts as absent. Ids within subjects are percent-encoded where they hold \".\", \"*\", \">\", \"%\", blanks or control characters. {cluster} is \"meseta\" unless chosen otherwise."
 defaultContentType: "application/msgpack"
 channels:
   frameworkCall:
@@ -381,6 +381,10 @@ channels:
         $ref: "#/components/messages/workCall.CONTINUE_RESTORE"
       DISCARD_REPLACED_DATA:
         $ref: "#/components/messages/workCall.DISCARD_REPLACED_DATA"
+      START_PROVISIONAL_VOLUMES:
+        $ref: "#/components/messages/workCall.START_PROVISIONAL_VOLUMES"
+      CONTINUE_PROVISIONAL_VOLUMES:
+        $ref: "#/components/messages/workCall.CONTINUE_PROVISIONAL_VOLUMES"
       GET_JOBS:
         $ref: "#/components/messages/workCall.GET_JOBS"
       GET_JOB:
@@ -801,6 +805,10 @@ channels:
         $ref: "#/components/messages/workCall.CONTINUE_RESTORE.reply"
       workCall.DISCARD_REPLACED_DATA.reply:
         $ref: "#/components/messages/workCall.DISCARD_REPLACED_DATA.reply"
+      workCall.START_PROVISIONAL_VOLUMES.reply:
+        $ref: "#/components/messages/workCall.START_PROVISIONAL_VOLUMES.reply"
+      workCall.CONTINUE_PROVISIONAL_VOLUMES.reply:
+        $ref: "#/components/messages/workCall.CONTINUE_PROVISIONAL_VOLUMES.reply"
       workCall.GET_JOBS.reply:
         $ref: "#/components/messages/workCall.GET_JOBS.reply"
       workCall.GET_JOB.reply:
@@ -2768,6 +2776,32 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workCall.DISCARD_REPLACED_DATA.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.START_PROVISIONAL_VOLUMES:
+    action: "receive"
+    summary: "Lets a service whose volumes are lost start on empty ones, to load a dump or a state. Unless a restore commits, it gets the lost ones back."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/START_PROVISIONAL_VOLUMES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.START_PROVISIONAL_VOLUMES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.CONTINUE_PROVISIONAL_VOLUMES:
+    action: "receive"
+    summary: "Keeps the provisional volumes of a service. The scheduler deletes them 20 s after the last call."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/CONTINUE_PROVISIONAL_VOLUMES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.CONTINUE_PROVISIONAL_VOLUMES.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_JOBS:
     action: "receive"
     summary: "The jobs and the results of their last runs."
@@ -3270,12 +3304,15 @@ components:
             properties:
               code:
                 type: "string"
+                description: "A stable code from the reference of errors, such as INVALID_MESSAGE. Accept unknown ones."
               message:
                 type: "string"
+                description: "For people. Its wording may change."
               details:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+                description: "The values that the message names."
     leader.reply:
       name: "Leader"
       summary: "The leading master and its epoch."
@@ -3311,6 +3348,7 @@ components:
             const: "SUBSCRIBE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "Must equal subscribe.framework_info.id. Without both, send the call to the subject of the framework \"new\", and the master chooses an id."
           subscribe:
             type: "object"
             required:
@@ -3322,14 +3360,17 @@ components:
                 type: "array"
                 items:
                   type: "string"
+                description: "Roles that get no offers until REVIVE. The default role is \"*\"."
               offer_constraints:
                 $ref: "#/components/schemas/OfferConstraints"
               requests:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Request"
+                description: "As in REQUEST, for the first offers."
               reuse_id:
                 type: "boolean"
+                description: "If the framework with this id was removed, starts a new one with the id. Set it only until the first SUBSCRIBE has succeeded."
               compact_offers:
                 type: "object"
                 properties:
@@ -3338,8 +3379,11 @@ components:
                     minimum: 1
                     maximum: 1073741824
                     default: 65536
+                    description: "How many agents, and how many allocations, the subscriber keeps. All their numbers are below it."
+                description: "If present, even if empty, OFFERS may have offers.compact."
               report_dropped_calls:
                 type: "boolean"
+                description: "Asks for the event CALL_DROPPED."
     frameworkCall.SUBSCRIBE.reply:
       name: "SUBSCRIBE reply"
       summary: "Answers SUBSCRIBE."
@@ -3359,8 +3403,10 @@ components:
             const: "TEARDOWN"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
     frameworkCall.TEARDOWN.reply:
       name: "TEARDOWN reply"
       summary: "Answers TEARDOWN."
@@ -3381,8 +3427,10 @@ components:
             const: "ACCEPT"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           accept:
             type: "object"
             properties:
@@ -3390,12 +3438,14 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/OfferID"
+                description: "At least one offer. All must be for one agent and one role."
               filters:
                 $ref: "#/components/schemas/Filters"
               operations:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Offer.Operation"
+                description: "Carried out in order. Resources that they do not use count as declined."
     frameworkCall.ACCEPT.reply:
       name: "ACCEPT reply"
       summary: "Answers ACCEPT."
@@ -3416,8 +3466,10 @@ components:
             const: "DECLINE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           decline:
             type: "object"
             properties:
@@ -3425,6 +3477,7 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/OfferID"
+                description: "Offers that have ended are skipped."
               filters:
                 $ref: "#/components/schemas/Filters"
               offer_ranges:
@@ -3438,15 +3491,19 @@ components:
                   properties:
                     id_prefix:
                       type: "string"
+                      description: "As in the compact offers."
                     first:
                       type: "integer"
                       minimum: 0
                       maximum: 9007199254740991
+                      description: "The number that follows the prefix in the first id."
                     count:
                       type: "integer"
                       minimum: 0
                       maximum: 1000
+                      description: "The number of offers."
                 maxItems: 5000
+                description: "Further offers, with consecutive ids. Only for a master that has sent compact offers."
     frameworkCall.DECLINE.reply:
       name: "DECLINE reply"
       summary: "Answers DECLINE."
@@ -3467,8 +3524,10 @@ components:
             const: "ACCEPT_INVERSE_OFFERS"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           accept_inverse_offers:
             type: "object"
             properties:
@@ -3498,8 +3557,10 @@ components:
             const: "DECLINE_INVERSE_OFFERS"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           decline_inverse_offers:
             type: "object"
             properties:
@@ -3528,8 +3589,10 @@ components:
             const: "REVIVE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           revive:
             type: "object"
             properties:
@@ -3537,6 +3600,7 @@ components:
                 type: "array"
                 items:
                   type: "string"
+                description: "Absent or empty, all roles of the framework."
     frameworkCall.REVIVE.reply:
       name: "REVIVE reply"
       summary: "Answers REVIVE."
@@ -3556,8 +3620,10 @@ components:
             const: "SUPPRESS"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           suppress:
             type: "object"
             properties:
@@ -3565,6 +3631,7 @@ components:
                 type: "array"
                 items:
                   type: "string"
+                description: "Absent or empty, all roles of the framework."
     frameworkCall.SUPPRESS.reply:
       name: "SUPPRESS reply"
       summary: "Answers SUPPRESS."
@@ -3585,8 +3652,10 @@ components:
             const: "KILL"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           kill:
             type: "object"
             required:
@@ -3596,8 +3665,10 @@ components:
                 $ref: "#/components/schemas/TaskID"
               agent_id:
                 $ref: "#/components/schemas/AgentID"
+                description: "If present, it must be the agent of the task."
               kill_policy:
                 $ref: "#/components/schemas/KillPolicy"
+                description: "Replaces the policy of the task."
     frameworkCall.KILL.reply:
       name: "KILL reply"
       summary: "Answers KILL."
@@ -3618,8 +3689,10 @@ components:
             const: "SHUTDOWN"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           shutdown:
             type: "object"
             required:
@@ -3650,8 +3723,10 @@ components:
             const: "ACKNOWLEDGE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           acknowledge:
             type: "object"
             required:
@@ -3666,6 +3741,7 @@ components:
               uuid:
                 type: "string"
                 contentEncoding: "base64"
+                description: "The 16 bytes of the status, unchanged. In MessagePack they must be binary, not a list or a string of raw bytes."
     frameworkCall.ACKNOWLEDGE.reply:
       name: "ACKNOWLEDGE reply"
       summary: "Answers ACKNOWLEDGE."
@@ -3686,8 +3762,10 @@ components:
             const: "ACKNOWLEDGE_OPERATION_STATUS"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           acknowledge_operation_status:
             type: "object"
             required:
@@ -3701,6 +3779,7 @@ components:
               uuid:
                 type: "string"
                 contentEncoding: "base64"
+                description: "The 16 bytes in uuid.value of the status."
               operation_id:
                 $ref: "#/components/schemas/OperationID"
     frameworkCall.ACKNOWLEDGE_OPERATION_STATUS.reply:
@@ -3723,8 +3802,10 @@ components:
             const: "RECONCILE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           reconcile:
             type: "object"
             properties:
@@ -3739,6 +3820,7 @@ components:
                       $ref: "#/components/schemas/TaskID"
                     agent_id:
                       $ref: "#/components/schemas/AgentID"
+                description: "Each gets an UPDATE without a uuid, also if the master does not know it. Absent or empty, all active tasks get one."
     frameworkCall.RECONCILE.reply:
       name: "RECONCILE reply"
       summary: "Answers RECONCILE."
@@ -3759,8 +3841,10 @@ components:
             const: "RECONCILE_OPERATIONS"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           reconcile_operations:
             type: "object"
             properties:
@@ -3777,6 +3861,7 @@ components:
                       $ref: "#/components/schemas/AgentID"
                     resource_provider_id:
                       $ref: "#/components/schemas/ResourceProviderID"
+                description: "Absent or empty, all operations that the master knows."
     frameworkCall.RECONCILE_OPERATIONS.reply:
       name: "RECONCILE_OPERATIONS reply"
       summary: "Answers RECONCILE_OPERATIONS."
@@ -3797,8 +3882,10 @@ components:
             const: "MESSAGE"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           message:
             type: "object"
             required:
@@ -3813,6 +3900,7 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+                description: "Any bytes."
     frameworkCall.MESSAGE.reply:
       name: "MESSAGE reply"
       summary: "Answers MESSAGE."
@@ -3833,8 +3921,10 @@ components:
             const: "REQUEST"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           request:
             type: "object"
             properties:
@@ -3842,10 +3932,13 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Request"
+                description: "At most 100. They replace those of the previous REQUEST."
               dry_run:
                 type: "boolean"
+                description: "Only checks the requests. The previous ones stay in effect."
               waiting:
                 type: "boolean"
+                description: "Whether these tasks wait, so that the master may preempt others for them. The default is true, except with dry_run. With both, the tasks wait and offers are not restricted."
     frameworkCall.REQUEST.reply:
       name: "REQUEST reply"
       summary: "Answers REQUEST."
@@ -3866,8 +3959,10 @@ components:
             const: "UPDATE_FRAMEWORK"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "From the answer to SUBSCRIBE. A call with another one, or an empty one, is refused. Without the field, the master cannot refuse the calls of a replaced instance."
           update_framework:
             type: "object"
             required:
@@ -3879,6 +3974,7 @@ components:
                 type: "array"
                 items:
                   type: "string"
+                description: "Replaces the list of roles that get no offers."
               offer_constraints:
                 $ref: "#/components/schemas/OfferConstraints"
     frameworkCall.UPDATE_FRAMEWORK.reply:
@@ -3901,8 +3997,10 @@ components:
             const: "DISCONNECT"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
           stream_id:
             type: "string"
+            description: "The subscription to end. The call is refused if another instance has taken over."
     frameworkCall.DISCONNECT.reply:
       name: "DISCONNECT reply"
       summary: "Answers DISCONNECT."
@@ -3924,8 +4022,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           subscribed:
             type: "object"
             required:
@@ -3935,14 +4035,17 @@ components:
                 $ref: "#/components/schemas/FrameworkID"
               heartbeat_interval_seconds:
                 type: "number"
+                description: "How often the master sends HEARTBEAT. Subscribe again after three intervals without an event."
               master_info:
                 $ref: "#/components/schemas/MasterInfo"
               preemption:
                 enum:
                   - "guarantees"
                   - "shares"
+                description: "What the master preempts tasks for. Absent if it does not."
               preemption_optional:
                 type: "boolean"
+                description: "The master obeys never_preempts in a request."
     frameworkEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -3959,8 +4062,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           offers:
             type: "object"
             properties:
@@ -3968,8 +4073,10 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Offer"
+                description: "Answer each with ACCEPT or DECLINE."
               compact:
                 $ref: "#/components/schemas/CompactOffers"
+                description: "Instead of offers, for a subscription with compact_offers. The master may still send whole ones."
     frameworkEvent.INVERSE_OFFERS:
       name: "INVERSE_OFFERS"
       summary: "Requests to give back agents."
@@ -3986,8 +4093,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           inverse_offers:
             type: "object"
             properties:
@@ -4011,8 +4120,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           rescind:
             type: "object"
             required:
@@ -4036,8 +4147,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           rescind_inverse_offer:
             type: "object"
             required:
@@ -4061,8 +4174,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           update:
             type: "object"
             required:
@@ -4086,8 +4201,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           update_operation_status:
             type: "object"
             required:
@@ -4111,8 +4228,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           message:
             type: "object"
             required:
@@ -4127,6 +4246,7 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+                description: "Any bytes."
     frameworkEvent.FAILURE:
       name: "FAILURE"
       summary: "An executor ended (all three fields), or an agent was lost (agent_id alone)."
@@ -4143,8 +4263,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           failure:
             type: "object"
             properties:
@@ -4152,10 +4274,12 @@ components:
                 $ref: "#/components/schemas/AgentID"
               executor_id:
                 $ref: "#/components/schemas/ExecutorID"
+                description: "Absent if the agent was lost."
               status:
                 type: "integer"
                 minimum: -2147483648
                 maximum: 2147483647
+                description: "As from waitpid, the exit code times 256, or the number of the signal. -1 if it is unknown."
     frameworkEvent.ERROR:
       name: "ERROR"
       summary: "The subscription has ended. This is the last event."
@@ -4172,8 +4296,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           error:
             type: "object"
             required:
@@ -4181,8 +4307,10 @@ components:
             properties:
               message:
                 type: "string"
+                description: "For people."
               code:
                 type: "string"
+                description: "FRAMEWORK_REMOVED after a teardown by an operator, or RATE_LIMITED if calls were dropped. Absent if another instance has taken over."
     frameworkEvent.HEARTBEAT:
       name: "HEARTBEAT"
       summary: "Sent regularly, so that both sides notice a lost connection."
@@ -4198,8 +4326,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
     frameworkEvent.CALL_DROPPED:
       name: "CALL_DROPPED"
       summary: "The master has dropped a call or ignored a part of one. Only for a subscription with report_dropped_calls."
@@ -4216,8 +4346,10 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "The term of the master. Ignore an event with a lower one than you have seen."
           stream_id:
             type: "string"
+            description: "Ignore an event whose stream is not that of your last SUBSCRIBE."
           call_dropped:
             $ref: "#/components/schemas/DroppedCall"
     offerEvent.OFFERS:
@@ -4297,6 +4429,7 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/TaskInfo"
+                description: "The tasks without any acknowledged update."
               unacknowledged_updates:
                 type: "array"
                 items:
@@ -4306,6 +4439,7 @@ components:
                   properties:
                     status:
                       $ref: "#/components/schemas/TaskStatus"
+                description: "The updates without an acknowledgement."
               mark:
                 type: "string"
                 description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
@@ -4339,6 +4473,7 @@ components:
             properties:
               status:
                 $ref: "#/components/schemas/TaskStatus"
+                description: "It needs a new uuid of 16 bytes, and the source SOURCE_EXECUTOR."
     executorCall.UPDATE.reply:
       name: "UPDATE reply"
       summary: "Answers UPDATE."
@@ -4370,6 +4505,7 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+                description: "Any bytes."
     executorCall.MESSAGE.reply:
       name: "MESSAGE reply"
       summary: "Answers MESSAGE."
@@ -4411,7 +4547,7 @@ components:
             const: "SUBSCRIBED"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           subscribed:
             type: "object"
             required:
@@ -4441,7 +4577,7 @@ components:
             const: "LAUNCH"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           launch:
             type: "object"
             required:
@@ -4463,7 +4599,7 @@ components:
             const: "LAUNCH_GROUP"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           launch_group:
             type: "object"
             required:
@@ -4485,7 +4621,7 @@ components:
             const: "KILL"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           kill:
             type: "object"
             required:
@@ -4509,7 +4645,7 @@ components:
             const: "ACKNOWLEDGED"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           acknowledged:
             type: "object"
             required:
@@ -4521,6 +4657,7 @@ components:
               uuid:
                 type: "string"
                 contentEncoding: "base64"
+                description: "That of the update."
     executorEvent.MESSAGE:
       name: "MESSAGE"
       summary: "Data from the framework, delivered at most once."
@@ -4535,7 +4672,7 @@ components:
             const: "MESSAGE"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           message:
             type: "object"
             required:
@@ -4544,6 +4681,7 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+                description: "Any bytes."
     executorEvent.SHUTDOWN:
       name: "SHUTDOWN"
       summary: "Tells the executor to end all tasks and exit. The container is destroyed after a grace period."
@@ -4557,7 +4695,7 @@ components:
             const: "SHUTDOWN"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
     executorEvent.ERROR:
       name: "ERROR"
       summary: "Tells the executor to exit because of an error."
@@ -4572,7 +4710,7 @@ components:
             const: "ERROR"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           error:
             type: "object"
             required:
@@ -4580,6 +4718,7 @@ components:
             properties:
               message:
                 type: "string"
+                description: "For people."
     executorEvent.HEARTBEAT:
       name: "HEARTBEAT"
       summary: "Sent regularly, so that both sides notice a lost connection."
@@ -4593,11 +4732,13 @@ components:
             const: "HEARTBEAT"
           mark:
             type: "string"
-            description: "The agent's position when it sent an event. SUBSCRIBE repeats the mark of the last event that the executor received, or omits it if there was none."
+            description: "Opaque. Keep that of the last event for the next SUBSCRIBE."
           resubscribe:
             type: "boolean"
+            description: "If true, send SUBSCRIBE again."
           subscribed:
             type: "boolean"
+            description: "False means the same as resubscribe, for executors of version 0.1.0."
     masterCall.GET_HEALTH:
       name: "GET_HEALTH"
       summary: "Asks whether it is healthy."
@@ -6308,6 +6449,25 @@ components:
                         type: "number"
                       free:
                         type: "number"
+                      contents:
+                        type: "object"
+                        required:
+                          - "ended_sandboxes"
+                          - "running_sandboxes"
+                          - "volumes"
+                          - "replaced_data"
+                          - "images"
+                        properties:
+                          ended_sandboxes:
+                            type: "number"
+                          running_sandboxes:
+                            type: "number"
+                          volumes:
+                            type: "number"
+                          replaced_data:
+                            type: "number"
+                          images:
+                            type: "number"
                   logs:
                     type: "array"
                     items:
@@ -6560,6 +6720,25 @@ components:
                           type: "number"
                         free:
                           type: "number"
+                        contents:
+                          type: "object"
+                          required:
+                            - "ended_sandboxes"
+                            - "running_sandboxes"
+                            - "volumes"
+                            - "replaced_data"
+                            - "images"
+                          properties:
+                            ended_sandboxes:
+                              type: "number"
+                            running_sandboxes:
+                              type: "number"
+                            volumes:
+                              type: "number"
+                            replaced_data:
+                              type: "number"
+                            images:
+                              type: "number"
                     logs:
                       type: "array"
                       items:
@@ -6865,6 +7044,25 @@ components:
                           type: "number"
                         free:
                           type: "number"
+                        contents:
+                          type: "object"
+                          required:
+                            - "ended_sandboxes"
+                            - "running_sandboxes"
+                            - "volumes"
+                            - "replaced_data"
+                            - "images"
+                          properties:
+                            ended_sandboxes:
+                              type: "number"
+                            running_sandboxes:
+                              type: "number"
+                            volumes:
+                              type: "number"
+                            replaced_data:
+                              type: "number"
+                            images:
+                              type: "number"
               gone:
                 type: "array"
                 items:
@@ -8063,6 +8261,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Image"
+          ended_sandboxes:
+            type: "boolean"
     agentCall.PRUNE_IMAGES.reply:
       name: "PRUNE_IMAGES reply"
       summary: "Answers PRUNE_IMAGES."
@@ -8638,6 +8838,14 @@ components:
                   - "lost"
                   - "replacing"
                   - "done"
+              homes:
+                type: "array"
+                items:
+                  type: "string"
+                  maxLength: 512
+                maxItems: 10000
+              saved:
+                type: "number"
           request_id:
             type: "string"
             minLength: 1
@@ -9099,6 +9307,8 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+              end_restore:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
@@ -9238,6 +9448,8 @@ components:
                 minLength: 1
                 maxLength: 320
               keep:
+                type: "boolean"
+              end_restore:
                 type: "boolean"
           request_id:
             type: "string"
@@ -9463,6 +9675,12 @@ components:
                 maximum: 4294967295
               partial:
                 type: "boolean"
+              lost:
+                type: "array"
+                items:
+                  type: "string"
+                  maxLength: 512
+                maxItems: 10000
           request_id:
             type: "string"
             minLength: 1
@@ -9604,6 +9822,107 @@ components:
                       type: "array"
                       items:
                         type: "string"
+    workCall.START_PROVISIONAL_VOLUMES:
+      name: "START_PROVISIONAL_VOLUMES"
+      summary: "Lets a service whose volumes are lost start on empty ones, to load a dump or a state. Unless a restore commits, it gets the lost ones back."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "start_provisional_volumes"
+        properties:
+          type:
+            type: "string"
+            const: "START_PROVISIONAL_VOLUMES"
+          start_provisional_volumes:
+            type: "object"
+            required:
+              - "name"
+              - "lost"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              lost:
+                type: "array"
+                items:
+                  type: "string"
+                  maxLength: 512
+                maxItems: 10000
+              force:
+                type: "boolean"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+    workCall.START_PROVISIONAL_VOLUMES.reply:
+      name: "START_PROVISIONAL_VOLUMES reply"
+      summary: "Answers START_PROVISIONAL_VOLUMES."
+      payload:
+        type: "object"
+        properties: {}
+    workCall.CONTINUE_PROVISIONAL_VOLUMES:
+      name: "CONTINUE_PROVISIONAL_VOLUMES"
+      summary: "Keeps the provisional volumes of a service. The scheduler deletes them 20 s after the last call."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "continue_provisional_volumes"
+        properties:
+          type:
+            type: "string"
+            const: "CONTINUE_PROVISIONAL_VOLUMES"
+          continue_provisional_volumes:
+            type: "object"
+            required:
+              - "name"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              revert:
+                type: "array"
+                items:
+                  type: "string"
+                  maxLength: 512
+                maxItems: 10000
+    workCall.CONTINUE_PROVISIONAL_VOLUMES.reply:
+      name: "CONTINUE_PROVISIONAL_VOLUMES reply"
+      summary: "Answers CONTINUE_PROVISIONAL_VOLUMES."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "continue_provisional_volumes"
+        properties:
+          type:
+            type: "string"
+            const: "CONTINUE_PROVISIONAL_VOLUMES"
+          continue_provisional_volumes:
+            type: "object"
+            required:
+              - "reverts"
+            properties:
+              reverts:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "id"
+                    - "phase"
+                    - "failure"
+                  properties:
+                    id:
+                      type: "string"
+                    phase:
+                      enum:
+                        - "reverting"
+                        - "reverted"
+                    failure:
+                      type: "string"
     workCall.GET_JOBS:
       name: "GET_JOBS"
       summary: "The jobs and the results of their last runs."
@@ -11636,6 +11955,7 @@ components:
     Accepted:
       type: "object"
       properties: {}
+      description: "The call was accepted. Events report its results."
     Address:
       type: "object"
       required:
@@ -11744,6 +12064,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "Chosen by the master."
+      description: "The id of an agent."
     AgentInfo:
       type: "object"
       required:
@@ -11984,19 +12306,25 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/CommandInfo.URI"
+          description: "Files to fetch into the sandbox before it starts."
         environment:
           $ref: "#/components/schemas/Environment"
         shell:
           type: "boolean"
           default: true
+          description: "If true, value goes to /bin/sh -c. If false, value is the program."
         value:
           type: "string"
+          description: "The command line, or the program."
         arguments:
           type: "array"
           items:
             type: "string"
+          description: "Without a shell, the whole argv, including the name of the program."
         user:
           type: "string"
+          description: "Absent, the user of the framework."
+      description: "A command. Its texts must be UTF-8."
     CommandInfo.URI:
       type: "object"
       required:
@@ -12028,24 +12356,29 @@ components:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+          description: "Counts these events from 1 in each subscription. Ignore one that you have had, and subscribe again if one is missing."
         id_prefix:
           type: "string"
+          description: "The id of the offer at index i is this, followed by first + i in decimal."
         first:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+          description: "The number in the id of the first offer."
         agents:
           type: "array"
           items:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+          description: "For each offer, the number of its agent."
         allocations:
           type: "array"
           items:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+          description: "For each offer, the number of its allocation."
         changes:
           type: "array"
           items:
@@ -12057,6 +12390,7 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 9007199254740991
+                description: "The position of the offer in agents and allocations."
               agent:
                 type: "object"
                 required:
@@ -12091,6 +12425,7 @@ components:
                       $ref: "#/components/schemas/ExecutorID"
                   unavailability:
                     $ref: "#/components/schemas/Unavailability"
+                description: "The fields of an Offer that describe its agent. It replaces the whole earlier part."
               allocation:
                 type: "object"
                 properties:
@@ -12100,6 +12435,9 @@ components:
                       $ref: "#/components/schemas/Resource"
                   allocation_info:
                     $ref: "#/components/schemas/Resource.AllocationInfo"
+                description: "The other fields of an Offer, without its ids. It replaces the whole earlier part."
+          description: "Parts to store before the offer at their index is read. Sorted by index."
+      description: "Offers whose agents and allocations are sent once, and named by numbers from then on."
     Container.Ended:
       type: "object"
       properties:
@@ -12381,19 +12719,27 @@ components:
       properties:
         call:
           type: "string"
+          description: "The type of the call. Absent if the master could not read it."
         partial:
           type: "boolean"
+          description: "True if the master has carried out the rest of the call."
         code:
           type: "string"
+          description: "An error code, such as INVALID_MESSAGE."
         field:
           type: "string"
+          description: "The path of the field at fault."
         message:
           type: "string"
+          description: "For people. It says what was expected, and the type and size that came, but quotes no value."
         count:
           type: "integer"
           minimum: 1
+          description: "How often this has happened."
         time:
           $ref: "#/components/schemas/TimeInfo"
+          description: "When it last happened."
+      description: "A call that the master has dropped, or a part of one that it has ignored."
     DurationInfo:
       type: "object"
       required:
@@ -12403,6 +12749,8 @@ components:
           type: "integer"
           minimum: -9223372036854776000
           maximum: 9223372036854776000
+          description: "It needs 64 bits."
+      description: "A length of time."
     Environment:
       type: "object"
       properties:
@@ -12434,6 +12782,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "At most 255 bytes, without control characters, / or \\. It must not be empty, \".\" or \"..\"."
+      description: "The id of an executor, which its framework chooses."
     ExecutorInfo:
       type: "object"
       required:
@@ -12444,6 +12794,7 @@ components:
             - "UNKNOWN"
             - "DEFAULT"
             - "CUSTOM"
+          description: "DEFAULT is the agent's own executor for LAUNCH_GROUP, and has no command."
         executor_id:
           $ref: "#/components/schemas/ExecutorID"
         framework_id:
@@ -12456,19 +12807,24 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "What the executor itself needs, besides its tasks."
         name:
           type: "string"
+          description: "For people."
         source:
           type: "string"
+          description: "Deprecated."
         data:
           type: "string"
           contentEncoding: "base64"
+          description: "Any bytes, for the executor."
         discovery:
           $ref: "#/components/schemas/DiscoveryInfo"
         shutdown_grace_period:
           $ref: "#/components/schemas/DurationInfo"
         labels:
           $ref: "#/components/schemas/Labels"
+      description: "The program that runs tasks on an agent."
     FileInfo:
       type: "object"
       required:
@@ -12503,6 +12859,8 @@ components:
           type: "number"
           default: 5
           x-saturates-at: 1.7976931348623157e+308
+          description: "With 0 they may come back at once. A negative number means the default, and the maximum is a year."
+      description: "How long unused resources are not offered again."
     Flag:
       type: "object"
       required:
@@ -12530,6 +12888,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "At most 255 bytes, without white space, control characters or any of . * > % / \\. It must not be \"new\"."
+      description: "The id of a framework."
     FrameworkInfo:
       type: "object"
       required:
@@ -12538,29 +12898,39 @@ components:
       properties:
         user:
           type: "string"
+          description: "The Unix user of its tasks, unless a command names another. It cannot change."
         name:
           type: "string"
+          description: "For people."
         id:
           $ref: "#/components/schemas/FrameworkID"
+          description: "Any instance that subscribes with this id takes over."
         failover_timeout:
           type: "number"
           default: 0
+          description: "For how many seconds its tasks keep running while it is disconnected."
         checkpoint:
           type: "boolean"
           default: false
+          description: "Whether its tasks survive a restart of their agent. It cannot change."
         role:
           type: "string"
           default: "*"
+          description: "Its role. Only without the capability MULTI_ROLE."
         roles:
           type: "array"
           items:
             type: "string"
+          description: "Its roles. Only with the capability MULTI_ROLE."
         hostname:
           type: "string"
+          description: "Where its scheduler runs, for people."
         principal:
           type: "string"
+          description: "Who it acts as. With a login, the master fills it in. It cannot change."
         webui_url:
           type: "string"
+          description: "A page to which the web UI links."
         capabilities:
           type: "array"
           items:
@@ -12568,12 +12938,15 @@ components:
             properties:
               type:
                 $ref: "#/components/schemas/FrameworkCapabilityType"
+          description: "What it understands. PARTITION_AWARE gives precise task states instead of TASK_LOST."
         labels:
           $ref: "#/components/schemas/Labels"
         offer_filters:
           type: "object"
           additionalProperties:
             $ref: "#/components/schemas/OfferFilters"
+          description: "For each role, the least that an offer must contain."
+      description: "The description of a framework."
     GetAgents.Agent:
       type: "object"
       required:
@@ -12932,6 +13305,10 @@ components:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+        freed_sandbox_bytes:
+          type: "integer"
+          minimum: 0
+          maximum: 9007199254740991
     InverseOffer:
       type: "object"
       required:
@@ -12953,6 +13330,7 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "Absent, the whole agent."
         preemption:
           type: "object"
           required:
@@ -12961,19 +13339,27 @@ components:
           properties:
             role:
               type: "string"
+              description: "The role that waits."
             task_ids:
               type: "array"
               items:
                 $ref: "#/components/schemas/TaskID"
+              description: "The tasks that are killed, unless as much has become free on the agent by then."
+          description: "Present if tasks are killed at unavailability.start, whatever the answer."
+      description: "A request to give back an agent before its maintenance, or resources for which a role waits."
     KillPolicy:
       type: "object"
       properties:
         grace_period:
           $ref: "#/components/schemas/DurationInfo"
+          description: "The default is 3 s."
         drain_delay:
           $ref: "#/components/schemas/DurationInfo"
+          description: "How long the task goes on when its agent drains, so that its framework can replace it first."
         drain_last:
           type: "boolean"
+          description: "When its agent drains, the task goes on until those without this field have ended."
+      description: "A kill sends SIGTERM, and SIGKILL after the grace period."
     Label:
       type: "object"
       required:
@@ -12981,8 +13367,10 @@ components:
       properties:
         key:
           type: "string"
+          description: "Keys may repeat."
         value:
           type: "string"
+          description: "Absent is not the same as empty."
     Labels:
       type: "object"
       properties:
@@ -13340,8 +13728,10 @@ components:
           $ref: "#/components/schemas/FrameworkID"
         agent_id:
           $ref: "#/components/schemas/AgentID"
+          description: "Each task on this offer repeats it."
         hostname:
           type: "string"
+          description: "The host of the agent."
         url:
           $ref: "#/components/schemas/URL"
         domain:
@@ -13350,35 +13740,45 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "A name may occur several times, for example reserved and unreserved."
         attributes:
           type: "array"
           items:
             $ref: "#/components/schemas/Attribute"
+          description: "The operator's description of the agent."
         lent:
           type: "boolean"
+          description: "Only in GET_OFFERS. Other frameworks may be offered these resources too."
         missing_features:
           type: "array"
           items:
             type: "string"
+          description: "The optional features that the agent lacks."
         declared_features:
           type: "array"
           items:
             type: "string"
+          description: "The features that an agent has only if they are listed here."
         executor_ids:
           type: "array"
           items:
             $ref: "#/components/schemas/ExecutorID"
+          description: "The framework's executors on the agent."
         unavailability:
           $ref: "#/components/schemas/Unavailability"
         allocation_info:
           $ref: "#/components/schemas/Resource.AllocationInfo"
+          description: "Only for frameworks with MULTI_ROLE."
+      description: "Resources of one agent, for one role of one framework."
     Offer.Operation:
       type: "object"
       properties:
         type:
           $ref: "#/components/schemas/OperationType"
+          description: "Its payload is the field of the same name in lower case. Without a known type, the operation has no effect."
         id:
           $ref: "#/components/schemas/OperationID"
+          description: "Asks for UPDATE_OPERATION_STATUS events. Launches must not have one."
         launch:
           type: "object"
           properties:
@@ -13407,6 +13807,7 @@ components:
               type: "array"
               items:
                 $ref: "#/components/schemas/Resource"
+              description: "As they shall be, with their new reservation."
         unreserve:
           type: "object"
           properties:
@@ -13421,6 +13822,7 @@ components:
               type: "array"
               items:
                 $ref: "#/components/schemas/Resource"
+              description: "Reserved disk, with disk.persistence and disk.volume."
         destroy:
           type: "object"
           properties:
@@ -13460,6 +13862,7 @@ components:
               $ref: "#/components/schemas/DiskSourceType"
             target_profile:
               type: "string"
+              description: "As in Mesos."
         destroy_disk:
           type: "object"
           required:
@@ -13467,6 +13870,7 @@ components:
           properties:
             source:
               $ref: "#/components/schemas/Resource"
+      description: "One use of accepted offers."
     OfferConstraints:
       type: "object"
       properties:
@@ -13553,6 +13957,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "Chosen by the master."
+      description: "The id of an offer or an inverse offer, valid for one answer."
     Operation:
       type: "object"
       required:
@@ -13581,6 +13987,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "At most 1,024 bytes."
+      description: "The id of an operation, which its framework chooses."
     OperationState:
       enum:
         - "OPERATION_UNSUPPORTED"
@@ -13604,16 +14012,20 @@ components:
           $ref: "#/components/schemas/OperationState"
         message:
           type: "string"
+          description: "For people."
         converted_resources:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "What the operation has made."
         uuid:
           $ref: "#/components/schemas/UUID"
+          description: "If it is present, send ACKNOWLEDGE_OPERATION_STATUS with its value."
         agent_id:
           $ref: "#/components/schemas/AgentID"
         resource_provider_id:
           $ref: "#/components/schemas/ResourceProviderID"
+      description: "The state of an operation with an id."
     OperationType:
       enum:
         - "UNKNOWN"
@@ -13743,29 +14155,39 @@ components:
       properties:
         agent_id:
           $ref: "#/components/schemas/AgentID"
+          description: "Only on this agent."
         resources:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "What one task needs. For any ports, give their number as a scalar."
         count:
           type: "integer"
           minimum: 1
+          description: "The number of tasks. Absent, as many as fit."
         role:
           type: "string"
+          description: "Absent, every role of the framework."
         attribute_constraints:
           type: "array"
           items:
             $ref: "#/components/schemas/AttributeConstraint"
+          description: "Only agents that meet all of these."
         together:
           type: "boolean"
+          description: "The tasks are useful only if all run at the same time."
         max_per_agent:
           type: "integer"
           minimum: 1
+          description: "The master keeps room for at most this many tasks of a gang on one agent."
         priority:
           type: "integer"
           minimum: 0
+          description: "The tasks may take room that is kept for the framework's requests with a lower one. The default is 0."
         never_preempts:
           type: "boolean"
+          description: "The master may keep room for the tasks, but kills none for them."
+      description: "Tasks of one kind that the framework wants to launch."
     RequestReply:
       type: "object"
       properties:
@@ -13773,6 +14195,8 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/UnsatisfiableRequest"
+          description: "Requests that no current agent can satisfy. They stay in effect, because a suitable agent may join."
+      description: "The answer to REQUEST."
     Resource:
       type: "object"
       required:
@@ -13783,8 +14207,10 @@ components:
           $ref: "#/components/schemas/ResourceProviderID"
         name:
           type: "string"
+          description: "Such as cpus, mem (in MB), disk (in MB), gpus or ports."
         type:
           $ref: "#/components/schemas/ValueType"
+          description: "Says which of scalar, ranges and set is present."
         scalar:
           $ref: "#/components/schemas/Value.Scalar"
         ranges:
@@ -13793,25 +14219,33 @@ components:
           $ref: "#/components/schemas/Value.Set"
         role:
           type: "string"
+          description: "For frameworks without RESERVATION_REFINEMENT, the role for which it is reserved, or \"*\"."
         allocation_info:
           $ref: "#/components/schemas/Resource.AllocationInfo"
         reservation:
           $ref: "#/components/schemas/Resource.ReservationInfo"
+          description: "For the same frameworks, present if the reservation is dynamic."
         reservations:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource.ReservationInfo"
+          description: "For frameworks with RESERVATION_REFINEMENT, the stack of reservations, bottom first."
         disk:
           $ref: "#/components/schemas/Resource.DiskInfo"
+          description: "Describes a persistent volume, or the source of a disk."
         revocable:
           $ref: "#/components/schemas/Resource.RevocableInfo"
+          description: "Present if the agent may take it back."
         shared:
           $ref: "#/components/schemas/Resource.SharedInfo"
+          description: "Present if several tasks may use this volume at once."
+      description: "An amount of one resource. To use a reserved one or a volume, copy it from the offer and change only the amount."
     Resource.AllocationInfo:
       type: "object"
       properties:
         role:
           type: "string"
+          description: "The role to which the resources are offered."
     Resource.DiskInfo:
       type: "object"
       properties:
@@ -14071,26 +14505,35 @@ components:
               $ref: "#/components/schemas/FrameworkID"
             heartbeat_interval_seconds:
               type: "number"
+              description: "How often the master sends HEARTBEAT. Subscribe again after three intervals without an event."
             master_info:
               $ref: "#/components/schemas/MasterInfo"
             preemption:
               enum:
                 - "guarantees"
                 - "shares"
+              description: "What the master preempts tasks for. Absent if it does not."
             preemption_optional:
               type: "boolean"
+              description: "The master obeys never_preempts in a request."
+          description: "As in the event SUBSCRIBED. Always present."
         framework_id:
           $ref: "#/components/schemas/FrameworkID"
         stream_id:
           type: "string"
+          description: "Identifies this subscription. Put it into your calls, and ignore events that have another one. Always present."
         call_subject:
           type: "string"
+          description: "The subject for all further calls."
         event_subject:
           type: "string"
+          description: "The subject of the events. The master makes no offers until somebody listens there."
         epoch:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+          description: "The term of this master. Each new leader has a higher one."
+      description: "The answer to SUBSCRIBE. The event SUBSCRIBED may arrive before it."
     TTYInfo:
       type: "object"
       properties:
@@ -14180,6 +14623,8 @@ components:
       properties:
         value:
           type: "string"
+          description: "At most 255 bytes, without control characters, / or \\. It must not be empty, \".\" or \"..\"."
+      description: "The id of a task, which its framework chooses."
     TaskInfo:
       type: "object"
       required:
@@ -14189,35 +14634,45 @@ components:
       properties:
         name:
           type: "string"
+          description: "For people."
         task_id:
           $ref: "#/components/schemas/TaskID"
         agent_id:
           $ref: "#/components/schemas/AgentID"
+          description: "That of the offer."
         resources:
           type: "array"
           items:
             $ref: "#/components/schemas/Resource"
+          description: "A part of the offer."
         executor:
           $ref: "#/components/schemas/ExecutorInfo"
+          description: "In LAUNCH, give either this or command."
         command:
           $ref: "#/components/schemas/CommandInfo"
+          description: "What the task runs."
         container:
           $ref: "#/components/schemas/ContainerInfo"
+          description: "Its image, volumes and network."
         health_check:
           $ref: "#/components/schemas/HealthCheck"
+          description: "The task is killed if this keeps failing."
         check:
           $ref: "#/components/schemas/CheckInfo"
+          description: "Its results are only reported, in check_status."
         kill_policy:
           $ref: "#/components/schemas/KillPolicy"
         data:
           type: "string"
           contentEncoding: "base64"
+          description: "Any bytes, for a custom executor."
         labels:
           $ref: "#/components/schemas/Labels"
         discovery:
           $ref: "#/components/schemas/DiscoveryInfo"
         max_completion_time:
           $ref: "#/components/schemas/DurationInfo"
+          description: "The task is killed after this long."
         time_warning:
           type: "object"
           required:
@@ -14226,8 +14681,10 @@ components:
           properties:
             signal:
               type: "string"
+              description: "The name of the signal."
             before:
               $ref: "#/components/schemas/DurationInfo"
+          description: "Sends a signal some time before max_completion_time is over."
         limits:
           type: "object"
           additionalProperties:
@@ -14240,6 +14697,8 @@ components:
                   - type: "number"
                   - type: "string"
                     const: "Infinity"
+                description: "A number, or the text \"Infinity\"."
+          description: "By the name of a resource, the most that the task may use beyond its resources."
         lifecycle:
           type: "object"
           required:
@@ -14249,10 +14708,15 @@ components:
               enum:
                 - "INIT"
                 - "SIDECAR"
+              description: "INIT must finish before the next task starts. SIDECAR must run, and be healthy if it has a check."
             may_finish:
               type: "boolean"
+              description: "The group goes on if this sidecar exits with 0."
             after_main:
               type: "boolean"
+              description: "It starts after the main task. The agent needs the feature after_main."
+          description: "For all tasks of a group but the last, which is its main task. They then start in order and end in reverse."
+      description: "A task to launch."
     TaskState:
       enum:
         - "TASK_STAGING"
@@ -14281,32 +14745,42 @@ components:
           $ref: "#/components/schemas/TaskState"
         message:
           type: "string"
+          description: "For people."
         source:
           $ref: "#/components/schemas/TaskStatusSource"
+          description: "Who has made this status."
         reason:
           $ref: "#/components/schemas/TaskStatusReason"
+          description: "Why the state has changed, or why the status was sent."
         data:
           type: "string"
           contentEncoding: "base64"
+          description: "Any bytes, from a custom executor."
         agent_id:
           $ref: "#/components/schemas/AgentID"
         executor_id:
           $ref: "#/components/schemas/ExecutorID"
         timestamp:
           type: "number"
+          description: "Seconds since the Unix epoch."
         first_timestamp:
           type: "number"
+          description: "In a list of statuses, the time of the first of several with this state."
         uuid:
           type: "string"
           contentEncoding: "base64"
+          description: "16 bytes. If it is present, send ACKNOWLEDGE with it, or the task's next status never comes."
         healthy:
           type: "boolean"
+          description: "The result of its health check, if it has one."
         check_status:
           $ref: "#/components/schemas/CheckStatusInfo"
         labels:
           $ref: "#/components/schemas/Labels"
+          description: "The label exit_status has the exit code of a command, or 128 + n for signal n."
         container_status:
           $ref: "#/components/schemas/ContainerStatus"
+          description: "Its network_infos have the address of the task."
         unreachable_time:
           $ref: "#/components/schemas/TimeInfo"
         limitation:
@@ -14316,8 +14790,11 @@ components:
               type: "array"
               items:
                 $ref: "#/components/schemas/Resource"
+          description: "The resources whose limit it has exceeded."
         usage:
           $ref: "#/components/schemas/TaskUsage"
+          description: "What it has used. Only in the last status of a task whose command has run."
+      description: "The state of a task. Expect duplicates."
     TaskStatusReason:
       enum:
         - "REASON_COMMAND_EXECUTOR_FAILED"
@@ -14469,6 +14946,8 @@ components:
           type: "integer"
           minimum: -9223372036854776000
           maximum: 9223372036854776000
+          description: "Since the Unix epoch. It needs 64 bits."
+      description: "A point in time."
     URL:
       type: "object"
       required:
@@ -14495,6 +14974,7 @@ components:
         value:
           type: "string"
           contentEncoding: "base64"
+          description: "16 bytes."
     Unavailability:
       type: "object"
       required:
@@ -14504,6 +14984,8 @@ components:
           $ref: "#/components/schemas/TimeInfo"
         duration:
           $ref: "#/components/schemas/DurationInfo"
+          description: "Absent if it has no end."
+      description: "Planned maintenance."
     UnsatisfiableRequest:
       type: "object"
       required:
@@ -14513,8 +14995,10 @@ components:
         index:
           type: "integer"
           minimum: 0
+          description: "The position of the request in the call, from 0."
         reason:
           type: "string"
+          description: "For people."
     Value.Range:
       type: "object"
       required:
@@ -14525,10 +15009,12 @@ components:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+          description: "The first number."
         end:
           type: "integer"
           minimum: 0
           maximum: 9007199254740991
+          description: "The last number, which is included."
     Value.Ranges:
       type: "object"
       properties:
@@ -14543,6 +15029,7 @@ components:
       properties:
         value:
           type: "number"
+          description: "Counted in thousandths. In MessagePack a whole number travels as an integer, so read both integers and floats."
     Value.Set:
       type: "object"
       properties:
@@ -15788,6 +16275,10 @@ components:
                 maximum: 4294967295
               lost:
                 type: "number"
+              homes:
+                type: "array"
+                items:
+                  type: "string"
         replicas:
           type: "object"
           required:
@@ -15833,6 +16324,30 @@ components:
                 type: "array"
                 items:
                   type: "string"
+        has_backup:
+          type: "boolean"
+        unused_volumes:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "volume"
+              - "hostname"
+            properties:
+              volume:
+                type: "string"
+              hostname:
+                type: "string"
+              index:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              storage:
+                type: "string"
+              age_ms:
+                type: "number"
+              backup_age_ms:
+                type: "number"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:

@@ -3,7 +3,9 @@
  * operators and observers can send and receive. `docs/generate/index.ts` writes it to a file.
  */
 
+import { readFileSync } from 'node:fs'
 import type { TSchema } from 'typebox'
+import { parse } from 'yaml'
 import { ErrorReply } from '../../protocol/errors.ts'
 import { clusterEvents } from '../../protocol/events.ts'
 import { executorCalls, executorEvents } from '../../protocol/executor.ts'
@@ -223,6 +225,9 @@ export function asyncApiDocument(): JsonObject {
     messages: replies,
   }
 
+  const components = { messages: out.messages, schemas: schemas.components() }
+  describe(components)
+
   return {
     asyncapi: '3.0.0',
     info: {
@@ -231,15 +236,51 @@ export function asyncApiDocument(): JsonObject {
       description:
         'Subjects and messages of a Meseta cluster on NATS. A payload that begins with "{" is JSON and is ' +
         'answered in JSON; any other one is MessagePack (plain maps). Bytes are binary in MessagePack and ' +
-        'Base64 text in JSON. Unknown fields are ignored. Ids within subjects are percent-encoded where ' +
+        'Base64 text in JSON. In MessagePack a whole number is an integer, also in a field of the type ' +
+        '"number". Unknown fields are ignored, and null counts as absent. Ids within subjects are percent-encoded where ' +
         'they hold ".", "*", ">", "%", blanks or control characters. ' +
         `{cluster} is "${defaultCluster}" unless chosen otherwise.`,
     },
     defaultContentType: 'application/msgpack',
     channels: out.channels,
     operations: out.operations,
-    components: { messages: out.messages, schemas: schemas.components() },
+    components,
   }
+}
+
+/** Descriptions by the path of a field, for each channel, message or named schema that has some. */
+export const fieldDescriptions: Record<string, Record<string, string>> = parse(
+  readFileSync(new URL('field-descriptions.yaml', import.meta.url), 'utf8'),
+)
+
+/**
+ * Those of a channel come first, so that a message can replace them.
+ * @throws for a description of something that does not exist
+ */
+function describe({ messages, schemas }: Record<'messages' | 'schemas', JsonObject>): void {
+  for (const [key, fields] of Object.entries(fieldDescriptions)) {
+    const payloads = Object.entries(messages)
+      .filter(([name]) => name === key || name.split('.')[0] === key)
+      .map(([, message]) => (message as JsonObject).payload)
+    for (const [path, description] of Object.entries(fields)) {
+      const found = [...payloads, schemas[key]].flatMap((each) => fieldAt(each, path) ?? [])
+      if (found.length === 0) throw new Error(`field-descriptions.yaml: ${key} has no ${path}`)
+      for (const field of found) field.description = description
+    }
+  }
+}
+
+/** A path passes through lists and maps. */
+function fieldAt(schema: Json | undefined, path: string): JsonObject | undefined {
+  let field = schema as JsonObject | undefined
+  for (const name of path.split('.').filter(Boolean)) {
+    const { properties } = (field?.items ??
+      field?.additionalProperties ??
+      field ??
+      {}) as JsonObject
+    field = (properties as Record<string, JsonObject> | undefined)?.[name]
+  }
+  return field
 }
 
 function channelEntry(channel: Channel, messages: JsonObject): JsonObject {

@@ -1,8 +1,9 @@
 /** The generated pages of the documentation. */
 import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
-import { asyncApiDocument } from '../../../docs/generate/asyncapi.ts'
+import { asyncApiDocument, fieldDescriptions } from '../../../docs/generate/asyncapi.ts'
 import { outdated } from '../../../docs/generate/index.ts'
+import type { Document } from '../../support/master-world.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol documentation')
@@ -46,6 +47,28 @@ test('each call and event has its schema, summary and, where there is one, its r
   assert.ok('reply' in operations!['masterCall.GET_STATE']!)
   assert.ok('reply' in operations!['workCall.APPLY_WORK']!)
   assert.not.ok('reply' in operations!['frameworkEvent.OFFERS']!)
+})
+
+/** Fields that refer to a named schema, or only hold others, need no text of their own. */
+function undescribed(schema: Document, path: string): string[] {
+  const inner = schema.items ?? schema.additionalProperties ?? schema
+  const fields = Object.entries<Document>(inner.properties ?? {})
+  if (fields.length === 0) return schema.description || inner.$ref || schema.const ? [] : [path]
+  // The parts of a compact offer are described in Offer.
+  if (path.startsWith('CompactOffers.changes.')) return []
+  return fields.flatMap(([name, field]) => undescribed(field, `${path}.${name}`))
+}
+
+test('the fields of frameworks and executors have descriptions', () => {
+  const { messages, schemas } = asyncApiDocument().components as Document
+  const payloads = Object.entries<Document>(messages)
+    .filter(([key]) => /^(framework|executor|Error)/.test(key))
+    .flatMap(([key, { payload }]) => undescribed(payload, key))
+  const documents = Object.keys(fieldDescriptions)
+    .filter((key) => key in schemas)
+    .flatMap((key) => undescribed(schemas[key], key))
+  assert.equal([...payloads, ...documents], [])
+  assert.match(schemas.TaskStatus.properties.uuid.description, 'ACKNOWLEDGE')
 })
 
 test('the page in YAML reads back as the AsyncAPI document', () => {
