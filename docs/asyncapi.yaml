@@ -4046,6 +4046,9 @@ components:
               preemption_optional:
                 type: "boolean"
                 description: "The master obeys never_preempts in a request."
+              nomination_timeout_ms:
+                type: "number"
+                description: "The longest that the master keeps room for a large task. Absent if that is a day."
     frameworkEvent.OFFERS:
       name: "OFFERS"
       summary: "Offers resources to the framework."
@@ -14187,6 +14190,12 @@ components:
         never_preempts:
           type: "boolean"
           description: "The master may keep room for the tasks, but kills none for them."
+        self_ordered:
+          type: "boolean"
+          description: "The framework keeps room for its large tasks against its own, so the master keeps it only while other frameworks overtake them."
+        service:
+          type: "boolean"
+          description: "The tasks are instances of a service, which may take kept room. The master believes this only of the cluster's own scheduler."
       description: "Tasks of one kind that the framework wants to launch."
     RequestReply:
       type: "object"
@@ -14516,6 +14525,9 @@ components:
             preemption_optional:
               type: "boolean"
               description: "The master obeys never_preempts in a request."
+            nomination_timeout_ms:
+              type: "number"
+              description: "The longest that the master keeps room for a large task. Absent if that is a day."
           description: "As in the event SUBSCRIBED. Always present."
         framework_id:
           $ref: "#/components/schemas/FrameworkID"

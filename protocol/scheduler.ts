@@ -57,6 +57,8 @@ const subscribed = Type.Object({
   preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
   /** Meseta only, with `preemption`. The master obeys `never_preempts` in a request. */
   preemption_optional: Type.Optional(Type.Boolean()),
+  /** Meseta only. The longest that room is kept for a large task; absent if that is a day. */
+  nomination_timeout_ms: Type.Optional(Type.Number()),
 })
 
 const subscribeReply = Type.Object({

@@ -44,6 +44,8 @@ function newDemand(
     priority: 0,
     countAtPriority: 0,
     maxPerAgent: Number.POSITIVE_INFINITY,
+    isService: false,
+    isSelfOrdered: false,
     sinceMs: nowMs,
     servedMs: nowMs,
     passedMs: Number.POSITIVE_INFINITY,
@@ -58,7 +60,8 @@ function newDemand(
   }
 }
 
-function addTasks(demand: Demand, { count = 1, priority = 0, max_per_agent }: Request): void {
+function addTasks(demand: Demand, request: Request): void {
+  const { count = 1, priority = 0, max_per_agent, service = false, self_ordered = false } = request
   const isFirst = demand.count === 0
   // Of several equal gangs, the first one waits.
   if (demand.together && !isFirst) return
@@ -67,6 +70,8 @@ function addTasks(demand: Demand, { count = 1, priority = 0, max_per_agent }: Re
     demand.priority = priority
     demand.countAtPriority = 0
     demand.maxPerAgent = max_per_agent ?? Number.POSITIVE_INFINITY
+    demand.isService = service
+    demand.isSelfOrdered = self_ordered
   }
   if (priority === demand.priority) demand.countAtPriority += count
   demand.count += count

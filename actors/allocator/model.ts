@@ -324,6 +324,9 @@ export interface Demand {
   priority: number
   countAtPriority: number
   maxPerAgent: number
+  /** As in the requests with that priority. */
+  isService: boolean
+  isSelfOrdered: boolean
   /** Monotonic ms after which a task must have started to overtake them. */
   sinceMs: number
   /** Monotonic ms at which they began to wait, or one of them last started. */

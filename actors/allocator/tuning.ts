@@ -96,10 +96,6 @@ export const UNUSED_PAUSE_MS_MAX = 3_600_000
 export const NOMINATE_AFTER_MS = 2000
 /** A nomination for which nothing comes free lasts at least this long. */
 export const LAPSE_MS = 30_000
-/** How long smaller jobs of its own role may pass a request that waits for an older job. */
-export const PASSING_MS = 60_000
-/** Tasks of a job that start further apart than this were not launched as one batch. */
-export const STAGGERED_MS = 1000
 /** The default for the longest life of a nomination. */
 export const NOMINATION_TIMEOUT_MS = 24 * 3_600_000
 /** A role gets further nominations while all together want at most this part of the cluster. */

@@ -63,6 +63,7 @@ SubscribeReply:
   subscribed.heartbeat_interval_seconds: &heartbeat How often the master sends HEARTBEAT. Subscribe again after three intervals without an event.
   subscribed.preemption: &preemption What the master preempts tasks for. Absent if it does not.
   subscribed.preemption_optional: &optional The master obeys never_preempts in a request.
+  subscribed.nomination_timeout_ms: &nomination The longest that the master keeps room for a large task. Absent if that is a day.
   stream_id: Identifies this subscription. Put it into your calls, and ignore events that have another one. Always present.
   call_subject: The subject for all further calls.
   event_subject: The subject of the events. The master makes no offers until somebody listens there.
@@ -83,6 +84,7 @@ frameworkEvent.SUBSCRIBED:
   subscribed.heartbeat_interval_seconds: *heartbeat
   subscribed.preemption: *preemption
   subscribed.preemption_optional: *optional
+  subscribed.nomination_timeout_ms: *nomination
 frameworkEvent.OFFERS:
   offers.offers: Answer each with ACCEPT or DECLINE.
   offers.compact: Instead of offers, for a subscription with compact_offers. The master may still send whole ones.
@@ -189,6 +191,8 @@ Request:
   max_per_agent: The master keeps room for at most this many tasks of a gang on one agent.
   priority: The tasks may take room that is kept for the framework's requests with a lower one. The default is 0.
   never_preempts: The master may keep room for the tasks, but kills none for them.
+  self_ordered: The framework keeps room for its large tasks against its own, so the master keeps it only while other frameworks overtake them.
+  service: The tasks are instances of a service, which may take kept room. The master believes this only of the cluster's own scheduler.
 
 Offer:
   .: Resources of one agent, for one role of one framework.

@@ -128,6 +128,16 @@ const request = Type.Object({
   priority: Type.Optional(Type.Integer({ minimum: 0 })),
   /** Room may be kept for the tasks, but no task is killed for them. */
   never_preempts: Type.Optional(Type.Boolean()),
+  /**
+   * The framework orders its own tasks, and keeps room for large ones by itself. The master then keeps
+   * room for these tasks only while tasks of other frameworks overtake them.
+   */
+  self_ordered: Type.Optional(Type.Boolean()),
+  /**
+   * The tasks are instances of a service, which may take kept room if they fit at once. The master
+   * believes this only of the cluster's own scheduler.
+   */
+  service: Type.Optional(Type.Boolean()),
 })
 export interface Request extends Static<typeof request> {}
 export const Request = named<Request>('Request', request)

@@ -19,6 +19,8 @@ export interface SchedulerCallbacks {
       preempts?: boolean
       /** Whether such a master obeys `neverPreempts` in a need. */
       preemptionOptional?: boolean
+      /** The master's `--nomination-timeout-ms`, unless that is the default. */
+      nominationTimeoutMs?: number
     },
     driver: Driver,
   ): void

@@ -29,7 +29,10 @@ export function handle(state: SchedulerState, event: AnyEvent, cx: Context): voi
       if (seconds !== undefined && seconds > 0) state.heartbeatMs = seconds * 1000
       watchHeartbeat(state, cx)
       const preempts = event.subscribed.preemption !== undefined
-      const optional = defined({ preemptionOptional: event.subscribed.preemption_optional })
+      const optional = defined({
+        preemptionOptional: event.subscribed.preemption_optional,
+        nominationTimeoutMs: event.subscribed.nomination_timeout_ms,
+      })
       callbacks.subscribed?.(
         { frameworkId: state.frameworkId, masterInfo, preempts, ...optional },
         driver,

@@ -28,6 +28,10 @@ export interface Need extends Request {
   readonly roomPriority?: number
   /** The master may keep room for them, but kills no task for them. */
   readonly neverPreempts?: boolean
+  /** The framework orders its own tasks, so the master keeps room only against other frameworks. */
+  readonly roomSelfOrdered?: boolean
+  /** They are instances of a service. The master believes this only of the cluster's own scheduler. */
+  readonly roomForService?: boolean
   /** Default: each role of the framework. */
   readonly role?: string
 }
@@ -62,7 +66,8 @@ export interface Demand {
 export function demandOf(need: Need): Demand {
   const { cpus, mem, disk = 0, gpus = 0, ports = 0, volumes = [], publish = [] } = need
   const { revocable = false, on = {}, notOn = {}, agentId, together, role } = need
-  const room = [need.roomPerAgent, need.roomPriority, need.neverPreempts]
+  const { roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService } = need
+  const room = [roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService]
   const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable, room]
   const ids = volumes.map(({ id }) => id)
   return {
@@ -85,7 +90,7 @@ export function sameDemands(these: readonly Demand[], those: readonly Demand[]):
 
 export function documentOf(need: Need): Document {
   const { count, on = {}, notOn = {}, agentId, together, role } = need
-  const { roomPerAgent, roomPriority, neverPreempts } = need
+  const { roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService } = need
   const constraints = [
     ...Object.entries(on).map(([name, regex]) => constraintOf(name, { text_matches: { regex } })),
     ...Object.entries(notOn).flatMap(([name, patterns]) =>
@@ -101,6 +106,8 @@ export function documentOf(need: Need): Document {
     ...(roomPerAgent !== undefined && { max_per_agent: roomPerAgent }),
     ...(roomPriority !== undefined && { priority: roomPriority }),
     ...(neverPreempts && { never_preempts: true }),
+    ...(roomSelfOrdered && { self_ordered: true }),
+    ...(roomForService && { service: true }),
     ...(role !== undefined && { role }),
   }
 }

@@ -6,7 +6,6 @@ import { merge } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
-import { STAGGERED_MS } from '../tuning.ts'
 
 /** A task, an executor or an offer. */
 export interface Occupant {
@@ -19,8 +18,8 @@ export interface Occupant {
   readonly startMs: number
   /** An estimate, which only orders the agents. */
   readonly remainingMs: number
-  /** The tasks of its workload have started at different times, as in an array that replaces them. */
-  readonly isStaggered: boolean
+  /** The time between the first and the last start among the listed tasks of its workload. */
+  readonly launchSpanMs: number
 }
 
 /** The master's answer for one agent, and when it came (monotonic). */
@@ -50,7 +49,7 @@ export function* takeCensus(
       kind: kindOf(holder),
       startMs: atMs - 1000 * holder.seconds,
       remainingMs: workloads.get(keyOf(holder))!.remainingMs(1000 * holder.seconds),
-      isStaggered: workloads.get(keyOf(holder))!.isStaggered,
+      launchSpanMs: workloads.get(keyOf(holder))!.launchSpanMs,
     }))
     census.set(agent, occupants)
   }
@@ -60,7 +59,7 @@ export function* takeCensus(
 function summarize(peers: readonly Holder[]) {
   const ages = peers.map(({ seconds }) => 1000 * seconds)
   const spreadMs = ages.reduce((a, b) => Math.max(a, b)) - ages.reduce((a, b) => Math.min(a, b))
-  return { remainingMs: expectedRemaining(ages), isStaggered: spreadMs >= STAGGERED_MS }
+  return { remainingMs: expectedRemaining(ages), launchSpanMs: spreadMs }
 }
 
 function kindOf({ offer, workload }: Holder): Occupant['kind'] {

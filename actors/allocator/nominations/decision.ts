@@ -6,13 +6,8 @@ import { ROOT } from '../share-tree.ts'
 import { KEEP_MS, LAPSE_MS, NOMINATED_PART } from '../tuning.ts'
 import type { Census } from './census.ts'
 import { hasClaim } from './offers.ts'
-import {
-  isWithinGuarantee,
-  Overtaking,
-  type Place,
-  tasksPerNomination,
-  When,
-} from './overtaking.ts'
+import { Overtaking, type Place, tasksPerNomination, When } from './overtaking.ts'
+import { mayTake, topRoleOf } from './passing.ts'
 import { addNomination, endNomination, hasDeclined, isSuitable } from './rooms.ts'
 import type { Nomination } from './state.ts'
 
@@ -24,7 +19,7 @@ export function mayNominate(
   cluster: Cluster,
   demand: Demand,
   nowMs: number,
-  precedes: Precedence = mayPass,
+  precedes: Precedence = passes,
 ): boolean {
   const { byDemand, all } = cluster.nominations
   const nominated = (byDemand.get(demand)?.length ?? 0) * tasksPerNomination(demand)
@@ -64,57 +59,13 @@ function partWanted({ tree }: Cluster, demands: readonly Demand[]): number {
   return part
 }
 
-function topRoleOf({ client }: Demand): string {
-  return client.role.split('/', 1)[0]!
-}
+/** The demand may take the room, and then wait there for the rest. */
+const outranks: Precedence = (cluster, demand, nomination) =>
+  mayTake(cluster, demand, nomination) === 'always'
 
-/** Whether the demand may take what the nomination keeps. */
-function outranks({ tree }: Cluster, demand: Demand, nomination: Nomination): boolean {
-  const { client, priority } = nomination.demand
-  if (nomination.demand === demand || nomination.offeredMs !== undefined) return false
-  const isOtherRole = topRoleOf(nomination.demand) !== topRoleOf(demand)
-  if (isOtherRole && !nomination.isGuaranteed && isWithinGuarantee(demand)) return true
-  if (client.framework === demand.client.framework) return demand.priority > priority
-  // Older jobs may run for days, and are not a reason to keep another framework from its share.
-  return (
-    nomination.awaitsJobs &&
-    !nomination.isGuaranteed &&
-    tree.isAhead(demand.client.leaf, client.leaf)
-  )
-}
-
-/**
- * The same for tasks that would then start at once. Older jobs must not keep another role from its
- * share, nor a second service down once they have outlasted a lapse.
- */
-function mayPass(cluster: Cluster, demand: Demand, nomination: Nomination): boolean {
-  const { demand: other, awaitsJobs, madeMs, offeredMs } = nomination
-  if (outranks(cluster, demand, nomination)) return true
-  if (!awaitsJobs || offeredMs !== undefined) return false
-  const isStalled = madeMs - other.servedMs >= LAPSE_MS
-  const isPeer =
-    other !== demand &&
-    other.client.framework === demand.client.framework &&
-    other.priority === demand.priority
-  if (isStalled && isPeer) return true
-  return !nomination.isGuaranteed && hasSmallerShare(cluster, demand, nomination)
-}
-
-/** Leaves out what the nomination keeps, or it would lose its room by gathering it. */
-function hasSmallerShare({ tree }: Cluster, { client }: Demand, nomination: Nomination): boolean {
-  const { leaf } = nomination.demand.client
-  const discount = (sign: number) => {
-    for (const { kept } of nomination.rooms)
-      tree.discount(
-        leaf,
-        Array.from(kept.millis, (amount) => sign * amount),
-      )
-  }
-  discount(1)
-  const isAhead = tree.isAhead(client.leaf, leaf)
-  discount(-1)
-  return isAhead
-}
+/** The demand may take the room if its tasks then start at once. */
+const passes: Precedence = (cluster, demand, nomination) =>
+  mayTake(cluster, demand, nomination) !== 'never'
 
 /** Whether the demand may get the one nomination of its role instead. */
 function mayReplace(
@@ -137,9 +88,11 @@ export function nominate(
   const overtaking = new Overtaking(cluster, demand, census, nowMs)
   const agents = [...census.keys()].filter((agent) => !hasDeclined(cluster, demand, agent, nowMs))
   const search = { demand, overtaking, agents, nowMs }
+  // A framework that orders its own tasks needs no help against those.
+  const latest = demand.isSelfOrdered && !overtaking.meetsOthers ? When.TAKEOVER : When.JOBS
   return [
-    ...nominateUntil(When.TAKEOVER, mayPass, cluster, search),
-    ...nominateUntil(When.JOBS, outranks, cluster, search),
+    ...nominateUntil(When.TAKEOVER, passes, cluster, search),
+    ...nominateUntil(latest, outranks, cluster, search),
   ]
 }
 
@@ -189,7 +142,7 @@ export function isOpen(
   cluster: Cluster,
   demand: Demand,
   agent: Agent,
-  precedes: Precedence = mayPass,
+  precedes: Precedence = passes,
 ): boolean {
   const rooms = cluster.nominations.rooms.get(agent) ?? []
   return (

@@ -13,7 +13,7 @@ import type { Quota } from '../quota.ts'
 import { ANSWER_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
 import { quotaKeptBy } from './limit.ts'
-import { awaitedJobs } from './older-jobs.ts'
+import { awaitedJobs } from './older-scheduler.ts'
 import { lackOf, placesIn, usableFor } from './part.ts'
 import type { Nomination } from './state.ts'
 
@@ -54,6 +54,8 @@ export class Overtaking {
   readonly isGuaranteed: boolean
   /** Whether a task would be an overtaker, but for the smaller share of its framework. */
   meetsSmallerShare = false
+  /** Whether a task of another framework overtakes the demand. */
+  meetsOthers = false
   readonly #cluster: Cluster
   readonly #demand: Demand
   readonly #nowMs: number
@@ -197,6 +199,7 @@ export class Overtaking {
       return When.NEVER
     }
     if (!isPiece(bundle)) return When.NEVER
+    this.meetsOthers ||= client.framework !== demand.client.framework
     return isLater ? When.OVERTAKERS : When.JOBS
   }
 

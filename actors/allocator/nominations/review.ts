@@ -178,6 +178,10 @@ function* decide(
     const made = withoutNewOffers(cluster, census.keys(), () =>
       nominate(cluster, demand, census, nowMs),
     )
+    // A pass is no progress, so the successor of a displaced nomination lapses when that one would have.
+    const displaced = ended.find((each) => !hasLapsed(cluster, each, nowMs))
+    for (const each of displaced ? made : [])
+      Object.assign(each, { progressMs: displaced!.progressMs, patienceMs: displaced!.patienceMs })
     for (const room of agents.flatMap((agent) => rooms.get(agent) ?? [])) fill(cluster, room, nowMs)
     for (const nomination of made) announce(cluster, nomination, master, cx)
     if (ended.length + made.length > 0) changed()
@@ -206,6 +210,8 @@ function announce(cluster: Cluster, nomination: Nomination, master: Pid, cx: Con
   const { role, framework } = demand.client
   const hosts = rooms.map(({ agent }) => agent.hostname).join(', ')
   cx.log('debug', 'keeping room', { framework_id: framework.id, role, hosts })
+  // An exclusive offer lasts until it is answered, or times out.
+  if (cluster.settings.exclusiveOffers || demand.client.grantedMs !== undefined) return
   cx.after(`nomination ${cx.newId()}`, EXCLUSIVE_MS, () => {
     if (!cluster.nominations.all.has(nomination) || nomination.offeredMs !== undefined) return
     const agent_ids = nomination.rooms.map(({ agent }) => agent.id)

@@ -28,11 +28,11 @@ export interface Nomination {
   rooms: readonly Room[]
   /** When it was made, its tasks were within the guarantee of their role. */
   readonly isGuaranteed: boolean
-  /** Tasks of its framework's jobs are in the way that started before the request. */
+  /** Tasks of its framework's jobs are in the way that started before the request (older-scheduler.ts). */
   readonly awaitsJobs: boolean
   readonly madeMs: number
   /** It lapses if nothing comes free for this long. */
-  readonly patienceMs: number
+  patienceMs: number
   /** When something last came free for it. */
   progressMs: number
   /** Another nomination has taken a part of its room, so its agents may no longer do. */
@@ -40,6 +40,9 @@ export interface Nomination {
   /** When its rooms were first offered. */
   offeredMs: number | undefined
 }
+
+/** Whether a request may take the room of a nomination (passing.ts). */
+export type Pass = 'always' | 'if it fits at once' | 'never'
 
 /** The part of a nomination on one agent. */
 export interface Room {

@@ -8,7 +8,7 @@ import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { store } from '../books/registry.ts'
-import type { MasterState } from '../books/state.ts'
+import type { Framework, MasterState } from '../books/state.ts'
 import { denied } from './index.ts'
 import type { Sender } from './principals.ts'
 
@@ -33,4 +33,10 @@ export function reserveSchedulerId(state: MasterState, info: FrameworkInfo, cx: 
   if (!state.access.authenticate || !id || state.registry.schedulers.has(id)) return
   if (expectsScheduler([{ framework_info: info }]))
     store(state, [{ type: 'RECORD_SCHEDULER', id }], cx, () => {})
+}
+
+/** With logins, a name proves nothing: only the cluster's own nodes and admins subscribe without a principal. */
+export function isClusterScheduler({ access, registry }: MasterState, { id, info }: Framework) {
+  const isTrusted = !access.authenticate || info.principal === undefined
+  return registry.schedulers.has(id) || (isTrusted && expectsScheduler([{ framework_info: info }]))
 }

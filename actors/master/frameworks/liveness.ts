@@ -17,6 +17,7 @@
 
 import { backoff } from '../../../src/base/time.ts'
 import { type Context, type Delivery, inSlices } from '../../../src/runtime/index.ts'
+import { NOMINATION_TIMEOUT_MS } from '../../allocator/index.ts'
 import { NO_PROBE, sendEvent, silencePrefix, silenceSubject } from '../books/events.ts'
 import { connectFramework, markSuspect } from '../books/frameworks.ts'
 import type { Framework, MasterState, Probe } from '../books/state.ts'
@@ -57,10 +58,12 @@ export function awaitListener(state: MasterState, framework: Framework, cx: Cont
 /** The body of the event SUBSCRIBED. */
 export function subscribedOf({ options, info }: MasterState, framework: Framework) {
   const { heartbeat_interval_ms, preemption = 'off' } = options
+  const { nomination_timeout_ms = NOMINATION_TIMEOUT_MS } = options
   return {
     framework_id: { value: framework.id },
     heartbeat_interval_seconds: heartbeat_interval_ms / 1000,
     master_info: info,
+    ...(nomination_timeout_ms !== NOMINATION_TIMEOUT_MS && { nomination_timeout_ms }),
     ...(preemption !== 'off' && { preemption, preemption_optional: true }),
   }
 }

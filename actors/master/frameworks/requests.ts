@@ -10,6 +10,7 @@ import type { Request } from '../../../protocol/v1/framework.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { formatFault, validateResources } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import { isClusterScheduler } from '../access/reserved-ids.ts'
 import { awaitedAgents, type Framework, type MasterState } from '../books/state.ts'
 import { type Answer, invalid } from '../operator/answer.ts'
 import { attributeProblem } from './validation.ts'
@@ -24,7 +25,10 @@ export function requestResources(
   answer: Answer,
   cx: Context,
 ): undefined {
-  const requests = given.some(isOpenEnded) ? [] : given
+  const isBelieved = isClusterScheduler(state, framework)
+  const requests = (given.some(isOpenEnded) ? [] : given).map((each) =>
+    each.service && !isBelieved ? { ...each, service: false } : each,
+  )
   const problem = requestsProblem(framework.roles, requests)
   if (problem !== undefined) return answer(invalid(`request.${problem}`))
   // Frozen, so that the requests are not copied. The master does not keep them.
