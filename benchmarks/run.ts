@@ -26,6 +26,7 @@ const benchmarks = [
   'sizes',
   'services',
   'arrays',
+  'queue',
   'replay',
   'traffic',
   'names',

@@ -1,6 +1,6 @@
 /** What the master tells the scheduler, and which parts learn of it. */
 
-import type { InverseOffer, MasterInfo, Offer } from '../../protocol/v1/index.ts'
+import type { InverseOffer, Offer } from '../../protocol/v1/index.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import { isPartTaskId, roleOfName } from '../../protocol/work/names.ts'
 import type { Preemption, SchedulerCallbacks } from '../../src/framework/index.ts'
@@ -20,7 +20,7 @@ import { followRemovedTask } from './data/removed-tasks.ts'
 import { noteReturnedData } from './data/unrestored.ts'
 import { followVolumes } from './data/volumes/moved.ts'
 import { onUnsatisfiable } from './placement/feasibility.ts'
-import { addOffer, dropAgent, dropOffer, onSubscribed } from './placement/place.ts'
+import { addOffer, dropAgent, dropOffer, onSubscribed, promiseAgent } from './placement/place.ts'
 import { followImages } from './services/images.ts'
 import { learnEntityVersions } from './services/updates/entity-versions.ts'
 import { ServiceWorkload } from './services/workload.ts'
@@ -31,8 +31,7 @@ const TEAMS_AGAIN_MS = 5000
 /** @param state exists once the scheduler's actor has started */
 export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   return {
-    subscribed: ({ masterInfo, preempts, preemptionOptional }) =>
-      onMaster(state(), masterInfo, preempts, preemptionOptional),
+    subscribed: (subscription) => onMaster(state(), subscription),
     disconnected() {
       updateMaster(state(), { subscribedMs: undefined })
     },
@@ -57,14 +56,17 @@ export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
   }
 }
 
-function onMaster(
-  state: SchedulerState,
-  info: MasterInfo | undefined,
-  isPreempting?: boolean,
-  isPreemptionOptional?: boolean,
-): void {
-  const region = info?.domain?.fault_domain?.region.name
-  updateMaster(state, { subscribedMs: state.cx.now(), isPreempting, isPreemptionOptional, region })
+type Subscription = Parameters<NonNullable<SchedulerCallbacks['subscribed']>>[0]
+
+function onMaster(state: SchedulerState, subscription: Subscription): void {
+  const { masterInfo: info, preempts, preemptionOptional, nominationTimeoutMs } = subscription
+  updateMaster(state, {
+    subscribedMs: state.cx.now(),
+    region: info?.domain?.fault_domain?.region.name,
+    isPreempting: preempts,
+    isPreemptionOptional: preemptionOptional,
+    nominationTimeoutMs,
+  })
   state.logins.isMasterReady = !/^0\.[0-3]\./.test(info?.version ?? '0.0.0')
   // It may have been cut off while another scheduler started.
   state.exclusive.check()
@@ -170,6 +172,8 @@ export function onStatusUpdate(
     }
     return undefined
   }
+  if (task.preempted_for !== undefined)
+    promiseAgent(state.placement, task.agent_id, task.preempted_for)
   untrackTask(state, taskId)
   workload.ended(task, status, nowMs)
   return new Promise((resolve) => saveWorkload(state, workload, resolve))
@@ -183,6 +187,7 @@ function onPreemption(state: SchedulerState, preemption: Preemption): void {
     if (task.ending === true) continue
     state.cx.log('info', `the master wants ${task.task_id} back for the role ${role}`)
     task.preempted_for = role
+    promiseAgent(state.placement, task.agent_id, role, Math.max(0, deadlineMs - state.cx.now()))
     workload.giveBack(task, state.cx.now(), deadlineMs)
     saveWorkload(state, workload)
   }

@@ -23,6 +23,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { expireJobs } from './api/calls/removal.ts'
 import { serveCalls } from './api/serve.ts'
+import { Books } from './core/books.ts'
 import { Exclusive, whenAlone } from './core/exclusive.ts'
 import { masterAcls } from './core/requests.ts'
 import { FrameworkRoles } from './core/roles.ts'
@@ -300,6 +301,7 @@ function createState(
     dirty: new Set(),
     plans: new Map(),
     tasks: new Map(),
+    books: new Books(roles),
     containers: new WeakMap(),
     maintenance: new Map(),
     begin() {

@@ -129,18 +129,16 @@ test('another framework with a smaller share passes a service that waits for old
 })
 
 for (const name of ['shop/api', 'lab/api']) {
-  test(`the service ${name} passes shop/web once that has waited 30 s for old jobs`, async () => {
+  test(`the service ${name} passes shop/web, which waits for old jobs, and a job does not`, async () => {
     const c = await floodedCluster({ agents: 1 })
     await c.submit('long', { command: 'sleep 100' })
     await addRival(c)
     await c.w.apply({ service: { 'shop/web': service('web', 3.5) } })
     await c.w.world.advance(3000)
     await c.w.apply({ service: { [name]: service('api', 0.5) } })
-    await c.w.world.advance(20_000)
-    assert.equal(c.running('api'), [])
-    await c.starts('api', 15_000)
+    await c.starts('api', 2000)
     await c.submit('next', { command: 'sleep 1e6' })
-    await c.starts('web', 70_000)
+    await c.starts('web', 100_000)
     await c.stop()
   })
 }

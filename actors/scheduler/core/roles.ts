@@ -24,7 +24,8 @@ export function rolesOfName(defaults: WorkloadRoles, name: string): WorkloadRole
 }
 
 export function topRoleOf(role: string): string {
-  return role.split('/', 1)[0] as string
+  const end = role.indexOf('/')
+  return end < 0 ? role : role.slice(0, end)
 }
 
 interface Work {

@@ -8,6 +8,7 @@ import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Driver } from '../../../src/framework/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { MasterAcls } from '../../../src/security/acl/index.ts'
+import type { Books } from './books.ts'
 import type { TaskGroup } from './groups.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import type { RecordStore } from './store.ts'
@@ -34,6 +35,8 @@ export interface Core {
     isPreempting?: boolean | undefined
     /** Whether a request can ask for room without a preemption. */
     isPreemptionOptional?: boolean | undefined
+    /** The longest that room is kept for a large task. */
+    nominationTimeoutMs?: number | undefined
   }
   /** By record. */
   readonly workloads: Map<string, Workload>
@@ -43,6 +46,8 @@ export interface Core {
   readonly plans: Map<string, Plan>
   /** By task id. */
   readonly tasks: Map<string, { readonly workload: Workload; readonly task: TaskRecord }>
+  /** The sums of what those tasks use. */
+  readonly books: Books
   /** Not stored, because a new leader gets the status of each task again. */
   readonly containers: WeakMap<TaskRecord, ContainerId>
   /** When maintenance or a drain begins, by agent id. */
@@ -72,7 +77,7 @@ export function addWorkload(state: Core, workload: Workload): void {
   state.dirty.add(workload.record)
   for (const task of workload.members()) {
     state.tasks.set(task.task_id, { workload, task })
-
+    state.books.add(workload, task)
     if (task.leaving) state.maintenance.set(task.agent_id, 0)
   }
 }

@@ -24,12 +24,14 @@ export function deleteWorkload({ workloads, dirty }: Core, record: string): void
   dirty.delete(record)
 }
 
-export function trackTask({ tasks }: Core, workload: Workload, task: TaskRecord): void {
+export function trackTask({ tasks, books }: Core, workload: Workload, task: TaskRecord): void {
   tasks.set(task.task_id, { workload, task })
+  books.add(workload, task)
 }
 
-export function untrackTask({ tasks }: Core, taskId: string): void {
+export function untrackTask({ tasks, books }: Core, taskId: string): void {
   tasks.delete(taskId)
+  books.remove(taskId)
 }
 
 export function setContainer({ containers }: Core, task: TaskRecord, container: ContainerId): void {

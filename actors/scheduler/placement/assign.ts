@@ -1,29 +1,23 @@
 /**
- * Decides which waiting tasks get the current offers. A task uses only offers for its own role, so
- * the masters' allocator divides the cluster between roles, and order.ts divides a role's part.
- *
- * An offer is all that is free on an agent. While several roles wait, a role therefore takes only a
- * little of each offer, and the allocator decides again who gets the rest. The allocator counts
- * whole offers as used, which can make it skip the role with the smallest share. So such an offer
- * goes back, too, without a filter. If the allocator insists, it knows better.
+ * Fits the waiting tasks into the current offers, in the order that the queue's decision asks for them
+ * (queue/decision.ts). A task uses only offers for its own role, and only what the gate leaves of them.
  */
 
-import type { Offer } from '../../../protocol/v1/index.ts'
-import { excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
+import { addAmounts, amountsIn, atLeastNothing } from '../../../src/workloads/fit/amounts.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
-import { nextTemplateOf } from '../core/groups.ts'
-import type { Misfit } from '../core/reasons.ts'
+import { lackOf, type Misfit } from '../core/reasons.ts'
 import { topRoleOf } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import { FirstHosts } from './colocated-host.ts'
-import { type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
+import { type Placement, type PlacementRequest, type RemainingOffer, shapeOf } from './fit.ts'
 import { FreeAgents, roleOf } from './free-agents.ts'
 import { Headrooms, headroomOf } from './headroom.ts'
-import { chargeHold, considerHold, inOrder, tasksBesideHold } from './hold.ts'
 import type { Launch } from './launch/placed.ts'
-import { levelsOf, Shares } from './order.ts'
 import type { Pools } from './pools.ts'
+import { lackingIn } from './queue/account.ts'
+import { type Gate, type Placer, type Placing, STARTS_MAX } from './queue/decision.ts'
+import type { Want } from './queue/model.ts'
 import { OfferPool, OfferSearch, placeAll } from './search.ts'
 import {
   awaitPlaces,
@@ -33,43 +27,23 @@ import {
   patienceOf,
   spreadingOf,
 } from './spread.ts'
-import type { PlacementState, Waiter } from './state.ts'
+import type { PlacementState } from './state.ts'
 import { Turn } from './turn.ts'
+import type { Waiter } from './waiter.ts'
 
-/** While roles compete, a group grows by at most this fraction at once, or by a task per offer. */
-const GROWTH = 1 / 32
-const DEFERRALS_MAX = 2
-/** A task that has waited this long leaves no offer to smaller ones. */
-const OVERTAKEN_MS = 2000
-/** Pause between two times that the holder returns offers for another role. */
-const LEND_MS = 5000
-/** In one assignment. The scheduler does nothing else meanwhile, and must extend its lease in time. */
-const LAUNCHES_MAX = 2000
-
-export class Assignment {
+export class Assignment implements Placer {
   readonly launches: Launch[] = []
-  /** Roles that have left a part of an offer to the allocator, although they could use it. */
-  readonly yielded = new Set<string>()
-  /** Offers that a role with a smaller share could use. */
-  readonly deferred = new Set<Offer>()
-  /** Held offers that go back to the allocator, and the role that should get them. */
-  readonly lent = new Map<Offer, string>()
+  /** Roles of services that must see the offers again that they have declined. */
+  readonly revived = new Set<string>()
   /** Services that wait for the offer of a better agent, and for how long at most, ms. */
   readonly spreading = new Map<Waiter, number>()
-  /** There are more tasks than it has tried, and they may fit. */
-  isIncomplete = false
   readonly #state: PlacementState
   readonly #free: FreeAgents
   readonly #firstHosts: FirstHosts
   readonly #pools: Pools
   readonly #turns = new Map<Waiter, Turn>()
-  /** Groups that found no place, in the order of the queue. */
-  readonly #unplaced: Waiter[] = []
-  /** Groups that want more than they got. */
-  readonly #wanting: Waiter[] = []
   /** Top-level roles in which a service waits for better agents. Jobs would use up the limit meanwhile. */
   readonly #keptLimits = new Set<string>()
-  #isContended = false
   /** Made when the first task with `headroom` has its turn. */
   #headrooms: Headrooms | undefined
 
@@ -80,88 +54,45 @@ export class Assignment {
     this.#firstHosts = new FirstHosts(state.data)
   }
 
-  assign(waiters: readonly Waiter[]): void {
-    const state = this.#state
-    this.#isContended = waiters.some(({ role }) => role !== waiters[0]?.role)
-    const shares = waiters.length > 1 ? new Shares(state) : undefined
-    const served = new Set<Waiter>()
-    let line = inOrder(state, shares, [...waiters]).reverse()
-    for (let waiter = line.pop(); waiter !== undefined; waiter = line.pop()) {
-      const { group, workload, role, isLasting, wait } = waiter
-      if (!isLasting && this.#keptLimits.has(topRoleOf(role))) continue
-      const room = LAUNCHES_MAX - this.launches.length
-      if (room <= 0) {
-        this.isIncomplete = true
-        // The rest must be able to wait for the offers that these launches have taken.
-        for (const each of waiters) delete each.wait.offeredMs
-        break
-      }
-      // A job takes one task at a time, since each changes its share.
-      const turn = isLasting || line.length === 0 ? room : 1
-      const most = Math.min(turn, Math.max(1, tasksBesideHold(state, waiter)))
-      const before = this.#turns.get(waiter)?.placed ?? 0
-      const { launches, mayGoOn } = group.together
-        ? this.#placeGang(waiter)
-        : group.pending[0]?.agentId !== undefined
-          ? this.#placeOnHosts(waiter, room)
-          : this.#placeTasks(waiter, most)
-      if (launches.length > 0) {
-        served.add(waiter)
-        if (state.hold?.waiter.wait === wait) this.#endHold()
-        wait.servedMs = state.cx.monotonic()
-        for (const level of levelsOf(role)) state.servedMs.set(level, state.cx.monotonic())
-      }
-      for (const launch of launches) {
-        this.launches.push(launch)
-        const template = group.template(launch.pendingTask.version)
-        shares?.add(workload, template)
-        chargeHold(state, role, template)
-      }
-      const isDone = before + launches.length === group.pending.length
-      if (isDone) this.isIncomplete ||= (group.waiting ?? 0) > group.pending.length
-      else if (mayGoOn) line.push(waiter)
-      else this.#wanting.push(waiter)
-      if (launches.length > 0 && !isLasting) line = inOrder(state, shares, line.reverse()).reverse()
-    }
-    if (served.size > 0) for (const { wait } of waiters) wait.deferrals = 0
+  place(waiter: Waiter, most: number, gate: Gate): Placing {
+    const { group, role, isLasting } = waiter
+    if (!isLasting && this.#keptLimits.has(topRoleOf(role))) return 'done'
+    if (group.together) return this.#placeGang(waiter, gate)
+    if (group.pending[0]?.agentId !== undefined) return this.#placeOnHosts(waiter, most, gate)
+    return this.#placeTasks(waiter, most, gate)
   }
 
-  /** Other roles have declined offers because of it. */
-  #endHold(): void {
-    this.#state.hold = undefined
-    if (this.#isContended) this.#state.isRevived.clear()
+  unplaced(waiter: Waiter): Iterable<Want> {
+    return this.#turnOf(waiter).unplaced()
   }
 
-  #placeTasks(waiter: Waiter, most: number) {
+  #placeTasks(waiter: Waiter, most: number, gate: Gate): Placing {
     const { group } = waiter
     const turn = this.#turnOf(waiter)
-    const launches: Launch[] = []
-    const isWanted = this.#wantedAheadOf(waiter)
+    const before = turn.placed
     const all = this.#pools.usableFor(waiter)
-    let usable = all
-    const perOffer = this.#isContended
-      ? Math.max(1, Math.floor((group.members.length * GROWTH) / usable.offers.length))
-      : Number.POSITIVE_INFINITY
-    const isOpen = (each: RemainingOffer) => each.tasks < perOffer && !isWanted(each)
     const nowMs = this.#state.cx.monotonic()
     const patienceMs = patienceOf(waiter, nowMs)
     const suspected = waiter.isLasting ? [] : this.#state.failingHosts.suspected(waiter.role)
-    while (launches.length < most) {
+    while (turn.placed < before + most) {
       const pendingTask = group.pending[turn.placed + turn.passed]
-      if (pendingTask === undefined) return { launches, mayGoOn: false }
+      if (pendingTask === undefined) return turn.hasFailed ? 'blocked' : 'done'
       // The versions of a service may need different roles.
       const open = waiter.isLasting ? this.#pools.usableFor(waiter, pendingTask) : all
       const tied = this.#onItsHost(waiter, pendingTask, open)
-      if (tied === undefined) return { launches, mayGoOn: false }
+      if (tied === undefined) return 'done'
       const isDriver = headroomOf(group.template(pendingTask.version)) !== undefined
-      usable = isDriver ? this.#leavingHeadroom(waiter, tied) : tied
+      const usable = isDriver ? this.#leavingHeadroom(waiter, tied) : tied
       const request = turn.request(pendingTask)
       const known = usable.rejections.size > 0 && usable.rejections.get(kindOf(group, request))
       if (known) {
-        if (!turn.hasFailed) this.#failed(waiter, known, turn.placed === 0)
+        if (!turn.hasFailed) this.#failed(waiter, known)
         if (turn.passUnplaced()) continue
-        return { launches, mayGoOn: false }
+        return 'blocked'
       }
+      const want = turn.want(request)
+      const fitsQuotas = gate.fitsQuotas(want)
+      const isOpen = (each: RemainingOffer) => fitsQuotas && !keptFrom(want, each, gate)
       const search = turn.searchFor(usable, request, this.#free)
       const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
       const without = (ids: readonly string[]) =>
@@ -174,43 +105,39 @@ export class Assignment {
       const best = other ?? search.offers.best(isOpen)
       if (best && !other && turn.awaitsOtherHost(pendingTask, avoided)) {
         waiter.wait.avoidsHost = true
-        turn.passed++
+        turn.settle(pendingTask, 'passed')
         continue
       }
       if (best === undefined) {
-        const left = this.#isContended
-          ? usable.offers.filter((each) => each.placementFailure(request) === undefined)
-          : []
-        if (left.length > 0) {
-          this.#yield(waiter, left)
-          return { launches, mayGoOn: false }
-        }
-        if (!turn.hasFailed) {
-          const reasons = usable.reasonsFor(request)
-          usable.rejections.set(kindOf(group, request), reasons)
-          this.#failed(waiter, reasons, turn.placed === 0)
-        }
+        if (!turn.hasFailed) this.#failedIn(usable, want, gate)
         if (turn.passUnplaced()) continue
-        return { launches, mayGoOn: false }
+        return 'blocked'
       }
+      if (best.hasGpus && !want.size.gpus && !other && gate.fitsWithoutGpus(want)) return 'blocked'
       if (patienceMs > 0 && !request.binding?.used && search.hasRival(best, avoided)) {
         this.#awaitBetter(waiter, best, avoided)
         // What it has declined earlier may be the best place now.
-        if (launches.length > 0) this.yielded.add(roleOf(best))
-        return { launches, mayGoOn: false }
+        if (turn.placed > before) this.revived.add(roleOf(best))
+        return 'done'
       }
       // Its role has declined offers, or was offered only what it asked for.
-      if (spreadingOf(waiter, nowMs) !== undefined) this.yielded.add(roleOf(best))
+      if (spreadingOf(waiter, nowMs) !== undefined) this.revived.add(roleOf(best))
       noteLaunch(waiter, patienceMs, nowMs)
       if (!turn.hasFailed) this.#state.placementFailures.delete(group.name)
       delete waiter.wait.avoidsHost
       const placed = this.#pools.place(best, request)
-      launches.push({ group, pendingTask, placed })
+      this.#launch({ group, pendingTask, placed }, want, gate)
       this.#free.occupy(request, placed)
       if (isDriver) this.#headrooms?.add(waiter, best.offer.agent_id.value)
-      turn.placed++
     }
-    return { launches, mayGoOn: true }
+    return 'more'
+  }
+
+  #launch(launch: Launch, want: Want, gate: Gate): void {
+    const { pendingTask, placed } = launch
+    this.launches.push(launch)
+    this.#turnOf(want.waiter).settle(pendingTask, 'placed')
+    gate.noteStart(asPlaced(want, placed), placed.offer.agent_id.value)
   }
 
   /** Works out where its other tasks belong, and waits for those agents. */
@@ -220,7 +147,7 @@ export class Assignment {
     const rest = waiter.group.pending.slice(turn.placed + turn.passed)
     const next = rest[0] as PendingTask
     const places = this.#free.placesFor(best, turn.trialOf(next), {
-      count: Math.min(LAUNCHES_MAX, rest.filter(({ binding }) => !binding?.used).length),
+      count: Math.min(STARTS_MAX, rest.filter(({ binding }) => !binding?.used).length),
       avoided,
       // The limit may be too low for all of its tasks, and then the best places must come first.
       isFirstRound: spreadingOf(waiter, nowMs) !== undefined,
@@ -257,108 +184,84 @@ export class Assignment {
   }
 
   /** For a global service. Each task has its own agent, so none waits for another. */
-  #placeOnHosts(waiter: Waiter, most: number) {
+  #placeOnHosts(waiter: Waiter, most: number, gate: Gate): Placing {
     const { group } = waiter
     const turn = this.#turnOf(waiter)
     const usable = this.#pools.usableFor(waiter)
-    const launches: Launch[] = []
     const reasons = new Map<string, Misfit>()
     for (const pendingTask of group.pending) {
-      if (launches.length === most) return { launches, mayGoOn: true }
+      if (turn.placed === most) return 'more'
       const request = turn.request(pendingTask)
+      const want = turn.want(request)
       const own = usable.onAgent(pendingTask.agentId ?? '')
-      const best = new OfferSearch(own, request).best()
+      const best = new OfferSearch(own, request).best(
+        (each) => gate.fitsQuotas(want) && !keptFrom(want, each, gate),
+      )
       if (best === undefined)
-        for (const [host, why] of own.reasonsFor(request)) reasons.set(host, why)
+        for (const [host, why] of reasonsIn(own, want, gate)) reasons.set(host, why)
       else {
         this.#state.placementFailures.delete(group.name)
-        launches.push({ group, pendingTask, placed: this.#pools.place(best, request) })
+        this.#launch({ group, pendingTask, placed: this.#pools.place(best, request) }, want, gate)
       }
     }
-    if (launches.length < group.pending.length) this.#failed(waiter, reasons, launches.length === 0)
-    return { launches, mayGoOn: false }
+    if (turn.placed === group.pending.length) return 'done'
+    this.#failed(waiter, reasons)
+    return 'blocked'
   }
 
-  /** Whether the first group of an earlier role could use an offer. */
-  #wantedAheadOf({ role, wait, group: own }: Waiter): (candidate: RemainingOffer) => boolean {
-    const { cx, hold, feasibility } = this.#state
-    const first =
-      this.#isContended && hold === undefined && wait.deferrals < DEFERRALS_MAX
-        ? this.#wanting.find(
-            ({ group, role: other }) =>
-              other !== role && !group.together && !feasibility.reasons.has(group.name),
-          )
-        : undefined
-    const pendingTask = first?.group.pending.at(-1)
-    if (first === undefined || pendingTask === undefined) return () => false
-    const request = this.#turnOf(first).request(pendingTask)
-    // The master may have kept the offer for this task, because such smaller ones overtook it.
-    const isLarger = excessOf(toAmounts(nextTemplateOf(own)), toAmounts(request.template))
-    if (isLarger && cx.monotonic() - (wait.servedMs ?? wait.beganMs) >= OVERTAKEN_MS)
-      return () => false
-    return (candidate) => candidate.placementFailure(request) === undefined
-  }
-
-  /** Leaves these offers to the allocator, although its next task fits them. */
-  #yield({ role, wait }: Waiter, left: readonly RemainingOffer[]): void {
-    const unused = left.filter(({ tasks }) => tasks === 0)
-    for (const { offer } of unused) this.deferred.add(offer)
-    if (unused.length > 0) wait.deferrals++
-    if (unused.length < left.length) this.yielded.add(role)
-  }
-
-  #placeGang(waiter: Waiter) {
+  #placeGang(waiter: Waiter, gate: Gate): Placing {
     const { group } = waiter
     const turn = this.#turnOf(waiter)
-    const usable = this.#onItsHost(
-      waiter,
-      group.pending[0] as PendingTask,
-      this.#pools.usableFor(waiter),
-    )
-    if (usable === undefined) return { launches: [], mayGoOn: false }
+    const first = group.pending[0] as PendingTask
+    const usable = this.#onItsHost(waiter, first, this.#pools.usableFor(waiter))
+    if (usable === undefined) return 'done'
+    const want = turn.want(turn.request(first))
+    if (!gate.fitsQuotas(want)) return 'blocked'
     const avoided = new Set([
       ...group.pending.flatMap((each) => group.agentsToAvoid?.(each) ?? []),
       ...this.#state.failingHosts.suspected(waiter.role),
     ])
-    const attempt = (offers: readonly RemainingOffer[]) => {
-      const trial = new Map(offers.map((each) => [each, each.copy()]))
-      return { trial, all: placeAll(turn.trial(), [...trial.values()]) }
-    }
+    const attempt = (offers: readonly RemainingOffer[]) =>
+      placeAll(
+        turn.trial(),
+        offers.map((each) => withoutKept(want, each, gate)),
+      )
     const others = usable.offers.filter(({ offer }) => !avoided.has(offer.agent_id.value))
-    const first = attempt(others)
-    const takesAny = first.all instanceof Map && others.length < usable.offers.length
-    const { trial, all } = takesAny ? attempt(usable.offers) : first
-    if (all instanceof Map) {
-      this.#failed(waiter, all, true)
-      return { launches: [], mayGoOn: false }
+    const preferred = attempt(others)
+    const takesAny = preferred instanceof Map && others.length < usable.offers.length
+    const trial = takesAny ? attempt(usable.offers) : preferred
+    if (trial instanceof Map) {
+      this.#failed(waiter, trial)
+      return 'blocked'
     }
-    const launches = all.map((placed, at) => ({ group, pendingTask: group.pending[at]!, placed }))
+    const byOffer = new Map(usable.offers.map((each) => [each.offer, each]))
+    const chosen = trial.map(({ offer }) => byOffer.get(offer) as RemainingOffer)
+    if (!want.size.gpus && chosen.some(({ hasGpus }) => hasGpus) && gate.fitsWithoutGpus(want))
+      return 'blocked'
+    const launches = group.pending.map((pendingTask, at) => {
+      const placed = this.#pools.place(chosen[at] as RemainingOffer, turn.request(pendingTask))
+      return { group, pendingTask, placed }
+    })
     this.#state.placementFailures.delete(group.name)
-    this.#pools.replace(trial)
     const peers = peersOf(launches)
-    return { launches: launches.map((launch) => ({ ...launch, peers })), mayGoOn: false }
+    for (const launch of launches) this.#launch({ ...launch, peers }, want, gate)
+    return 'done'
   }
 
-  #failed(waiter: Waiter, reasons: ReadonlyMap<string, Misfit>, gotNothing: boolean): void {
+  #failedIn(pool: OfferPool, want: Want, gate: Gate): void {
+    const reasons = reasonsIn(pool, want, gate)
+    // What is kept from a task differs from group to group, so only misfits are remembered.
+    if (pool.fitting(want.request).length === 0)
+      pool.rejections.set(kindOf(want.waiter.group, want.request), reasons)
+    this.#failed(want.waiter, reasons)
+  }
+
+  #failed(waiter: Waiter, reasons: ReadonlyMap<string, Misfit>): void {
     const state = this.#state
-    if (reasons.size > 0) state.placementFailures.set(waiter.group.name, reasons)
-    if (!gotNothing) return
+    if (reasons.size === 0) return
+    state.placementFailures.set(waiter.group.name, reasons)
     // The reasons mislead without the quota of the role (failures.ts).
-    if (reasons.size > 0 && waiter.role !== '*') state.surveyor.keepFresh()
-    considerHold(state, waiter, this.#unplaced, this.#wanting)
-    this.#unplaced.push(waiter)
-    const { hold } = state
-    if (hold === undefined || hold.waiter.role === waiter.role || waiter.wait.isBehind) return
-    // It may pass the holder, but cannot use offers for another role.
-    const nowMs = state.cx.monotonic()
-    const pendingTask = waiter.group.pending[0]
-    if (nowMs < hold.lendMs || pendingTask === undefined) return
-    const request = this.#turnOf(waiter).request(pendingTask)
-    for (const candidate of this.#pools.held()) {
-      if (candidate.placementFailure(request) !== undefined) continue
-      this.lent.set(candidate.offer, waiter.role)
-      hold.lendMs = nowMs + LEND_MS
-    }
+    if (waiter.role !== '*') state.surveyor.keepFresh()
   }
 
   #turnOf(waiter: Waiter): Turn {
@@ -366,6 +269,35 @@ export class Assignment {
     this.#turns.set(waiter, turn)
     return turn
   }
+}
+
+/** The resources that the task would need of what is kept on the offer's agent. Undefined: none. */
+function keptFrom(want: Want, candidate: RemainingOffer, gate: Gate): Misfit | undefined {
+  const left = gate.leftOn(want, candidate.offer.agent_id.value)
+  if (left === undefined) return undefined
+  const { request } = want
+  const mayBorrow = request.isSpare && candidate.placementFailure(request) === undefined
+  const { size } = mayBorrow ? asPlaced(want, candidate.copy().take(request)) : want
+  return lackOf(lackingIn(left, size))
+}
+
+/** A task of the class "spare" takes no shared room as far as it has got revocable resources. */
+function asPlaced(want: Want, { resources }: Placement): Want {
+  const isBorrowed = want.request.isSpare && resources.some(({ revocable }) => revocable)
+  return isBorrowed ? { ...want, size: amountsIn(resources) } : want
+}
+
+/** A copy of the offer for a trial, with only what the gate leaves. */
+function withoutKept(want: Want, candidate: RemainingOffer, gate: Gate): RemainingOffer {
+  const copy = candidate.copy()
+  const left = gate.leftOn(want, candidate.offer.agent_id.value)
+  if (left !== undefined) copy.occupy(atLeastNothing(addAmounts(copy.amounts(), left, -1)), [])
+  return copy
+}
+
+/** By host: why the task does not get its offer. */
+function reasonsIn(pool: OfferPool, want: Want, gate: Gate): Map<string, Misfit> {
+  return pool.reasonsFor(want.request, (each) => keptFrom(want, each, gate))
 }
 
 /** Tasks of one kind fit the same offers. */

@@ -1,5 +1,5 @@
 /**
- * Tells the master which tasks wait, in each role. It keeps room for them if smaller tasks overtake
+ * Tells the master which tasks wait, in each role. It keeps room for them if other frameworks overtake
  * them, and may end tasks of other roles, so the demand has only those that would use the room. It also
  * does not lend the offers of a gang to others, and offers the agents that a service waits for (spread.ts).
  */
@@ -29,10 +29,11 @@ import { rolesOfName, topRoleOf } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
-import { barrierFor } from './hold.ts'
-import { spreadingOf } from './spread.ts'
-import type { PlacementState, Waiter } from './state.ts'
+import { OVERDUE_MS } from './queue/claims.ts'
+import { isLimited, spreadingOf } from './spread.ts'
+import type { PlacementState } from './state.ts'
 import { namesDomain, unsuitedHosts } from './unsuited.ts'
+import type { Waiter } from './waiter.ts'
 
 /** In one request. */
 export const NEEDS_MAX = 100
@@ -41,12 +42,15 @@ const DECLARE_AFTER_MS = 150
 /** Of one group, unless the master preempts. A large array then need not send a request for each launch. */
 const TASKS_MAX = 100
 /** Work with a higher priority may take the room that the master keeps for other work. */
-const Priority = { PASSES_GANG: 1, SERVICE: 2 } as const
+const Priority = { PREFERRED_JOB: 1, SERVICE: 2 } as const
 
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
   const { driver, offers } = state
   const ofHolder = needsOfHolder(state)
-  const places = ofHolder.length > 0 ? [] : waiters.flatMap((each) => awaitedPlaces(state, each))
+  const places =
+    ofHolder.length > 0
+      ? []
+      : [...waiters.flatMap((each) => awaitedPlaces(state, each)), ...overdueClaims(state)]
   const isExact = ofHolder.length + places.length > 0
   const waiting = waiters.flatMap((each) => (delayOf(state, each) > 0 ? [] : needsOf(state, each)))
   if (state.demand === undefined && !isExact && waiting.length === 0) return
@@ -72,8 +76,8 @@ export function nextDemandMs(state: PlacementState, waiters: readonly Waiter[]):
   return delays.reduce((least, ms) => Math.min(least, ms), Number.POSITIVE_INFINITY)
 }
 
-function delayOf({ cx, master, hold }: PlacementState, { wait }: Waiter): number {
-  if (master.isPreempting || hold?.waiter.wait === wait) return 0
+function delayOf({ cx, master }: PlacementState, { group, wait }: Waiter): number {
+  if (master.isPreempting || group.together) return 0
   return wait.beganMs + DECLARE_AFTER_MS - cx.monotonic()
 }
 
@@ -81,17 +85,17 @@ function delayOf({ cx, master, hold }: PlacementState, { wait }: Waiter): number
  * Held offers count towards a quota. Whole ones can use it up before a gang has all its agents, so
  * a gang that has room asks for exactly that room.
  */
-function needsOfHolder({ hold, surveyor }: PlacementState): Need[] {
-  const places = hold?.forecast.places
-  if (hold === undefined || places === undefined) return []
-  const { group, role, workload } = hold.waiter
+function needsOfHolder({ decision, surveyor }: PlacementState): Need[] {
+  const { want, places } = decision.claims.find((each) => each.want.waiter.group.together) ?? {}
+  if (want === undefined || places === undefined) return []
+  const { group, role, workload } = want.waiter
   // The class "spare" must not make the master preempt.
   if (workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role))) return []
   const need = needOf(nextTemplateOf(group), group.place, role)
   const agents = surveyor.last.agents.filter((agent) => places.has(idOf(agent)))
   const needs = [
     ...agents.flatMap((agent) => needOfIdleStorage(agent, role) ?? []),
-    ...[...places].map(([agentId, count]) => ({ ...need, agentId, count })),
+    ...[...places].map(([agentId, count]) => ({ ...need, agentId, count, roomSelfOrdered: true })),
   ]
   return needs.length > NEEDS_MAX ? [] : needs
 }
@@ -113,6 +117,28 @@ function needOfIdleStorage(agent: AgentState, role: string): Need | undefined {
   return { ...atLeastNothing(idle), role, agentId: idOf(agent), count: 1, revocable: true }
 }
 
+/** The room of claims that a limit keeps from their offers: each whole offer of another agent uses it up. */
+function overdueClaims(state: PlacementState): Need[] {
+  const { cx, decision, surveyor } = state
+  return decision.claims.flatMap(({ want: { waiter, role, request }, places, sinceMs }) => {
+    const { group, workload } = waiter
+    if (group.together || cx.monotonic() - sinceMs < OVERDUE_MS || !isLimited(state, role))
+      return []
+    const home = request.binding?.used ? request.binding : undefined
+    const need = {
+      ...needWithStorage(state, group, request.template, home),
+      on: {},
+      roomSelfOrdered: true,
+      ...(workload.rank === 0 && { revocable: true }),
+    }
+    const agents = surveyor.last?.agents.filter((agent) => places.has(idOf(agent))) ?? []
+    return agents.flatMap((agent) => [
+      ...(home === undefined ? [needOfIdleStorage(agent, role) ?? []].flat() : []),
+      { ...need, agentId: idOf(agent), count: 1 },
+    ])
+  })
+}
+
 /** The room that a service asks for, because it has waited for those agents long enough. */
 function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
   const spreading = spreadingOf(waiter, cx.monotonic())
@@ -124,31 +150,42 @@ function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
   const need = needOf(template, group.place, role)
   const disk = Object.values(ownStorage(template) ?? {}).reduce((a, b) => a + b, need.disk ?? 0)
   // The master preempts nothing for revocable resources, as the class "spare" requires.
-  const kind = { ...need, disk, on: {}, ...(workload.rank === 0 && { revocable: true }) }
+  const kind = {
+    ...need,
+    disk,
+    on: {},
+    roomSelfOrdered: true,
+    ...(workload.rank === 0 && { revocable: true }),
+  }
   return [...places].slice(0, NEEDS_MAX).map(([agentId, count]) => ({ ...kind, agentId, count }))
 }
 
 function needsOf(state: PlacementState, waiter: Waiter): Need[] {
-  const { roles, data, hold, master } = state
+  const { roles, data, decision, master } = state
   const { group, workload, wait } = waiter
-  const isHolder = hold?.waiter.wait === wait
-  const isSpreadGang = group.together && Object.keys(group.place.max_per).length > 0
-  // The class "spare" takes only what nobody wants, and preemption cannot spread a gang.
-  const onlyGathers = workload.rank === 0 || isSpreadGang
-  if (onlyGathers && !isHolder) return []
-  const barrier = barrierFor(state, waiter)
-  const neverPreempts =
-    master.isPreempting && (onlyGathers || barrier !== undefined || namesDomain(group.place))
-  if (neverPreempts && !master.isPreemptionOptional) return []
+  const { barriers = [] } = decision.standings.get(wait) ?? {}
+  const gangs = barriers.filter(({ want }) => want.waiter.group.together)
   // The gang is the first request of its role.
-  if (barrier !== undefined && topRoleOf(waiter.role) === topRoleOf(hold!.waiter.role)) return []
-  const hosts = unsuitedHosts(state, waiter, barrier && hold!.forecast.agents)
-  if (hosts === undefined && !isHolder) return []
+  if (gangs.some(({ want }) => topRoleOf(want.role) === topRoleOf(waiter.role))) return []
+  // The class "spare" takes only what nobody wants. Its gangs are requested so that their offers are not lent.
+  if (workload.rank === 0 && !group.together) return []
+  // Preemption cannot spread a gang.
+  const isSpreadGang = group.together && Object.keys(group.place.max_per).length > 0
+  const onlyGathers = workload.rank === 0 || isSpreadGang || namesDomain(group.place)
+  const neverPreempts = master.isPreempting && (onlyGathers || gangs.length > 0)
+  if (neverPreempts && !master.isPreemptionOptional) return []
+  // The master must not kill tasks for room that this work may not use.
+  const avoided = (master.isPreempting ? barriers : gangs).flatMap(({ places }) => [
+    ...places.keys(),
+  ])
+  const hosts = unsuitedHosts(state, waiter, avoided.length > 0 ? new Set(avoided) : undefined)
   const { host: perHost } = group.place.max_per
-  const passesGang = hold !== undefined && !isHolder && barrier === undefined
-  const priority = waiter.isLasting ? Priority.SERVICE : passesGang && Priority.PASSES_GANG
+  const priority = waiter.isLasting ? Priority.SERVICE : workload.rank > 1 && Priority.PREFERRED_JOB
+  if (hosts === undefined && !group.together) return []
   const common = {
     notOn: excludedFor(group, hosts ?? []),
+    roomSelfOrdered: true,
+    ...(waiter.isLasting && { roomForService: true }),
     ...(group.together && { together: true }),
     ...(group.together && perHost !== undefined && { roomPerAgent: perHost }),
     ...(workload.rank === 0 && { revocable: true }),

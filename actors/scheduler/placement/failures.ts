@@ -1,8 +1,7 @@
 /** Explains to operators why a group of tasks cannot be placed. */
 
-import type { Resource } from '../../../protocol/v1/index.ts'
+import type { AgentState, Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
-import { roleOfName } from '../../../protocol/work/names.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -19,16 +18,19 @@ import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
 import { type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
-import { usageOfRole } from './hold.ts'
 import type { SeesFramework } from './holders.ts'
-import { Shares } from './order.ts'
+import { capacityOf } from './queue/capacity.ts'
+import { Shares } from './queue/shares.ts'
+import { explainBarrier, explainReservation } from './reserved.ts'
 import { REASONS_MAX } from './search.ts'
-import type { Hold, PlacementState } from './state.ts'
-import { OUTDATED_MS } from './survey.ts'
+import type { PlacementState } from './state.ts'
+import { OUTDATED_MS, type Survey } from './survey.ts'
+import { fullHosts, whyNeverFits } from './unfit-hosts.ts'
 
 const LISTED_MAX = 5
 
@@ -61,18 +63,27 @@ export function explainWait(
   sees?: SeesFramework,
   shares?: Shares,
 ): Reason[] {
-  const first = explainAbsentData(state, group) ?? explainQuota(state, group, shares)
+  const first =
+    explainAbsentData(state, group) ??
+    explainNeverFits(state, group) ??
+    explainQuota(state, group, shares)
   const reasons = first ? [first] : explainPlacementFailure(state, group.name, sees)
-  const kept = explainKeptRoom(state, group)
+  const reserved = group.together ? undefined : explainReservation(state, group)
+  const kept = explainKeptRoom(state, group) ?? reserved
   const reword = (text: (message: string) => string) =>
     reasons.map((each) => (each.code === 'NO_ROOM' ? because('NO_ROOM', text(each.message)) : each))
   // What each agent lacks no longer matters.
   if (kept !== undefined) return [kept, ...reword(() => 'no agent fits now')]
-  if (!state.keptRooms.areAny) return reasons
-  const keptLimit = explainKeptLimit(state, group, shares)
-  if (keptLimit !== undefined)
-    return reasons.map((each) => (each.code === 'NO_ROOM' ? keptLimit : each))
-  return reword((message) => `${message} (some resources are kept for a larger task)`)
+  const wait = state.waits.get(group.name)
+  const obstacle = wait && state.decision.standings.get(wait)?.obstacle
+  if (first !== undefined || (!state.keptRooms.areAny && obstacle === undefined)) return reasons
+  const keptLimit = explainKeptLimit(state, group)
+  const others = reasons.filter(({ code }) => code !== 'NO_ROOM')
+  if (keptLimit !== undefined && !others.some(({ code }) => code === 'QUEUED_BEHIND'))
+    return [...others, keptLimit]
+  const reworded = reword((message) => `${message} (some resources are kept for a larger task)`)
+  if (obstacle === undefined || others.length > 0) return reworded
+  return [...reworded, explainBarrier(obstacle.reservation, group.name)]
 }
 
 function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
@@ -89,9 +100,24 @@ function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | unde
   })
 }
 
+/** What the master's check of its request misses. */
+function explainNeverFits(state: PlacementState, group: TaskGroup): Reason | undefined {
+  const isKnown = state.feasibility.reasons.has(group.name) || !state.waits.has(group.name)
+  const why = isKnown || group.members.some(isUnreachable) ? undefined : whyNeverFits(state, group)
+  return why === undefined ? undefined : because('FITS_NOWHERE', `fits nowhere: ${why}`)
+}
+
+function isUnreachable({ state }: TaskRecord): boolean {
+  return state === 'unreachable'
+}
+
 function explainInfeasible(state: PlacementState, group: string): Reason | undefined {
   const never = state.feasibility.reasons.get(group)
   if (never === undefined) return undefined
+  // The master does not count an agent that is unreachable.
+  const { host } = state.waits.get(group)?.group.members.find(isUnreachable) ?? {}
+  if (host !== undefined)
+    return because('NO_ROOM', `${host} is unreachable, and no other agent suits it`, { host })
   // `never` already says which amounts are lacking.
   const misfits = [...(state.placementFailures.get(group)?.values() ?? [])]
   const causes = [...new Set(misfits.flatMap(({ text, lacks }) => (lacks ? [] : text)))]
@@ -100,10 +126,13 @@ function explainInfeasible(state: PlacementState, group: string): Reason | undef
 }
 
 function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
-  const { placementFailures, hold, waits } = state
-  if (hold?.waiter.group.name === group) return because('HOLDS_RESOURCES', holdText(hold))
-  if (hold !== undefined && waits.get(group)?.isBehind)
-    return because('QUEUED_BEHIND', behindText(hold, group))
+  const { placementFailures, decision, waits } = state
+  const wait = waits.get(group)
+  const own = wait?.group.together ? explainReservation(state, wait.group) : undefined
+  if (own !== undefined) return own
+  const { obstacle } = (wait && decision.standings.get(wait)) ?? {}
+  if (obstacle?.reservation.want.waiter.group.together)
+    return explainBarrier(obstacle.reservation, group)
   const { binding } = waits.get(group)?.group.pending[0] ?? {}
   const misfits = [...(placementFailures.get(group) ?? [])]
   // Other agents do not matter to an instance with data.
@@ -119,6 +148,8 @@ function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
     relevant.every(([, why]) => !why.lacks)
   )
     all.push('no other agent has offered resources')
+  const full = wait && !binding?.used ? fullHosts(state, wait.group, new Map(relevant)) : []
+  all.unshift(...full.map(([host, why]) => `${host}: ${why.text}`).sort())
   if (waits.get(group)?.avoidsHost) all.unshift('it avoids a host where tasks have failed')
   if (all.length === 0) return undefined
   const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
@@ -181,12 +212,9 @@ export function explainQuota(
   const wanted = addAmounts({ ...used }, template, count)
   const byTasks = excessOf(wanted, limits)
   // The master also counts idle reservations. A task with a reservation of its own adds nothing.
-  // The master's figure would include the offers that a gang has gathered.
-  const consumed = group.together
-    ? usageOfRole(state, top).present
-    : toAmounts(surveyor.last?.consumed.get(top) ?? {})
-  const adds =
-    group.pending[0]?.binding === undefined && state.workloads.get(group.record)?.rank !== 0
+  const consumed = consumedBy(state, top)
+  const mayBorrow = state.workloads.get(group.record)?.rank === 0 && hasRevocable(surveyor.last)
+  const adds = group.pending[0]?.binding === undefined && !mayBorrow
   const excess =
     byTasks ?? (adds ? excessOf(addAmounts(consumed, template, count), limits) : undefined)
   if (excess === undefined) return undefined
@@ -197,22 +225,31 @@ export function explainQuota(
 }
 
 /** Undefined unless its next task would exceed the limit of its role beside the tasks for which room is kept. */
-function explainKeptLimit(
-  state: PlacementState,
-  group: TaskGroup,
-  shares?: Shares,
-): Reason | undefined {
+function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | undefined {
   const top = topRoleOf(rolesOfName(state.roles, group.name).main)
   const limits = state.surveyor.last?.limits.get(top)
   if (limits === undefined) return undefined
-  const wanted = addAmounts(
-    state.keptRooms.neededIn(top),
-    (shares ?? new Shares(state)).usedBy(top),
-  )
+  const wanted = addAmounts(state.keptRooms.neededIn(top), consumedBy(state, top))
+  const wait = state.waits.get(group.name)
+  const { obstacle } = (wait && state.decision.standings.get(wait)) ?? {}
+  if (obstacle?.isLimit)
+    addAmounts(wanted, obstacle.reservation.want.size, obstacle.reservation.want.count)
   const excess = excessOf(addAmounts(wanted, nextTemplateOf(group)), limits)
   if (excess === undefined) return undefined
   const kept = 'what is left is kept for a larger task of that role'
   return because('QUOTA_REACHED', `${limitText(top, limits, excess)}, and ${kept}`)
+}
+
+/** What counts in the quota of a top-level role. The master's own figure would include the role's offers. */
+function consumedBy({ books, surveyor: { last } }: PlacementState, top: string): Amounts {
+  const others = last && capacityOf(last).consumedByOthers.get(top)
+  return addAmounts(toAmounts(others ?? {}), books.byTopRole.get(top)?.used ?? {})
+}
+
+function hasRevocable(survey: Survey | undefined): boolean {
+  const offers = ({ total_resources = [] }: AgentState) =>
+    total_resources.some(({ revocable }) => revocable)
+  return survey?.agents.some(offers) === true
 }
 
 function limitText(top: string, limits: SomeAmounts, name: keyof Amounts): string {
@@ -233,23 +270,6 @@ function newStorageOf(
   for (const [name, size = 0] of storageOf(group.name, template))
     if (colocations.bindingOf(name) === undefined) total += namedStorage.get(name)?.size ?? size
   return total
-}
-
-function holdText({ waiter: { group }, forecast }: Hold): string {
-  if (forecast.agents.size === 0) return 'is next, when its role is far enough below its quota'
-  return `is next, and holds free resources until all ${group.pending.length} tasks fit`
-}
-
-function behindText({ waiter: { group, workload }, forecast }: Hold, name: string): string {
-  const run = group.run === undefined ? '' : `run ${group.run} of `
-  // The reader may be in another team.
-  const isNamed = roleOfName(group.name) === roleOfName(name)
-  const holder = isNamed ? `${run}${workload.document.name}` : 'work of another role'
-  const way =
-    forecast.startMs === undefined
-      ? ''
-      : '; a job passes only if its time_limit ends before that work can start'
-  return `waits behind ${holder}${way}`
 }
 
 /** Undefined unless the next task of a group waits for the one host that it can have. */

@@ -10,7 +10,8 @@ import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { groupsOf } from '../core/state.ts'
 import { NEEDS_MAX, needOf } from './demand.ts'
-import type { PlacementState, Waiter } from './state.ts'
+import type { PlacementState } from './state.ts'
+import type { Waiter } from './waiter.ts'
 
 interface GroupNeed extends Need {
   readonly group: string

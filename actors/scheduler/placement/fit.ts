@@ -42,6 +42,7 @@ export class RemainingOffer {
   tasks = 0
   /** The region of its agent's fault domain. */
   readonly region: string | undefined
+  /** Its agent has some, even if all are in use. */
   readonly hasGpus: boolean
   /** Made when first needed, because a large cluster offers far more than a task looks at. */
   #left: { readonly room: Room; readonly ports: readonly Ports[] } | undefined
@@ -49,13 +50,11 @@ export class RemainingOffer {
   readonly #portsToLeave: PortsToLeave | undefined
   #keptPorts: number | undefined
 
-  constructor(offer: Offer, portsToLeave?: PortsToLeave) {
+  constructor(offer: Offer, portsToLeave?: PortsToLeave, hostHasGpus = false) {
     this.offer = offer
     this.#portsToLeave = portsToLeave
     this.region = offer.domain?.fault_domain?.region.name
-    this.hasGpus = (offer.resources ?? []).some(
-      ({ name, scalar }) => name === 'gpus' && (scalar?.value ?? 0) > 0,
-    )
+    this.hasGpus = hostHasGpus || offersGpus(offer)
   }
 
   get #room(): Room {
@@ -73,7 +72,7 @@ export class RemainingOffer {
 
   /** For a trial placement. */
   copy(): RemainingOffer {
-    const copy = new RemainingOffer(this.offer, this.#portsToLeave)
+    const copy = new RemainingOffer(this.offer, this.#portsToLeave, this.hasGpus)
     copy.tasks = this.tasks
     copy.#named = this.#named?.copy()
     copy.#left = this.#left && {
@@ -216,6 +215,10 @@ export class RemainingOffer {
     }
     return undefined
   }
+}
+
+export function offersGpus({ resources = [] }: Offer): boolean {
+  return resources.some(({ name, scalar }) => name === 'gpus' && (scalar?.value ?? 0) > 0)
 }
 
 /** Equal for tasks that fit the same offers, if they have no storage and no `max_per`. */

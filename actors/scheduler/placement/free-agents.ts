@@ -3,9 +3,9 @@ import type { SomeAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
-import { unusedAgents } from './forecast.ts'
 import { OfferPool, placeOn, SpreadWalk, siblingsOn } from './search.ts'
 import type { PlacementState } from './state.ts'
+import { unusedAgents } from './surveyed-agents.ts'
 
 type Test = (candidate: RemainingOffer) => boolean
 

@@ -33,14 +33,16 @@ import {
 } from '../../../src/workloads/fit/packing.ts'
 import type { Headroom } from '../../../src/workloads/headroom.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
+import { takesSharedRoom } from '../core/books.ts'
 import { nextTemplateOf } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
 import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
-import { takesSharedRoom, usableBy, wholeAgent } from './forecast.ts'
-import { Shares } from './order.ts'
-import type { PlacementState, Waiter } from './state.ts'
-import { FRESH_MS, parentTaskOf, type Survey } from './survey.ts'
+import { Shares } from './queue/shares.ts'
+import type { PlacementState } from './state.ts'
+import { FRESH_MS, parentTaskOf, type Survey, usableBy } from './survey.ts'
+import { wholeAgent } from './surveyed-agents.ts'
+import type { Waiter } from './waiter.ts'
 
 /** The survey of a small cluster costs little, so it is repeated sooner. */
 const SMALL = { agents: 100, freshMs: 2000 }

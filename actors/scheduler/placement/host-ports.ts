@@ -3,7 +3,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { allowanceOf, hasSeveralTeams, teamOf } from '../../../src/security/acl/team-shares.ts'
 import { rolesOfName } from '../core/roles.ts'
-import type { PlacementState } from './state.ts'
+import type { Core } from '../core/state.ts'
 
 const RESERVED_PART = 1 / 4
 
@@ -11,7 +11,7 @@ const RESERVED_PART = 1 / 4
 export type PortsToLeave = (offer: Offer, free: number) => number
 
 /** For one assignment. Undefined unless there are several teams. */
-export function portsToLeave({ rules, roles, tasks }: PlacementState): PortsToLeave | undefined {
+export function portsToLeave({ rules, roles, tasks }: Core): PortsToLeave | undefined {
   const teams = rules.known
   if (!hasSeveralTeams(teams)) return undefined
   const group = () => groupBy(tasks.values(), ({ task }) => task.agent_id)

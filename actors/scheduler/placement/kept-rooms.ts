@@ -1,5 +1,5 @@
 /**
- * The room that the master keeps for waiting tasks, because smaller ones overtake them. The scheduler
+ * The room that the master keeps for waiting tasks, because other frameworks overtake them. The scheduler
  * asks for it only when somebody wants to know why the work waits.
  */
 import { ExplainOffers, type OfferExplanation } from '../../../protocol/operator/index.ts'
@@ -85,18 +85,37 @@ export class KeptRooms {
       const isSame = !excessOf(amounts, wanted) && !excessOf(wanted, amounts)
       return isSame && own === role && (agentId ?? agent_id.value) === agent_id.value
     })
-    if (rooms[0] === undefined) return undefined
-    const listed = rooms.slice(0, LISTED_MAX).map(roomText)
-    if (rooms.length > LISTED_MAX) listed.push(`${rooms.length - LISTED_MAX} more`)
-    const advice = isPreempting ? '' : ' (preemption would be faster if they are of other roles)'
-    const message = `room is being kept for it on ${listed.join(', ')} until smaller tasks end${advice}`
-    return because('HOLDS_RESOURCES', message, { host: rooms[0].hostname })
+    return explainRooms(
+      rooms.map(({ hostname, nomination }) => ({ hostname, missing: nomination!.missing })),
+      isPreempting,
+    )
   }
 }
 
-function roomText({ hostname, nomination }: OfferExplanation): string {
-  const missing = Object.entries(nomination!.missing).map(([name, amount]) =>
-    name === 'mem' || name === 'disk' ? `${amount} MB of ${name}` : `${amount} ${name}`,
-  )
-  return `${hostname} (${missing.length > 0 ? `still missing: ${missing.join(' and ')}` : 'complete'})`
+interface KeptRoom {
+  readonly hostname: string
+  readonly missing: Readonly<Record<string, number | undefined>>
+}
+
+/** For room that the master or the scheduler keeps. Undefined if there is none. */
+export function explainRooms(
+  rooms: readonly KeptRoom[],
+  isPreempting: boolean,
+): Reason | undefined {
+  if (rooms[0] === undefined) return undefined
+  const listed = rooms.slice(0, LISTED_MAX).map(roomText)
+  if (rooms.length > LISTED_MAX) listed.push(`${rooms.length - LISTED_MAX} more`)
+  const advice = isPreempting ? '' : ' (preemption would be faster if they are of other roles)'
+  const message = `room is being kept for it on ${listed.join(', ')} until smaller tasks end${advice}`
+  return because('HOLDS_RESOURCES', message, { host: rooms[0].hostname })
+}
+
+function roomText(room: KeptRoom): string {
+  const missing = Object.entries(room.missing).flatMap(([name, exact = 0]) => {
+    const amount = Number(exact.toFixed(3))
+    if (amount === 0) return []
+    return name === 'mem' || name === 'disk' ? `${amount} MB of ${name}` : `${amount} ${name}`
+  })
+  const state = missing.length > 0 ? `still missing: ${missing.join(' and ')}` : 'complete'
+  return `${room.hostname} (${state})`
 }

@@ -9,19 +9,22 @@ import { deletePlan } from '../core/tables.ts'
 import { nextDemandMs, stateDemand } from './demand.ts'
 import { FailingHosts } from './failing-hosts.ts'
 import { checkFeasibility } from './feasibility.ts'
+import { offersGpus } from './fit.ts'
 import { withHeadroom } from './headroom.ts'
-import { usageByAgent } from './hold.ts'
 import { Holders } from './holders.ts'
 import { KeptRooms } from './kept-rooms.ts'
 import { launchAll } from './offers.ts'
-import { waitersOf } from './order.ts'
 import { preempt } from './preempt.ts'
+import { NO_DECISION } from './queue/model.ts'
 import { nextSpreadingMs } from './spread.ts'
 import type { PlacementState } from './state.ts'
 import { Surveyor } from './survey.ts'
+import { waitersOf } from './waiters.ts'
 
 /** Offers arrive within this time after REVIVE. */
 const GATHER_MS = 100
+/** How long the master keeps the room that a preemption has made. */
+const PROMISED_MS = 12_000
 
 export function createPlacement(
   core: Core,
@@ -30,11 +33,7 @@ export function createPlacement(
   return {
     ...core,
     ...given,
-    surveyor: new Surveyor(
-      core.cx,
-      () => usageByAgent(core),
-      () => scheduleEvaluation(core),
-    ),
+    surveyor: new Surveyor(core.cx, core.books, () => scheduleEvaluation(core)),
     holders: new Holders(core.cx),
     keptRooms: new KeptRooms(core.cx),
     failingHosts: new FailingHosts(core),
@@ -43,7 +42,11 @@ export function createPlacement(
     isRevived: new Map(),
     gatherMs: 0,
     waits: new Map(),
-    hold: undefined,
+    decision: NO_DECISION,
+    decidedMs: Number.NEGATIVE_INFINITY,
+    askedMs: new Map(),
+    promisedAgents: new Map(),
+    knowsGpus: false,
     excluded: new Map(),
     placementFailures: new Map(),
     feasibility: { reasons: new Map(), nextCheckMs: 0 },
@@ -63,21 +66,25 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
   const groups = waiters.map(({ group }) => group)
   const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
   checkFeasibility(state, all, isNew || isRevived)
-  stateDemand(state, waiters)
-  const wasSpreading = waiters.some(({ wait }) => wait.spreading)
-  const holder = state.hold?.waiter.wait
   const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
   const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
-  // A service may have begun or ceased to wait for better agents, or a gang to hold them.
-  const spreads = wasSpreading || waiters.some(({ wait }) => wait.spreading)
-  if (spreads || state.hold?.waiter.wait !== holder) stateDemand(state, waiters)
+  stateDemand(state, waiters)
   const spreadMs = nextSpreadingMs(waiters, state.cx.monotonic())
   return Math.min(launchMs, spreadMs, nextDemandMs(state, waiters), preemptForAll(state, groups))
 }
 
-export function addOffer({ offers, agents, cx }: PlacementState, offer: Offer): void {
+export function addOffer(state: PlacementState, offer: Offer): void {
+  const { offers, agents, cx } = state
+  state.knowsGpus ||= offersGpus(offer)
   offers.set(offer.id.value, offer)
   agents.set(offer.agent_id.value, { offer, atMs: cx.monotonic() })
+}
+
+/** The master ends a task on the agent for this role, and then keeps the room for it for a while. */
+export function promiseAgent(state: PlacementState, agentId: string, role: string, inMs = 0): void {
+  const untilMs = state.cx.monotonic() + inMs + PROMISED_MS
+  const known = state.promisedAgents.get(agentId)?.untilMs ?? untilMs
+  state.promisedAgents.set(agentId, { role, untilMs: Math.max(untilMs, known) })
 }
 
 export function dropOffer({ offers }: PlacementState, offerId: string): void {

@@ -15,6 +15,7 @@ import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
 import { barredAgents, tieOf } from '../data/ties.ts'
 import { type PlacementRequest, RemainingOffer, trialRequest } from './fit.ts'
+import { hasClaim } from './queue/findings.ts'
 import type { PlacementState } from './state.ts'
 
 /** How long a task waits for a free place first. */
@@ -37,7 +38,9 @@ export function preempt(state: PlacementState, group: TaskGroup, rank: number): 
   if (leftMs > 0) return leftMs
   waiting.set(group.name, nowMs - PREEMPT_AFTER_MS + AGAIN_MS)
   const [pendingTask] = group.pending
-  if (pendingTask === undefined) return AGAIN_MS
+  const wait = state.waits.get(group.name)
+  // With a claim it has free room, and only its offer is missing.
+  if (pendingTask === undefined || (wait && hasClaim(state.decision, wait))) return AGAIN_MS
   const tie = tieOf(state.data, group, pendingTask)
   if (tie?.problem !== undefined) return AGAIN_MS
   const lower = [...state.tasks.values()].flatMap(({ workload, task }) => {
@@ -76,7 +79,12 @@ export function preempt(state: PlacementState, group: TaskGroup, rank: number): 
     task.ending = true
     task.outranked = true
     state.driver.kill(task.task_id, { agentId: task.agent_id })
-    state.preemptedAgents.set(task.agent_id, { rank, team, untilMs: nowMs + AGAIN_MS })
+    state.preemptedAgents.set(task.agent_id, {
+      group: group.name,
+      rank,
+      team,
+      untilMs: nowMs + AGAIN_MS,
+    })
     markDirty(state, workload.record)
   }
   return AGAIN_MS

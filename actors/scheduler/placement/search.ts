@@ -63,13 +63,20 @@ export class OfferPool {
     )
   }
 
-  /** By host: why the task does not fit there. */
-  reasonsFor(request: PlacementRequest): Map<string, Misfit> {
+  /**
+   * By host: why the task does not fit there.
+   * @param keptFrom why it may not have an offer that it fits
+   */
+  reasonsFor(
+    request: PlacementRequest,
+    keptFrom?: (candidate: RemainingOffer) => Misfit | undefined,
+  ): Map<string, Misfit> {
     const reasons = new Map<string, Misfit>()
     for (const each of this.offers) {
       if (reasons.size === REASONS_MAX) break
-      if (isEligible(request, each))
-        reasons.set(each.offer.hostname, each.placementFailure(request) ?? { text: '' })
+      if (!isEligible(request, each)) continue
+      const why = each.placementFailure(request) ?? keptFrom?.(each)
+      if (why !== undefined) reasons.set(each.offer.hostname, why)
     }
     return reasons
   }

@@ -9,8 +9,9 @@ import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { topRoleOf } from '../core/roles.ts'
-import type { PlacementState, Spreading, Waiter } from './state.ts'
+import type { PlacementState } from './state.ts'
 import type { Survey } from './survey.ts'
+import type { Spreading, Waiter } from './waiter.ts'
 
 /** A few intervals of the allocator, and less than an update waits for room (`ROOM_MS`). */
 const PATIENCE_MS = 3000

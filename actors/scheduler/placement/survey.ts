@@ -6,13 +6,16 @@
 
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protocol/operator/index.ts'
+import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type {
   AgentState,
   FrameworkInfo,
   FrameworkState,
+  Offer,
   Resource,
 } from '../../../protocol/v1/index.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
+import { isAllocatableTo, isPersistentVolume, upgrade } from '../../../src/resources/index.ts'
 import { serviceReservation } from '../../../src/resources/service-storage.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
@@ -22,7 +25,9 @@ import {
   totalOf,
 } from '../../../src/workloads/fit/amounts.ts'
 import { PARENT_TASK_LABEL } from '../../../src/workloads/headroom.ts'
+import type { Books, Usage } from '../core/books.ts'
 import { readList } from '../core/requests.ts'
+import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 
 export interface Survey {
@@ -33,8 +38,8 @@ export interface Survey {
   readonly total: Amounts
   /** The ports of all agents, also of those that get no tasks now. */
   readonly ports: ReadonlyArray<{ readonly begin: number; readonly end: number }>
-  /** What the tasks of this scheduler had at that time, by agent id. */
-  readonly own: ReadonlyMap<string, Amounts>
+  /** What the tasks of this scheduler had at that time, as in the books. */
+  readonly own: Readonly<Record<'byAgent' | 'byTopRole', ReadonlyMap<string, Amounts>>>
   readonly weights: ReadonlyMap<string, number>
   /** By top-level role. */
   readonly limits: ReadonlyMap<string, SomeAmounts>
@@ -61,20 +66,25 @@ export class Surveyor {
   last: Survey | undefined
   readsFrameworks = false
   readonly #cx: Context
-  readonly #own: () => Survey['own']
+  readonly #books: Books
   readonly #onEnded: () => void
   readonly #readers: Array<() => void> = []
   #endedMs = Number.NEGATIVE_INFINITY
 
-  constructor(cx: Context, own: () => Survey['own'], onEnded: () => void) {
+  constructor(cx: Context, books: Books, onEnded: () => void) {
     this.#cx = cx
-    this.#own = own
+    this.#books = books
     this.#onEnded = onEnded
   }
 
   /** Starts a survey unless there is a recent one. */
   keepFresh(freshMs = FRESH_MS): void {
     if (!this.isFresh(freshMs) && this.#readers.length === 0) this.refresh(() => {})
+  }
+
+  /** The last survey stays in use, but the next `keepFresh` replaces it. */
+  expire(): void {
+    this.#endedMs = Math.min(this.#endedMs, this.#cx.monotonic() - FRESH_MS)
   }
 
   isFresh(freshMs: number): boolean {
@@ -90,9 +100,11 @@ export class Surveyor {
       this.#onEnded()
     }
     readList(this.#cx, GetWeights, end, ({ get_weights }) =>
-      readList(this.#cx, GetQuota, end, ({ get_quota }) =>
+      readList(this.#cx, GetQuota, end, ({ get_quota }) => {
+        const byTopRole = usedIn(this.#books.byTopRole)
         readList(this.#cx, GetAgents, end, ({ get_agents }) => {
-          const survey = surveyOf(get_agents, get_weights, get_quota, this.#own())
+          const own = { byAgent: usedIn(this.#books.byAgent), byTopRole }
+          const survey = surveyOf(get_agents, get_weights, get_quota, own)
           const keep = (more: Partial<Survey> = {}) => {
             this.last = { ...survey, ...more }
             end()
@@ -104,8 +116,8 @@ export class Surveyor {
             () => keep(),
             ({ get_frameworks: { frameworks } }) => keep({ frameworks }),
           )
-        }),
-      ),
+        })
+      }),
     )
   }
 }
@@ -138,4 +150,36 @@ function surveyOf(
     consumed: new Map(quotas('consumed')),
     storage: all.flatMap(({ total_resources = [] }) => total_resources.filter(serviceReservation)),
   }
+}
+
+export function usableBy(role: string, resources: readonly Resource[] = []): Resource[] {
+  return resources
+    .map((each) => upgrade(each))
+    .filter(
+      (each) =>
+        isAllocatableTo(each, role) && !isPersistentVolume(each) && bindingIdOf(each) === undefined,
+    )
+}
+
+/** The agent as an offer of all that the role could ever have there. */
+export function wholeOffer(agent: AgentState, role: string): Offer {
+  const { hostname, attributes, domain, features } = agent.agent_info
+  return {
+    id: { value: '' },
+    framework_id: { value: '' },
+    agent_id: { value: idOf(agent) },
+    hostname,
+    resources: usableBy(role, agent.total_resources),
+    ...featuresInOffer(features),
+    ...(attributes && { attributes }),
+    ...(domain && { domain }),
+  }
+}
+
+export function hasGpus({ total_resources = [] }: AgentState): boolean {
+  return amountsIn(total_resources).gpus > 0
+}
+
+function usedIn(all: ReadonlyMap<string, Usage>): Map<string, Amounts> {
+  return new Map([...all].map(([key, { used }]) => [key, { ...used }]))
 }

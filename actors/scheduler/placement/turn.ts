@@ -5,20 +5,35 @@
 
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { idPrefixOf } from '../../../protocol/work/names.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
+import {
+  type Amounts,
+  addAmounts,
+  amountsIn,
+  atLeastNothing,
+  noAmounts,
+  toAmounts,
+} from '../../../src/workloads/fit/amounts.ts'
 import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
+import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from '../core/groups.ts'
+import { rolesOfName } from '../core/roles.ts'
 import { barredAgents, storageNeeds, tieOf } from '../data/ties.ts'
+import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import type { FirstHosts } from './colocated-host.ts'
 import type { PlacementRequest } from './fit.ts'
-import { wholeAgent } from './forecast.ts'
 import type { FreeAgents } from './free-agents.ts'
+import type { Want } from './queue/model.ts'
 import { type OfferPool, OfferSearch, placeAll } from './search.ts'
 import { getsStorage } from './spread.ts'
-import type { PlacementState, Waiter } from './state.ts'
+import type { PlacementState } from './state.ts'
+import type { Survey } from './survey.ts'
+import { wholeAgent } from './surveyed-agents.ts'
+import type { Waiter } from './waiter.ts'
 
 /** Whether its place depends on agents that have no offer now. */
 export function avoidsHosts({ failingHosts }: PlacementState, waiter: Waiter): boolean {
@@ -42,6 +57,8 @@ export class Turn {
   passed = 0
   /** One of its tasks has found no place. */
   hasFailed = false
+  /** Its tasks that are placed, or that wait for another host. */
+  readonly #settled = new Set<PendingTask>()
   readonly #state: PlacementState
   readonly #waiter: Waiter
   readonly #firstHosts: FirstHosts
@@ -96,6 +113,27 @@ export class Turn {
           ? ''
           : `${idPrefixOf(group.name)}-${pendingTask.index}-${cx.newId().slice(0, 8)}`,
     }
+  }
+
+  /** What the task asks of the queue. For a gang, it stands for all tasks. */
+  want(request: PlacementRequest): Want {
+    const { roles, surveyor } = this.#state
+    const waiter = this.#waiter
+    const { name, together, pending } = waiter.group
+    const { main, storage } = rolesOfName(roles, name)
+    const role = usesStorage(request.template) ? storage : main
+    const size = sharedSizeOf(request, surveyor.last)
+    return { waiter, role, size, count: together ? pending.length : 1, request }
+  }
+
+  settle(task: PendingTask, how: 'placed' | 'passed'): void {
+    this.#settled.add(task)
+    this[how]++
+  }
+
+  *unplaced(): Iterable<Want> {
+    for (const task of this.#waiter.group.pending)
+      if (!this.#settled.has(task)) yield this.want(this.request(task))
   }
 
   /** For all tasks of a gang, or else for the next task. Placing them leaves the turn as it is. */
@@ -195,4 +233,19 @@ function bindingFor(
 ): VolumeBinding | undefined {
   if (binding === undefined || binding.used) return binding
   return { ...binding, used: members.some((task) => task.index === index) }
+}
+
+/** An instance with data needs only what its own reservation lacks. A new one also needs the disk of its volumes. */
+function sharedSizeOf({ template, binding }: PlacementRequest, survey?: Survey): Amounts {
+  const size = toAmounts(launchAmounts(template))
+  const volumes = ownStorage(template)
+  if (volumes === undefined) return size
+  for (const [folder, mb] of Object.entries(volumes))
+    if (!binding?.used || !Object.hasOwn(binding.volumes, folder)) size.disk += mb
+  if (!binding?.used) return size
+  const reserved = (survey?.storage ?? []).filter((each) => bindingIdOf(each) === binding.id)
+  // The survey is older than its reservation.
+  if (reserved.length === 0) return noAmounts()
+  const own = amountsIn(reserved.filter((each) => !isPersistentVolume(each)))
+  return atLeastNothing(addAmounts(size, own, -1))
 }

@@ -18,9 +18,9 @@ import { colocationsAfter, withSizesOf } from '../data/documents.ts'
 import { commandFor } from '../data/subjects.ts'
 import { storageNeeds } from '../data/ties.ts'
 import { tryMembers } from './colocated-host.ts'
-import { unusedAgents } from './forecast.ts'
 import type { PlacementState } from './state.ts'
 import { FRESH_MS } from './survey.ts'
+import { unusedAgents } from './surveyed-agents.ts'
 
 /** Warnings for the documents of a plan. They need a recent survey. */
 export function groupWarnings(

@@ -2,15 +2,17 @@
  * A request selects agents only by their attributes and host names. So it names the hosts that a
  * group cannot use for other reasons, or the master would keep room there in vain.
  */
+import type { Offer } from '../../../protocol/v1/index.ts'
 import { literalPattern } from '../../../src/base/input/regex.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
-import { wholeAgent } from './forecast.ts'
-import type { PlacementState, Waiter } from './state.ts'
+import type { PlacementState } from './state.ts'
 import { OUTDATED_MS } from './survey.ts'
+import { wholeAgent } from './surveyed-agents.ts'
+import type { Waiter } from './waiter.ts'
 
 /** More would make each request expensive. */
 const HOSTS_MAX = 1000
@@ -18,8 +20,8 @@ const HOSTS_MAX = 1000
 const PATTERN_LENGTH = 200
 
 /**
- * Patterns for the hosts that lack a feature, are in the wrong region or zone, or are held by a
- * gang. Undefined: a request cannot say where the group may run.
+ * Patterns for the hosts that lack a feature, are in the wrong region or zone, have the wrong number
+ * in an attribute, or are reserved for other work. Undefined: a request cannot say where the group may run.
  */
 export function unsuitedHosts(
   state: PlacementState,
@@ -29,12 +31,15 @@ export function unsuitedHosts(
   const { surveyor } = state
   const needsDomains = namesDomain(waiter.group.place)
   const needsFeatures = featuresOf(nextTemplateOf(waiter.group)).length > 0
-  if (!needsDomains && !needsFeatures && heldAgents === undefined) return []
+  const { on, not_on } = waiter.group.place
+  const needsValues = Object.keys({ ...on, ...not_on }).some((name) => name !== 'host')
+  const needsSurvey = needsDomains || needsFeatures || needsValues
+  if (!needsSurvey && heldAgents === undefined) return []
   surveyor.keepFresh(OUTDATED_MS)
   const held = heldAgents && surveyor.last?.agents.filter((each) => heldAgents.has(idOf(each)))
   const hosts = [
     ...(held ?? []).map(({ agent_info }) => agent_info.hostname),
-    ...(needsDomains || needsFeatures ? unfitHosts(state, waiter, needsDomains) : []),
+    ...(needsSurvey ? unfitHosts(state, waiter, needsDomains) : []),
   ]
   if (surveyor.last !== undefined && hosts.length <= HOSTS_MAX) return patternsOf(hosts)
   // Most agents have the features, so a request without them is still of use.
@@ -66,11 +71,22 @@ function unfitHosts(
     .filter(
       (agent) =>
         missingInOffer(agent.offer, featuresOf(template)) !== undefined ||
-        (needsDomains && constraints.broken(agent, counts) !== undefined),
+        ((needsDomains || hasOtherValues(agent.offer, group.place)) &&
+          constraints.broken(agent, needsDomains ? counts : new SpreadCounts([])) !== undefined),
     )
     .map(({ offer }) => offer.hostname)
   wait.unfit = { survey, template, members, hosts }
   return hosts
+}
+
+/** For the master, as in Mesos, an attribute that is not text satisfies every pattern: `gpu_mem_gb:24` matches "80". */
+export function hasOtherValues(
+  { attributes = [] }: Pick<Offer, 'attributes'>,
+  { on, not_on }: Place,
+): boolean {
+  return attributes.some(
+    ({ name, type }) => type !== 'TEXT' && (Object.hasOwn(on, name) || Object.hasOwn(not_on, name)),
+  )
 }
 
 /** Few patterns, because the master compiles each. */

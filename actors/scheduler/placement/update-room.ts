@@ -15,9 +15,9 @@ import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Change, Workload } from '../core/workload.ts'
 import { servicePrefix } from '../core/workload.ts'
-import { unusedAgents } from './forecast.ts'
 import type { PlacementState } from './state.ts'
 import { FRESH_MS } from './survey.ts'
+import { unusedAgents } from './surveyed-agents.ts'
 
 /** Whether a plan of these documents needs a survey for its warnings. */
 export function mayLackRoom(state: PlacementState, documents: WorkloadDocuments): boolean {

@@ -14,8 +14,8 @@ import { rolesOfName } from '../core/roles.ts'
 import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type RemainingOffer, trialRequest } from '../placement/fit.ts'
-import { freeAgents } from '../placement/forecast.ts'
 import { FRESH_MS, type Survey } from '../placement/survey.ts'
+import { freeAgents } from '../placement/surveyed-agents.ts'
 import { isGlobal } from './global.ts'
 import {
   type GlobalHost,

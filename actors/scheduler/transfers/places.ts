@@ -15,7 +15,7 @@ import { NAMED_FOLDER } from '../data/volumes/named.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import { tryMembers } from '../placement/colocated-host.ts'
 import { RemainingOffer, trialRequest } from '../placement/fit.ts'
-import { wholeOffer } from '../placement/forecast.ts'
+import { wholeOffer } from '../placement/survey.ts'
 import { templateToLaunch } from '../services/service.ts'
 import { serviceOf } from '../services/workload.ts'
 

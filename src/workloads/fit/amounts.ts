@@ -14,7 +14,11 @@ export function noAmounts(): Amounts {
 /** Changes `sum`, and returns it. An instance counts with its sidecars. */
 export function addAmounts(sum: Amounts, more: SomeAmounts | Template, times = 1): Amounts {
   const amounts = 'env' in more ? lastingAmounts(more) : more
-  for (const name of AMOUNT_NAMES) sum[name] += times * (amounts[name] ?? 0)
+  // The queue calls this for every task that it compares, and a loop over the names is slow.
+  sum.cpus += times * (amounts.cpus ?? 0)
+  sum.mem += times * (amounts.mem ?? 0)
+  sum.disk += times * (amounts.disk ?? 0)
+  sum.gpus += times * (amounts.gpus ?? 0)
   return sum
 }
 
@@ -42,8 +46,7 @@ export function excessOf(amounts: SomeAmounts, limits: SomeAmounts): keyof Amoun
   )
 }
 
-export function atLeastNothing(amounts: Amounts): Amounts {
-  const result = noAmounts()
-  for (const name of AMOUNT_NAMES) result[name] = Math.max(0, amounts[name])
-  return result
+export function atLeastNothing({ cpus, mem, disk, gpus }: Amounts): Amounts {
+  const { max } = Math
+  return { cpus: max(0, cpus), mem: max(0, mem), disk: max(0, disk), gpus: max(0, gpus) }
 }

@@ -6,10 +6,12 @@ import { rolesOfName } from '../../core/roles.ts'
 import type { Workload } from '../../core/workload.ts'
 import { JobWorkload } from '../../jobs/workload.ts'
 import { explainWait } from '../../placement/failures.ts'
-import { inOrder } from '../../placement/hold.ts'
-import { Shares, waitersOf } from '../../placement/order.ts'
+import { promisedStartMs } from '../../placement/queue/findings.ts'
+import { inOrder } from '../../placement/queue/order.ts'
+import { Shares } from '../../placement/queue/shares.ts'
 import { findStarved } from '../../placement/starved.ts'
 import type { PlacementState } from '../../placement/state.ts'
+import { waitersOf } from '../../placement/waiters.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
@@ -48,23 +50,26 @@ function queueOf(
       submitted: submittedMs / 1000,
     }
   }
-  const inLine = inOrder(state, shares, waitersOf(state)).flatMap((waiter, index): QueueEntry[] => {
-    const { group, workload, wait } = waiter
-    if (!isSeen(workload)) return []
-    const startMs = state.hold?.waiter.wait === wait ? state.hold.forecast.startMs : undefined
-    const known = explainWait(state, group, frameworksSeenBy(caller), shares)
-    const reasons = known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
-    const entry = {
-      position: index + 1,
-      ...about(workload, group.run, wait.submittedMs),
-      waiting: group.waiting ?? group.pending.length,
-      running: group.members.length,
-      ...(group.together && { together: true }),
-      ...(startMs !== undefined && { starts_by: startMs / 1000 }),
-      ...why([maybe('PREEMPTED', group.preempted), ...reasons]),
-    }
-    return [entry]
-  })
+  const inLine = inOrder(waitersOf(state), shares, state.decision.standings).flatMap(
+    (waiter, index): QueueEntry[] => {
+      const { group, workload, wait } = waiter
+      if (!isSeen(workload)) return []
+      const startMs = promisedStartMs(state.decision, wait)
+      const known = explainWait(state, group, frameworksSeenBy(caller), shares)
+      const reasons =
+        known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
+      const entry = {
+        position: index + 1,
+        ...about(workload, group.run, wait.submittedMs),
+        waiting: group.waiting ?? group.pending.length,
+        running: group.members.filter((task) => task.state !== 'unreachable').length,
+        ...(group.together && { together: true }),
+        ...(startMs !== undefined && { starts_by: startMs / 1000 }),
+        ...why([maybe('PREEMPTED', group.preempted), ...reasons]),
+      }
+      return [entry]
+    },
+  )
   const held = [...state.workloads.values()].filter(isSeen).flatMap((workload) =>
     (workload.held?.(state.cx.now()) ?? []).map(
       ({ run, submittedMs, tasks, running = 0, reasons }) => {

@@ -3,7 +3,7 @@ import { GetMetrics } from '../../../../protocol/operator/index.ts'
 import { readList } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import { explainQuota } from '../../placement/failures.ts'
-import { Shares } from '../../placement/order.ts'
+import { Shares } from '../../placement/queue/shares.ts'
 import type { PlacementState } from '../../placement/state.ts'
 import { OUTDATED_MS } from '../../placement/survey.ts'
 

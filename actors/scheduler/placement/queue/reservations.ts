@@ -1,0 +1,338 @@
+/**
+ * Work that has no room reserves it where the end of this scheduler's jobs makes it soonest. Each decision
+ * makes the reservations anew, from the tenure that the last one has left.
+ *
+ * Reserved room idles, so few waiters may reserve, and most only beside tasks that are likely to end.
+ */
+import {
+  AMOUNT_NAMES,
+  addAmounts,
+  atLeastNothing,
+  toAmounts,
+} from '../../../../src/workloads/fit/amounts.ts'
+import { topRoleOf } from '../../core/roles.ts'
+import { type Account, type Keep, placesIn } from './account.ts'
+import type { Host } from './capacity.ts'
+import type { Ledger } from './ledger.ts'
+import type { Awaits, Obstacle, Reservation, Standing, Tenure, Want } from './model.ts'
+import { type Arrays, arraysOf, boundOf, freeAt, type Gathering, Outlook } from './outlook.ts'
+import { mayPass } from './passing.ts'
+import { byAgentId, takeSlots, tasksIn } from './slots.ts'
+
+/** Beyond each role's own, reservations are made while all together want at most this part of the cluster. */
+const RESERVED_PART = 0.1
+/** Agents that were chosen by an estimate are chosen again when the wait has doubled, but not before this. */
+const CHOICE_MS = 30_000
+/** Agents that one reservation compares beyond those that it needs, until a decision has compared the second number. */
+const SAMPLE = 200
+const COMPARED_MAX = 1000
+/** Agents that each further reservation compares. */
+const LATE_SAMPLE = 10
+/** An agent that is out of the question counts as this part of one that is compared. */
+const SKIP_COST = 0.02
+
+export class Reservations {
+  readonly all: Reservation[] = []
+  readonly #ledger: Ledger
+  /** One of each reservation. */
+  readonly #keeps: Keep[] = []
+  #arrays: Arrays | undefined
+  /** The jobs that have found no room so far, until one is known to be the first. */
+  readonly #blockedJobs: Want[] = []
+  #hasFirstJob = false
+  /** The top-level roles that have a reservation for a first service, and those with a further one. */
+  readonly #withService = new Set<string>()
+  readonly #withFurther = new Set<string>()
+  /** Those with a tenure that has no reservation. */
+  readonly #withUnplaced = new Set<string>()
+  /** The sum of the dominant shares of the reserving tasks. */
+  #part = 0
+  #compared = 0
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger
+  }
+
+  /**
+   * Call this for each waiter that has no room, in the order of the queue. Returns its tenure, if it has one.
+   * @param waiting number of its tasks that are like this one
+   */
+  reserve(want: Want, standing: Standing, waiting: number): Tenure | undefined {
+    const { monotonicMs } = this.#ledger
+    const before = standing.tenure
+    const awaits = widest(before?.awaits, this.#entitlement(want, standing))
+    if (!want.waiter.isLasting) this.#blockedJobs.push(want)
+    if (awaits === undefined) return undefined
+    const tasks = want.count > 1 ? want.count : Math.min(waiting, before?.tasks ?? this.#most(want))
+    const { madeMs = monotonicMs, chosenMs = monotonicMs, isBounded = false } = before ?? {}
+    const stays = monotonicMs - chosenMs < Math.max(CHOICE_MS, chosenMs - madeMs)
+    const outlook = this.#outlook(want, { awaits, serial: standing.serial, isBounded })
+    const places = this.#choose(want, outlook, tasks, before?.places, stays && !isBounded)
+    const reservation = places && this.#keep(want, standing, outlook, places)
+    const times = { madeMs, chosenMs: stays ? chosenMs : monotonicMs }
+    if (places === undefined || reservation === undefined) {
+      const unplaced = { awaits, tasks: want.count, places: new Map(), isBounded: false, ...times }
+      return this.#staysAhead(want, before) ? unplaced : undefined
+    }
+    this.#count(want, awaits, tasksIn(places))
+    return {
+      awaits,
+      tasks: tasksIn(places),
+      places: reservation.places,
+      isBounded: Number.isFinite(reservation.startMs),
+      ...times,
+    }
+  }
+
+  /** The reservations so far that the task may not pass. */
+  barriersOf(want: Want): Reservation[] {
+    return this.#keeps.flatMap((keep) =>
+      mayPass(want, keep, this.#ledger) ? [] : keep.reservation,
+    )
+  }
+
+  /** The first reservation that keeps the task from room that is free. */
+  obstacleOf(want: Want): Obstacle | undefined {
+    if (this.all.length === 0) return undefined
+    const ledger = this.#ledger
+    const keeperOf = (account: Account, count: number) => {
+      if (placesIn(account.freeFor(want.role), want.size) < count) return undefined
+      if (placesIn(ledger.leftFor(want, account), want.size) >= count && count === want.count)
+        return undefined
+      return account.keeps.find((keep) => !mayPass(want, keep, ledger))?.reservation
+    }
+    for (const account of ledger.quotas(want.role)) {
+      const reservation = keeperOf(account, want.count)
+      if (reservation) return { reservation, isLimit: account === ledger.limit(want.role) }
+    }
+    const [only, ...others] = ledger.hostsFor(want).slice(0, 2)
+    for (const { places } of this.all) {
+      for (const id of places.keys()) {
+        const host = ledger.capacity.byId.get(id) as Host
+        if (others.length === 0 && host !== only) continue
+        const reservation = keeperOf(ledger.agent(host), 1)
+        if (reservation && ledger.suits(want, host)) return { reservation, isLimit: false }
+      }
+    }
+    return undefined
+  }
+
+  /** What its place in the queue lets a waiter wait for. Undefined: it may not reserve. */
+  #entitlement(want: Want, { passedMs, sinceMs }: Standing): Awaits | undefined {
+    const { waiters, timeoutMs, monotonicMs } = this.#ledger.situation
+    const { group, isLasting } = want.waiter
+    const top = topRoleOf(want.role)
+    if (!group.together && (timeoutMs === 0 || waiters.length === 1)) return undefined
+    if (isLasting && monotonicMs - sinceMs < timeoutMs && !this.#withService.has(top)) return 'all'
+    if (group.together && this.#isFirstJob()) return 'all'
+    if (passedMs === undefined) return undefined
+    if (!isLasting && this.#isFirstJob()) return 'limited'
+    const hasPart = this.#part + this.#partOf(want) * want.count <= RESERVED_PART
+    return hasPart || !this.#withFurther.has(top) ? 'later' : undefined
+  }
+
+  /** Whether no job ahead of it waits for room that the end of jobs would make. */
+  #isFirstJob(): boolean {
+    while (!this.#hasFirstJob && this.#blockedJobs.length > 0) {
+      const want = this.#blockedJobs.shift() as Want
+      const outlook = this.#outlook(want, { awaits: 'all', serial: 0, isBounded: false })
+      const places = this.#choose(want, outlook, want.count)
+      this.#hasFirstJob =
+        places !== undefined && this.#inQuotas(want, outlook, want.count) !== undefined
+    }
+    return !this.#hasFirstJob
+  }
+
+  #count(want: Want, awaits: Awaits, tasks: number): void {
+    const top = topRoleOf(want.role)
+    if (awaits === 'later') this.#withFurther.add(top)
+    else if (want.waiter.isLasting) this.#withService.add(top)
+    else this.#hasFirstJob = true
+    this.#part += tasks * this.#partOf(want)
+  }
+
+  /** In a large cluster, several tasks of an array or a service reserve at once. */
+  #most(want: Want): number {
+    const inPart = Math.floor((RESERVED_PART - this.#part) / this.#partOf(want))
+    return Math.max(1, Math.min(inPart, this.#ledger.placesInQuotas(want)))
+  }
+
+  #partOf({ size }: Want): number {
+    const total = this.#ledger.capacity.size
+    return Math.max(...AMOUNT_NAMES.map((name) => size[name] / (total[name] || 1)))
+  }
+
+  #outlook(want: Want, terms: ConstructorParameters<typeof Outlook>[3]): Outlook {
+    this.#arrays ??= arraysOf(this.#ledger)
+    return new Outlook(this.#ledger, this.#arrays, want, terms)
+  }
+
+  /**
+   * The agents that will have room soonest. Undefined if there are too few.
+   * @param held the agents that it has reserved so far
+   * @param stays it keeps those, because an estimate is not worth the room that it has gathered there
+   */
+  #choose(
+    want: Want,
+    outlook: Outlook,
+    tasks: number,
+    held: ReadonlyMap<string, number> = new Map(),
+    stays = false,
+  ): Map<Host, number> | undefined {
+    const ledger = this.#ledger
+    const slots: Array<{ host: Host; atMs: number; isHeld: boolean }> = []
+    const compare = (host: Host) => {
+      const times = outlook.timesOn(
+        ledger.agent(host),
+        want.count > 1 ? tasks : (held.get(host.id) ?? 1),
+      )
+      if (times.length === 0 || !ledger.suits(want, host)) return
+      for (const [index, atMs] of times.entries()) {
+        const isHeld = index < (held.get(host.id) ?? 0)
+        slots.push({ host, atMs: stays && isHeld ? Math.min(atMs, 0) : atMs, isHeld })
+      }
+    }
+    for (const id of held.keys()) {
+      const host = ledger.capacity.byId.get(id)
+      if (host !== undefined) compare(host)
+    }
+    // A gang goes on until it has a choice, because a sample may be too small for it.
+    const isShort = () => want.count > 1 && slots.length < 2 * tasks
+    for (const host of this.#sample(want, tasks, isShort)) if (!held.has(host.id)) compare(host)
+    const avoidsGpus = (host: Host) => Number(host.hasGpus && !want.size.gpus)
+    slots.sort(
+      (a, b) =>
+        a.atMs - b.atMs ||
+        Number(b.isHeld) - Number(a.isHeld) ||
+        avoidsGpus(a.host) - avoidsGpus(b.host) ||
+        (a.host.id < b.host.id ? -1 : Number(a.host.id > b.host.id)),
+    )
+    const chosen = takeSlots(
+      slots.map(({ host }) => host),
+      want,
+      tasks,
+    )
+    return tasksIn(chosen) >= want.count ? chosen : undefined
+  }
+
+  /**
+   * The agents that a reservation compares: all in a small cluster. In a large one, each decision begins
+   * at another agent, and the waiters at the head of the queue compare the most.
+   */
+  *#sample(want: Want, tasks: number, isShort: () => boolean): Iterable<Host> {
+    const hosts = this.#ledger.hostsFor(want)
+    const first = Math.floor(this.#ledger.situation.random * hosts.length)
+    const isEarly = this.#compared < COMPARED_MAX
+    let left = isEarly ? tasks + SAMPLE : LATE_SAMPLE
+    for (let step = 0; step < hosts.length && (left > 0 || (isEarly && isShort())); step++) {
+      const host = hosts[(first + step) % hosts.length] as Host
+      const isCandidate = this.#isCandidate(want, host)
+      const cost = isCandidate ? 1 : SKIP_COST
+      left -= cost
+      this.#compared += cost
+      if (isCandidate) yield host
+    }
+  }
+
+  /** An agent that is large enough, suits the task, and that nobody else has reserved. */
+  #isCandidate(want: Want, host: Host): boolean {
+    const ledger = this.#ledger
+    if (host.exclusive.length === 0 && placesIn(host.size, want.size) === 0) return false
+    return ledger.suits(want, host) && ledger.agent(host).keeps.length === 0
+  }
+
+  #inQuotas(want: Want, outlook: Outlook, tasks: number): Part[] | undefined {
+    const parts = this.#ledger
+      .quotas(want.role)
+      .map((account) => ({ account, tasks, gathering: outlook.gathering(account, tasks) }))
+    return parts.every((part): part is Part => part.gathering !== undefined) ? parts : undefined
+  }
+
+  /** Enters the reservation in its accounts. Undefined if it has nothing to wait for, or would wait in vain. */
+  #keep(
+    want: Want,
+    { passedMs }: Standing,
+    outlook: Outlook,
+    places: ReadonlyMap<Host, number>,
+  ): Reservation | undefined {
+    const ledger = this.#ledger
+    const inQuotas = this.#inQuotas(want, outlook, tasksIn(places))
+    if (inQuotas === undefined) return undefined
+    const limit = inQuotas.find(({ account }) => account === ledger.limit(want.role))
+    const onAgents = [...places].map(([host, tasks]) => {
+      const account = ledger.agent(host)
+      return { account, tasks, gathering: outlook.gathering(account, tasks) as Gathering }
+    })
+    // Until its role is far enough below its limit, agents would idle for it in vain.
+    const awaitsLimit = limit !== undefined && limit.gathering.needed.length > 0
+    const parts = awaitsLimit ? [limit] : [...onAgents, ...inQuotas]
+    const needed = parts.flatMap(({ gathering }) => gathering.needed)
+    if (needed.length === 0) return undefined
+    const bounds = parts.map(({ gathering }) => boundOf(gathering))
+    const lastMs = Math.max(...bounds)
+    const reservation: Reservation = {
+      want,
+      places: awaitsLimit ? new Map() : byAgentId(places),
+      startMs: awaitsLimit ? Number.POSITIVE_INFINITY : lastMs,
+      missing: new Map(
+        onAgents.map(({ account, tasks, gathering }) => [
+          (account.host as Host).id,
+          atLeastNothing(
+            addAmounts(toAmounts(want.size, tasks), atLeastNothing(gathering.free), -1),
+          ),
+        ]),
+      ),
+      awaitsOlderJob: needed.some(({ isOlderJob }) => isOlderJob),
+      isGuaranteed: ledger.isGuaranteed(want),
+      passedMs,
+    }
+    for (const [index, { account, tasks, gathering }] of parts.entries()) {
+      // Tasks that do not start together each go by their own agent.
+      const isAlone = want.count === 1 && places.size > 1 && account.host !== undefined
+      const startMs = isAlone ? (bounds[index] as number) : lastMs
+      const need = toAmounts(want.size, tasks)
+      const spare = addAmounts(freeAt(gathering, startMs), need, -1)
+      // Other roles cannot have what is exclusive to this one.
+      const exclusive = account.withExclusive(want.role, toAmounts({}))
+      const surplus = atLeastNothing(addAmounts({ ...exclusive }, need, -1))
+      for (const amounts of [spare, exclusive]) addAmounts(amounts, surplus, -1)
+      account.keeps.push({ reservation, need, startMs, spare, exclusive })
+    }
+    this.all.push(reservation)
+    this.#keeps.push(parts[0]!.account.keeps.at(-1) as Keep)
+    return reservation
+  }
+
+  /**
+   * Whether work that could not reserve has a tenure all the same. It keeps one that it has. And the first
+   * work of a role that other frameworks are in the way of gets one, or a teammate's tasks would take the
+   * room that the master gathers for it.
+   */
+  #staysAhead(want: Want, before: Tenure | undefined): boolean {
+    const ledger = this.#ledger
+    const top = topRoleOf(want.role)
+    const isInWay = (host: Host) =>
+      placesIn(addAmounts({ ...host.size }, host.foreign), want.size) > 0 &&
+      ledger.suits(want, host)
+    if (
+      before === undefined &&
+      (this.#withUnplaced.has(top) || !ledger.capacity.shared.some(isInWay))
+    )
+      return false
+    this.#withUnplaced.add(top)
+    return true
+  }
+}
+
+const LEVELS: ReadonlyArray<Awaits | undefined> = [undefined, 'later', 'limited', 'all']
+
+function widest(a: Awaits | undefined, b: Awaits | undefined): Awaits | undefined {
+  return LEVELS.indexOf(a) > LEVELS.indexOf(b) ? a : b
+}
+
+/** What a reservation needs of one account. */
+interface Part {
+  readonly account: Account
+  readonly tasks: number
+  readonly gathering: Gathering
+}

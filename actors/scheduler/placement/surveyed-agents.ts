@@ -1,0 +1,64 @@
+/** What is free on the agents by the last survey, as offers that a trial can place tasks on. */
+
+import type { AgentState } from '../../../protocol/v1/index.ts'
+import { addAmounts, amountsIn, atLeastNothing } from '../../../src/workloads/fit/amounts.ts'
+import { lastingAmounts } from '../../../src/workloads/parts.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import { takesSharedRoom } from '../core/books.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import { idOf } from '../data/volumes/on-agents.ts'
+import { RemainingOffer } from './fit.ts'
+import type { PlacementState } from './state.ts'
+import { hasGpus, type Survey, usableBy, wholeOffer } from './survey.ts'
+
+type Agents = ReadonlyMap<string, RemainingOffer>
+
+interface Placed {
+  readonly task: TaskRecord
+  readonly template: Template
+}
+
+/** What a role could get now on each agent of the last survey that is not to be vacated. */
+export function unusedAgents(
+  { surveyor, tasks, maintenance }: PlacementState,
+  role: string,
+): RemainingOffer[] {
+  if (surveyor.last === undefined) return []
+  const own = [...tasks.values()].map(({ workload, task }) => ({
+    task,
+    template: workload.templateOf(task),
+  }))
+  return freeAgents(surveyor.last, own, role).filter(
+    ({ offer }) => !maintenance.has(offer.agent_id.value),
+  )
+}
+
+/** What a role could get on each agent now. */
+export function freeAgents(survey: Survey, own: readonly Placed[], role: string): RemainingOffer[] {
+  const agents = survey.agents.map((agent) => {
+    const whole = wholeAgent(agent, role)
+    whole.occupy(foreignUse(agent, survey, role), [])
+    return [idOf(agent), whole] as const
+  })
+  return [...occupied(new Map(agents), own).values()]
+}
+
+/** Copies of the agents, with these tasks on them. */
+function occupied(agents: Agents, occupants: readonly Placed[]): Agents {
+  const copies = new Map([...agents].map(([id, agent]) => [id, agent.copy()]))
+  for (const { task, template } of occupants) {
+    const amounts = takesSharedRoom(task, template) ? lastingAmounts(template) : {}
+    copies.get(task.agent_id)?.occupy(amounts, Object.values(task.ports))
+  }
+  return copies
+}
+
+export function wholeAgent(agent: AgentState, role: string): RemainingOffer {
+  return new RemainingOffer(wholeOffer(agent, role), undefined, hasGpus(agent))
+}
+
+/** What other frameworks used at the time of the survey. */
+function foreignUse(agent: AgentState, survey: Survey, role: string) {
+  const all = amountsIn(usableBy(role, agent.allocated_resources))
+  return atLeastNothing(addAmounts(all, survey.own.byAgent.get(idOf(agent)) ?? {}, -1))
+}
