@@ -50,6 +50,8 @@ const UnusedVolume = Type.Object({
   age_ms: Type.Optional(Double),
   /** Of the backup that the service was last restored from, if any. */
   backup_age_ms: Type.Optional(Double),
+  /** An operator has adopted another one in its place since that restore. */
+  superseded: Type.Optional(Type.Boolean()),
 })
 /** A volume that an agent has for a service, while the service uses another one or none. */
 export type UnusedVolume = Static<typeof UnusedVolume>

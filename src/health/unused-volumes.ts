@@ -4,6 +4,7 @@ import { age } from '../terminal/times.ts'
 import { type Problem, problem } from './problems.ts'
 
 const shownMax = 5
+const supersededText = '. The volume in use was adopted in its place, and may have newer data'
 
 /** @param lastBackupMs the age of the last regular backup, for a service that was never restored */
 export function unusedNotices(service: ServiceState, lastBackupMs?: number): Problem[] {
@@ -13,29 +14,34 @@ export function unusedNotices(service: ServiceState, lastBackupMs?: number): Pro
   return newestFirst.slice(0, shownMax).map((unused, at) => {
     const { volume, hostname, index, age_ms } = unused
     const written = age_ms === undefined ? 'of unknown age' : `last written ${age(0, age_ms)} ago`
-    const cause = `${name} does not use its volume ${volume} on ${hostname}, ${written}${comparison(unused, lastBackupMs)}`
+    const cause = `${name} does not use its volume ${volume} on ${hostname}, ${written}${comparison(unused, lastBackupMs)}${unused.superseded ? supersededText : ''}`
     const isReplica = index !== undefined && (replicas?.count ?? 0) > Math.max(1, index)
     const when = isReplica
       ? 'It is a replica of a state, so adopt it only with the other replicas of its time:'
       : 'To go on with its data, run'
     const rest = more > 0 && at === shownMax - 1 ? ` "meseta volume ls" shows ${more} more.` : ''
-    const next = `${when} "${adoptLine(name, unused)}". That deletes nothing. If you do not need it, run "meseta volume rm ${volume}".${rest}`
+    const next = `${when} "${adoptLine(name, unused)}". The volume in use then becomes unused, with all that was written to it. If you do not need ${volume}, run "meseta volume rm ${volume}".${rest}`
     return problem('volume-unused', name, cause, next)
   })
 }
 
 /** For advice that leads to a backup. Empty without unused volumes. */
-export function adoptFirst({ name, unused_volumes: [first] = [] }: ServiceState): string {
+export function adoptFirst({ name, unused_volumes = [] }: ServiceState): string {
+  const first = unused_volumes.find(({ superseded }) => !superseded)
   if (first === undefined) return ''
   return `Its volume on ${first.hostname} may be newer than your backup: "${adoptLine(name, first)}" takes that. `
 }
 
-function comparison({ age_ms, backup_age_ms }: UnusedVolume, lastBackupMs?: number): string {
+function comparison(
+  { age_ms, backup_age_ms, superseded }: UnusedVolume,
+  lastBackupMs?: number,
+): string {
   const backupMs = backup_age_ms ?? lastBackupMs
   if (backupMs === undefined) return ''
   const which =
     backup_age_ms === undefined ? 'the last backup' : 'the backup that it was restored from'
-  const verdict = age_ms !== undefined && age_ms < backupMs ? ', so the volume is newer' : ''
+  const verdict =
+    !superseded && age_ms !== undefined && age_ms < backupMs ? ', so the volume is newer' : ''
   return `; ${which} is ${age(0, backupMs)} old${verdict}`
 }
 

@@ -85,6 +85,8 @@ export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   unrestored?: Unrestored[]
   /** When the backup was saved that its data was last restored from. */
   backup_ms?: number
+  /** The ids of the last bindings that an operator has left since then, to adopt others. */
+  left_homes?: readonly string[]
   /** Positions in the range of addresses: its own, then one for each instance (names/addresses.ts). */
   addresses?: readonly number[]
 }

@@ -24,6 +24,7 @@ import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, holderText, isSameHolder } from '../data/subjects.ts'
 import { isInPlace, partsOf, subjectOf, type Transfer } from '../data/transfer.ts'
 import { volumeIds } from '../data/volumes/on-agents.ts'
+import { noteLeft } from '../data/volumes/unused.ts'
 import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
 import { fileUsersOf } from './file-users.ts'
 import { holdersFor } from './parts.ts'
@@ -130,6 +131,7 @@ export class Copy {
     yield* this.#stop()
     const former = bindingOf(state, subject)
     state.doubts?.settle([former])
+    if (former !== undefined) noteLeft(state, { holder: subject, binding: former })
     if (former?.used)
       transfer.record.notes.push(
         `nothing was deleted: if ${former.host} has its former volumes, "meseta volume ls" shows them`,

@@ -311,7 +311,10 @@ class Operator {
   }
 
   /** Resolves with whether it has succeeded. */
-  async #transfer(fields: object, data?: string): Promise<boolean> {
+  async #transfer(
+    fields: { readonly kind: string; readonly [field: string]: unknown },
+    data?: string,
+  ): Promise<boolean> {
     const name = this.#plan.isNamed ? 'v' : 'db'
     const subject = { name, index: 0, named_storage: this.#plan.isNamed }
     let { transfer, error } = await this.#cluster.call('START_TRANSFER', { ...subject, ...fields })
@@ -321,7 +324,7 @@ class Operator {
       ;({ transfer, error } = await this.#cluster.call('CONTINUE_TRANSFER', call))
     }
     const { message } = error ?? transfer.failure ?? {}
-    this.#say(message ?? `the ${transfer.kind} has succeeded`)
+    this.#say(message ?? `the ${fields.kind} has succeeded`)
     return message === undefined
   }
 

@@ -136,7 +136,10 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
         return invalid(`${name} already has ${UNRESTORED_MAX} unfinished restores`)
       const lost = phase === 'lost' ? state.cx.now() / 1000 : undefined
       if (phase !== 'done') marks.push(defined({ index, lost, homes: lost ? homes : undefined }))
-      else if (saved !== undefined) service.backup_ms = saved * 1000
+      else if (saved !== undefined) {
+        service.backup_ms = saved * 1000
+        delete service.left_homes
+      }
       if (marks.length === 0) delete service.unrestored
       else service.unrestored = marks
     })

@@ -11,8 +11,9 @@ import { instanceOfVolume, storageOfVolume } from '../../../../src/resources/ser
 import { usesStorage } from '../../../../src/workloads/storage.ts'
 import { storageOf } from '../../../../src/workloads/uses.ts'
 import { ask, askAgents } from '../../core/requests.ts'
-import { afterEach } from '../../core/state.ts'
+import { afterEach, saveWorkload } from '../../core/state.ts'
 import { servicePrefix, type Workload } from '../../core/workload.ts'
+import { usersOf } from '../holders.ts'
 import type { DataState } from '../state.ts'
 import { type Data, type Holder, nameOf } from '../subjects.ts'
 import { volumeIds } from './on-agents.ts'
@@ -78,6 +79,7 @@ export class UnusedVolumes {
         ...('index' in holder ? { index: holder.index } : { storage: holder.storage }),
         age_ms: ageOf(cx.monotonic(), this.#changedMs.get(binding.id)),
         backup_age_ms: ageOf(cx.now(), service.document.backup_ms),
+        superseded: service.document.left_homes?.includes(binding.id) || undefined,
       }),
     )
   }
@@ -126,6 +128,15 @@ export class UnusedVolumes {
       stat,
       then,
     )
+  }
+}
+
+/** Call this when a holder adopts other volumes. Advice must not lead back to these as to newer data. */
+export function noteLeft(state: DataState, { holder, binding }: Data): void {
+  for (const user of usersOf(state, [holder]).filter(({ isLasting }) => isLasting)) {
+    const { left_homes = [] } = user.document
+    user.document.left_homes = [...left_homes, binding.id].slice(-LISTED_MAX)
+    saveWorkload(state, user)
   }
 }
 
