@@ -7,6 +7,7 @@ import type { Failure } from '../../../protocol/errors.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { conflict, notFound } from '../core/reasons.ts'
+import { rolesOfName } from '../core/roles.ts'
 import { afterEach } from '../core/state.ts'
 import { bindingOf, dropBinding, setBinding, tasksOfHolders, usersOf } from '../data/holders.ts'
 import { holdersOfTask } from '../data/mounts.ts'
@@ -70,7 +71,13 @@ export function startProvisional(
       (data) => isBound(data) && isKept(data) && !obstacleOf(state, data.holder),
     )
     const drop = ({ holder }: Data, done: () => void) => dropBinding(state, holder, done)
-    afterEach(due, drop, () => saveRestore(state, restore, due, () => then(restore)))
+    afterEach(due, drop, () =>
+      saveRestore(state, restore, due, () => {
+        // The instances have declined the offers of all other agents.
+        if (due.length > 0) state.driver.revive([rolesOfName(state.roles, name).storage])
+        then(restore)
+      }),
+    )
   })
   return undefined
 }

@@ -245,7 +245,7 @@ class Operator {
   }
 
   /** As the manual says, clients stay away while a restore is under way. */
-  async #write(): Promise<void> {
+  async #write(isRepaired = false): Promise<void> {
     const { service } = await this.#cluster.call('GET_SERVICE')
     const { host } = (await this.#inUse()) ?? {}
     const isServed =
@@ -253,7 +253,7 @@ class Operator {
     const runs = [...this.#database.running.values()].some((each) => each.host === host)
     // After a wipe, a restore has no volumes to go back to, so it stays unfinished on the empty ones.
     const isUnfinished = service.unrestored?.[0].homes?.length === 0 || !this.#isAtRest()
-    const isRestoring = this.#isRunning() || (service.unrestored && isUnfinished)
+    const isRestoring = this.#isRunning() || (service.unrestored && isUnfinished && !isRepaired)
     if (!isServed || !runs || isRestoring) return
     const file = `w${++this.#writes}`
     await this.#store(file)
@@ -293,6 +293,9 @@ class Operator {
     const inUse = await this.#inUse()
     for (const file of before.find(({ id }) => id === inUse?.id)?.files ?? [])
       this.#written.delete(file)
+    // She has her data back, so she lets the clients in.
+    await this.#cluster.w.world.advance(3000)
+    await this.#write(true)
   }
 
   /** Only data on a host that she has given up. */

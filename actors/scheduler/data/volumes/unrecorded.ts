@@ -35,7 +35,9 @@ export function otherBindingsOf(
   const prefix = bindingPrefixOf(holder)
   // These may be incomplete, or about to be deleted.
   const inTransfers = transfersWith(state.transfers, [holder]).flatMap(({ record }) =>
-    partsOf(record).map(({ source, target }) => (record.isDone ? source?.id : target?.id)),
+    partsOf(record)
+      .filter(({ source, target }) => target !== undefined && target.id !== source?.id)
+      .map(({ source, target }) => (record.isDone ? source?.id : target?.id)),
   )
   const known = [bindingOf(state, holder)?.id, ...inTransfers]
   return agents.flatMap((agent) => {

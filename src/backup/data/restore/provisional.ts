@@ -29,7 +29,7 @@ export class ProvisionalVolumes {
   readonly #reverted = new AbortController()
   readonly #closed = new AbortController()
   /** The ids of the lost places. */
-  readonly #ids: string[]
+  #ids: string[]
 
   /** @param ids of the places that an interrupted command has found lost */
   constructor(restorer: Restorer, ids: readonly string[]) {
@@ -41,6 +41,8 @@ export class ProvisionalVolumes {
   /** Takes over those of a command that was killed, or waits until the scheduler has reverted them. */
   async takeOver(): Promise<void> {
     await this.#awaitReverts({ forMs: START_MS, signal: this.#restorer.signal })
+    const reverts = await this.#send()
+    this.#ids = this.#ids.filter((own) => !reverts.some(({ id }) => id === own))
   }
 
   async start(lost: readonly Place[], force: boolean): Promise<void> {
