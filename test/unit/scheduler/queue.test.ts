@@ -22,8 +22,6 @@ function reserved(kind, { quotas = {}, holder = {} } = {}) {
   model.submit({ name: 'lab/holder', kind, ...size, ...holder })
   model.decide()
   assert.ok(starts(model, { name: 'old/brief', cpus: 0.5, limit: 10 }))
-  // A service reserves only while other work waits.
-  model.submit({ name: 'old/huge', cpus: 100 })
   assert.equal(placesOf(model.decide().reservations), ['lab/holder on a0'])
   return model
 }
@@ -89,6 +87,15 @@ test('a single task reserves only once a job has passed it, and then starts by t
   assert.is(model.waiters.length, 2)
 })
 
+test('a task that has been passed reserves while it waits alone, so that a smaller share stays behind it', () => {
+  const model = new QueueModel(1, { cpus: 8 })
+  model.start({ name: 'lab/long', cpus: 4, limit: 3600 }, 'a0')
+  model.submit({ name: 'lab/large', cpus: 8 })
+  assert.ok(starts(model, { name: 'lab/first', cpus: 1 }))
+  model.decide()
+  assert.not.ok(starts(model, { name: 'shop/second', cpus: 1 }))
+})
+
 test('a single task reserves nothing beside an older job without a time limit', () => {
   const model = new QueueModel(1, { cpus: 8 })
   model.start({ name: 'old/endless', cpus: 4 }, 'a0')
@@ -140,7 +147,6 @@ test('in a large cluster, the tasks of an array reserve a tenth of it', () => {
   for (let at = 0; at < 100; at++) model.start({ name: 'old/long', cpus: 4, limit: 600 }, `a${at}`)
   model.submit({ name: 'lab/array', cpus: 8, count: 50 })
   assert.ok(starts(model, { name: 'old/brief', cpus: 1, limit: 10 }))
-  model.submit({ name: 'old/huge', cpus: 100 })
   assert.is(model.decide().reservations[0].places.size, 10)
 })
 

@@ -122,7 +122,8 @@ export class Reservations {
     const { waiters, timeoutMs, monotonicMs } = this.#ledger.situation
     const { group, isLasting } = want.waiter
     const top = topRoleOf(want.role)
-    if (!group.together && (timeoutMs === 0 || waiters.length === 1)) return undefined
+    const isUnopposed = waiters.length === 1 && passedMs === undefined
+    if (!group.together && (timeoutMs === 0 || isUnopposed)) return undefined
     if (isLasting && monotonicMs - sinceMs < timeoutMs && !this.#withService.has(top)) return 'all'
     if (group.together && this.#isFirstJob()) return 'all'
     if (passedMs === undefined) return undefined
