@@ -9,21 +9,37 @@ import { type Amounts, endlessS, type Host, type QueuePlan, type Role, type Work
 
 /** The chance of each. */
 const features = {
-  arrays: 0.55,
-  gangs: 0.4,
-  services: 0.55,
-  frameworks: 0.3,
-  classes: 0.35,
-  owners: 0.4,
-  timeLimits: 0.5,
-  gpus: 0.35,
+  arrays: 0.35,
+  gangs: 0.25,
+  services: 0.45,
+  frameworks: 0.25,
+  classes: 0.25,
+  owners: 0.3,
+  timeLimits: 0.4,
+  gpus: 0.3,
   memory: 0.15,
-  models: 0.25,
-  guarantees: 0.3,
-  limits: 0.25,
+  models: 0.15,
+  guarantees: 0.2,
+  limits: 0.2,
   weights: 0.15,
-  preemption: 0.2,
+  preemption: 0.15,
 }
+
+type Feature = keyof typeof features
+
+/** Features that decide the order only together. Each plan has one of these, beside those that it draws. */
+const themes: ReadonlyArray<readonly Feature[]> = [
+  [],
+  ['timeLimits'],
+  ['classes'],
+  ['frameworks', 'services'],
+  ['gangs', 'timeLimits'],
+  ['arrays', 'owners', 'services'],
+  ['arrays', 'gangs', 'gpus', 'guarantees'],
+  ['arrays', 'models'],
+  ['arrays', 'limits'],
+  ['preemption', 'guarantees'],
+]
 
 const hostMem = 4096
 const arrayTasks = 100
@@ -43,7 +59,7 @@ class Drawing {
   constructor(draw: Random) {
     this.#draw = draw
     const drawn = Object.entries(features).filter(([, chance]) => draw.next() < chance)
-    this.#has = new Set(drawn.map(([name]) => name))
+    this.#has = new Set([...pick(draw, themes), ...drawn.map(([name]) => name)])
     this.#hosts = this.#drawHosts()
     this.#roles = this.#drawRoles()
   }
@@ -54,7 +70,7 @@ class Drawing {
     const small = 2 + draw.int(3) + (arrays > 0 ? 0 : 2 * this.#hosts.length)
     const work = [
       ...several(arrays, () => this.#array(arrayTasks / arrays)),
-      ...several(small, (index) => this.#small(index < small / 3 ? 0 : 10 + draw.int(100))),
+      ...several(small, (index) => this.#small(index < small / 3)),
       ...several(pick(draw, [1, 1, 2, 3]), () => this.#large()),
       ...several(this.#maybe('services') ? 1 + draw.int(2) : 0, () => this.#service()),
     ]
@@ -71,7 +87,7 @@ class Drawing {
     }
   }
 
-  #maybe(feature: keyof typeof features, chance = 1): boolean {
+  #maybe(feature: Feature, chance = 1): boolean {
     return this.#has.has(feature) && this.#draw.next() < chance
   }
 
@@ -121,8 +137,11 @@ class Drawing {
     return this.#work('array', kind, this.#smallSize(), fields)
   }
 
-  #small(atS: number): Work {
-    const runS = pick(this.#draw, [5, 25, 50, 90, endlessS, endlessS])
+  /** Large work meets the early ones, which mostly end. The others may pass it. */
+  #small(isEarly: boolean): Work {
+    const draw = this.#draw
+    const atS = isEarly ? 0 : 10 + draw.int(110)
+    const runS = pick(draw, isEarly ? [40, 60, 90, endlessS] : [5, 5, 25, 90, endlessS, endlessS])
     return this.#work('small', 'job', this.#smallSize(), { count: 1, atS, runS })
   }
 
@@ -143,7 +162,7 @@ class Drawing {
     const draw = this.#draw
     const isLarge = draw.int(4) === 0
     const atS = isLarge || draw.int(3) === 0 ? 5 + draw.int(80) : 0
-    const laterS = atS + 30 + draw.int(90)
+    const laterS = atS + 30 + draw.int(110)
     return this.#work('service', 'service', isLarge ? this.#largeSize() : this.#smallSize(), {
       ...{ count: isLarge ? 1 : pick(draw, [1, 1, 2]), atS, runS: endlessS },
       ...pick(draw, [{}, { crashS: laterS }, { crashS: laterS }, { updateS: laterS }]),

@@ -4,6 +4,7 @@ import {
   type History,
   isShownToReserve,
   type Moment,
+  mayBeBefore,
   patienceS,
   type Task,
   type Waiter,
@@ -31,6 +32,7 @@ const ownRoleS = 60 + patienceS
 /**
  * Q2, no overtaking. Work that reserves room is not delayed by a later task that may not pass it.
  * Exceptions:
+ * - work that the queue has shown before it is not later, whenever it was submitted;
  * - until room lies idle for it, other work may become the first in the queue;
  * - the rule cannot see which hosts a gang has reserved, so the task must be in the way of every choice;
  * - another framework's tasks and requests are the masters' business, which the world `offers` checks.
@@ -102,9 +104,12 @@ function backfills(plan: QueuePlan, task: Task, place: Placement, running: reado
  * Whether the task may pass for another reason than its time limit. While a service waits for an older
  * job, so may a role whose share is no larger, and its own role for a minute.
  */
-function isExcused({ plan, tasks }: History, task: Task, holder: Waiter, { running }: Moment) {
+function isExcused({ plan, tasks }: History, task: Task, holder: Waiter, moment: Moment) {
+  const { running, waiting } = moment
   const { work, sinceS } = holder
   if (mayPass(plan, task.work, work, running)) return true
+  const own = waiting.find((each) => each.work === task.work)
+  if (own?.entry !== undefined && mayBeBefore(own, holder)) return true
   const older = running.filter((each) => each.startS <= sinceS || each.work.kind === 'service')
   const there = plan.hosts.filter(({ name }) => name === task.host)
   if (work.kind !== 'service') return false

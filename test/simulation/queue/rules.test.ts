@@ -134,6 +134,15 @@ test('Q2: a higher class, a service, a short time limit and another framework ma
   assert.equal(passing(job('later', 1, 10, { limitS: 1000 }), 50), ['Q2'])
 })
 
+test('Q2: work that the queue shows before it may delay it', () => {
+  const ahead = job('ahead', 1, 8)
+  const shown = () => [
+    entry(ahead, 'AWAITS_OFFER'),
+    entry(large, 'HOLDS_RESOURCES', { position: 2 }),
+  ]
+  assert.equal(passing(ahead, undefined, { shown }), [])
+})
+
 test('Q2: the first in the queue must reserve once a smaller task has passed it', () => {
   const later = ran(job('later', 1, 20), 20)
   const shown = () => [entry(large, 'NO_ROOM')]
