@@ -7,38 +7,40 @@ import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
 import { type Amounts, endlessS, type Host, type QueuePlan, type Role, type Work } from './plan.ts'
 
-/** The chance of each. */
+/** The chance of each, in the plans that have the most. */
 const features = {
-  arrays: 0.35,
-  gangs: 0.25,
-  services: 0.45,
-  frameworks: 0.25,
-  classes: 0.25,
-  owners: 0.3,
-  timeLimits: 0.4,
-  gpus: 0.3,
-  memory: 0.15,
-  models: 0.15,
-  guarantees: 0.2,
-  limits: 0.2,
-  weights: 0.15,
-  preemption: 0.15,
+  roles: 0.9,
+  arrays: 0.4,
+  gangs: 0.4,
+  services: 0.5,
+  frameworks: 0.35,
+  classes: 0.35,
+  owners: 0.4,
+  timeLimits: 0.5,
+  gpus: 0.4,
+  memory: 0.2,
+  models: 0.2,
+  guarantees: 0.3,
+  limits: 0.3,
+  weights: 0.2,
+  preemption: 0.2,
 }
 
 type Feature = keyof typeof features
 
 /** Features that decide the order only together. Each plan has one of these, beside those that it draws. */
 const themes: ReadonlyArray<readonly Feature[]> = [
-  [],
-  ['timeLimits'],
-  ['classes'],
-  ['frameworks', 'services'],
+  ['roles', 'timeLimits'],
   ['gangs', 'timeLimits'],
+  ['classes', 'timeLimits'],
+  ['frameworks', 'services'],
+  ['roles', 'gpus'],
   ['arrays', 'owners', 'services'],
-  ['arrays', 'gangs', 'gpus', 'guarantees'],
-  ['arrays', 'models'],
-  ['arrays', 'limits'],
-  ['preemption', 'guarantees'],
+  ['arrays', 'roles', 'classes'],
+  ['arrays', 'roles', 'gpus', 'guarantees'],
+  ['arrays', 'roles', 'frameworks', 'models'],
+  ['arrays', 'roles', 'limits'],
+  ['roles', 'preemption', 'guarantees'],
 ]
 
 const hostMem = 4096
@@ -58,21 +60,33 @@ class Drawing {
 
   constructor(draw: Random) {
     this.#draw = draw
-    const drawn = Object.entries(features).filter(([, chance]) => draw.next() < chance)
+    const variety = pick(draw, [0.1, 0.5, 1])
+    const drawn = Object.entries(features).filter(([, chance]) => draw.next() < chance * variety)
     this.#has = new Set([...pick(draw, themes), ...drawn.map(([name]) => name)])
     this.#hosts = this.#drawHosts()
     this.#roles = this.#drawRoles()
   }
 
+  /** Small work comes first, and large work waits for it. More small work then tries to pass. */
   plan(): QueuePlan {
     const draw = this.#draw
+    const hosts = this.#hosts.length
     const arrays = this.#maybe('arrays') ? pick(draw, [1, 1, 2]) : 0
-    const small = 2 + draw.int(3) + (arrays > 0 ? 0 : 2 * this.#hosts.length)
+    const services = several(this.#maybe('services') ? pick(draw, [1, 1, 2]) : 0, (index) =>
+      this.#service(index === 0 && draw.int(4) > 0),
+    )
+    const residentCpus = services[0]?.atS === 0 ? services[0].size.cpus * services[0].count : 0
     const work = [
+      ...services,
       ...several(arrays, () => this.#array(arrayTasks / arrays)),
-      ...several(small, (index) => this.#small(index < small / 3)),
-      ...several(pick(draw, [1, 1, 2, 3]), () => this.#large()),
-      ...several(this.#maybe('services') ? 1 + draw.int(2) : 0, () => this.#service()),
+      ...several(arrays > 0 ? draw.int(2) : hosts + draw.int(hosts), () =>
+        this.#small(0, arrays > 0 ? [25, 60, endlessS] : [60, 60, 90, endlessS]),
+      ),
+      ...several(pick(draw, [1, 1, 2, 3]), () => this.#large(residentCpus)),
+      ...several(arrays > 0 ? 0 : hosts, () => this.#small(20 + draw.int(20), [5, endlessS])),
+      ...several(arrays > 0 ? draw.int(3) : 2 + draw.int(2 + hosts), () =>
+        this.#small(40 + draw.int(70), [5, 5, 25, 90, endlessS]),
+      ),
     ]
     return {
       timing: draw.int(1_000_000),
@@ -113,7 +127,7 @@ class Drawing {
   /** All guarantees together fit into the cluster. */
   #drawRoles(): Role[] {
     const draw = this.#draw
-    const names = ['lab', 'shop', 'ops'].slice(0, pick(draw, [1, 2, 2, 3]))
+    const names = ['lab', 'shop', 'ops'].slice(0, this.#maybe('roles') ? pick(draw, [2, 2, 3]) : 1)
     const total = (name: keyof Amounts) =>
       this.#hosts.reduce((sum, { size }) => sum + size[name], 0)
     return names.map((name) => {
@@ -137,35 +151,36 @@ class Drawing {
     return this.#work('array', kind, this.#smallSize(), fields)
   }
 
-  /** Large work meets the early ones, which mostly end. The others may pass it. */
-  #small(isEarly: boolean): Work {
-    const draw = this.#draw
-    const atS = isEarly ? 0 : 10 + draw.int(110)
-    const runS = pick(draw, isEarly ? [40, 60, 90, endlessS] : [5, 5, 25, 90, endlessS, endlessS])
-    return this.#work('small', 'job', this.#smallSize(), { count: 1, atS, runS })
+  #small(atS: number, runTimes: readonly number[]): Work {
+    const fields = { count: 1, atS, runS: pick(this.#draw, runTimes) }
+    return this.#work('small', 'job', this.#smallSize(), fields)
   }
 
-  #large(): Work {
+  /** @param residentCpus those of a service, beside which it should fit */
+  #large(residentCpus: number): Work {
     const draw = this.#draw
-    const fields = { count: 1, atS: 3 + draw.int(30), runS: pick(draw, [10, 30, endlessS]) }
+    const size = this.#largeSize(residentCpus)
+    const fields = { count: 1, atS: 3 + draw.int(12), runS: pick(draw, [10, 30, endlessS]) }
     if (this.#maybe('gangs', 0.7)) {
-      const size = draw.int(2) === 0 ? this.#largeSize() : this.#smallSize()
-      return this.#work('gang', 'gang', size, { ...fields, count: pick(draw, [2, 2, 3]) })
+      const count = pick(draw, [2, 2, 3])
+      // Now and then, there are too few hosts for it.
+      const isSpread = count <= this.#hosts.length || draw.int(8) === 0
+      const part = { ...this.#smallSize(), cpus: Math.max(1, Math.floor(size.cpus / count)) }
+      return this.#work('gang', 'gang', isSpread ? size : part, { ...fields, count })
     }
-    if (this.#maybe('frameworks', 0.6))
-      return this.#work('command', 'framework', this.#largeSize(), fields)
-    const count = pick(draw, [1, 1, 1, 3])
-    return this.#work('large', 'job', this.#largeSize(), { ...fields, count })
+    if (this.#maybe('frameworks', 0.6)) return this.#work('command', 'framework', size, fields)
+    return this.#work('large', 'job', size, { ...fields, count: pick(draw, [1, 1, 1, 3]) })
   }
 
-  #service(): Work {
+  /** @param isResident it is there before all other work */
+  #service(isResident: boolean): Work {
     const draw = this.#draw
-    const isLarge = draw.int(4) === 0
-    const atS = isLarge || draw.int(3) === 0 ? 5 + draw.int(80) : 0
-    const laterS = atS + 30 + draw.int(110)
-    return this.#work('service', 'service', isLarge ? this.#largeSize() : this.#smallSize(), {
-      ...{ count: isLarge ? 1 : pick(draw, [1, 1, 2]), atS, runS: endlessS },
-      ...pick(draw, [{}, { crashS: laterS }, { crashS: laterS }, { updateS: laterS }]),
+    const isLarge = !isResident && draw.int(2) === 0
+    const atS = isResident ? 0 : 5 + draw.int(60)
+    const laterS = atS + 45 + draw.int(80)
+    return this.#work('service', 'service', isLarge ? this.#largeSize(0) : this.#smallSize(), {
+      ...{ count: isLarge ? 1 : pick(draw, [1, 1, 1, 2]), atS, runS: endlessS },
+      ...pick(draw, [{}, { crashS: laterS }, { updateS: laterS }]),
     })
   }
 
@@ -178,13 +193,13 @@ class Drawing {
   }
 
   /** Most or all of one resource of a host. */
-  #largeSize(): Amounts {
+  #largeSize(residentCpus: number): Amounts {
     const draw = this.#draw
     const { size } = pick(draw, this.#hosts)
-    if (size.gpus > 0 && draw.next() < 0.7)
+    if (size.gpus > 0 && draw.next() < 0.5)
       return { cpus: pick(draw, [1, 2, 4]), mem: 64, gpus: size.gpus }
     if (this.#maybe('memory', 0.6)) return { cpus: 1, mem: size.mem - 512, gpus: 0 }
-    return { cpus: size.cpus - draw.int(2), mem: 64, gpus: 0 }
+    return { cpus: Math.max(2, size.cpus - residentCpus - pick(draw, [0, 0, 1])), mem: 64, gpus: 0 }
   }
 
   #work(
@@ -194,7 +209,7 @@ class Drawing {
     fields: Pick<Work, 'count' | 'atS' | 'runS' | 'crashS' | 'updateS'>,
   ): Work {
     const draw = this.#draw
-    const hasClass = kind !== 'framework' && this.#maybe('classes', 0.5)
+    const hasClass = kind !== 'framework' && this.#maybe('classes', 0.6)
     const hasLimit = (kind === 'job' || kind === 'gang') && this.#maybe('timeLimits', 0.8)
     const hasModel = kind !== 'framework' && this.#maybe('models', 0.4)
     const limitS = fields.runS === endlessS ? 3600 : fields.runS * pick(draw, [1, 1, 2]) + 2
@@ -202,7 +217,7 @@ class Drawing {
       ...{ name, kind, size, ...fields },
       role: pick(draw, this.#roles).name,
       owner: this.#maybe('owners', 0.5) ? 'bob' : 'ann',
-      class: hasClass ? pick(draw, ['preferred', 'preferred', 'spare'] as const) : 'normal',
+      class: hasClass ? pick(draw, ['preferred', 'spare'] as const) : 'normal',
       ...(hasLimit && { limitS, limitsRun: fields.count === 1 && draw.int(3) === 0 }),
       ...(hasModel && { model: pick(draw, this.#hosts).model }),
     }
