@@ -14,6 +14,7 @@ const [Add, Pass, Arm] = ['ADD', 'PASS', 'ARM'].map((name) =>
   message(name, 'A step.', Type.Object({})),
 )
 let isBroken = false
+let spend = () => {}
 
 const Counter = entity({
   label: 'counter',
@@ -22,6 +23,7 @@ const Counter = entity({
   handlers: {
     ADD(state) {
       if (isBroken) throw new Error('on purpose')
+      spend()
       state.count++
     },
     PASS: (_state, _body, cx) => cx.send({ entity: 'counter', id: 'sum' }, Add, {}),
@@ -48,6 +50,34 @@ test('a node that misses questions keeps its roles for as long as it answers req
     await e.w.advance(200)
   }
   assert.equal([await nodesOf(), await epoch()], before)
+  await e.w.stop()
+})
+
+test('a node that stays behind answers at its full rate, and forgets the requests that time out', async () => {
+  const e = await entityWorld([Counter], { idleMs: 1 })
+  // Each turn seems to take 200 ms, so the host rests for 10 ms after it.
+  const { clock } = e.w
+  let turnAtMs = -1
+  e.nodes.get('a').cell('entities').monotonic = () =>
+    clock.monotonic() + (clock.monotonic() === turnAtMs ? 200 : 0)
+  spend = () => {
+    turnAtMs = clock.monotonic()
+  }
+  let [asked, answered] = [0, 0]
+  for (let round = 0; round < 100; round++) {
+    for (const _ of Array(30))
+      e.get(`${asked++}`)
+        .ask(Add, {}, { timeoutMs: 1_000 })
+        .then(
+          () => answered++,
+          () => {},
+        )
+    await e.w.advance(100)
+  }
+  const { active } = await e.w.run(e.askActor(pid('entities', 'a'), DescribeHost, {}))
+  spend = () => {}
+  assert.ok(answered > 900, `${answered} answers`)
+  assert.ok(active < 1_200, `${active} of ${asked} entities are in memory`)
   await e.w.stop()
 })
 

@@ -20,7 +20,7 @@ import type { InvocationEvent, Turn } from '../define/turn.ts'
 import { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import { type Attempt, sum } from '../store/receipts.ts'
-import { dueName, ENTITY_PREFIX, type FailingRun, messageIdOf, nameOf } from '../store/record.ts'
+import { dueName, ENTITY_PREFIX, type FailingRun, nameOf } from '../store/record.ts'
 import { isExpired } from '../store/state-index.ts'
 import type { Commit, Loaded } from '../store/storage.ts'
 import { writeRecord } from '../store/writing.ts'
@@ -40,6 +40,7 @@ import { openEntity } from './opening.ts'
 import { isRemoval } from './operations.ts'
 import { type Request, Requests } from './requests.ts'
 import type { Lane, TurnTaker } from './turn-queue.ts'
+import { undeferNext } from './undeferring.ts'
 import { Watchers } from './watchers.ts'
 
 export class Activation implements TurnTaker {
@@ -161,6 +162,7 @@ export class Activation implements TurnTaker {
   call(ticket: string): void {
     this.#calls.push(ticket)
     if (this.#instance !== undefined) this.#open()
+    else this.#wait('promises')
   }
 
   /** Starts these invocations again before their pauses are over. */
@@ -173,6 +175,7 @@ export class Activation implements TurnTaker {
   rewrite(): void {
     this.#needsWrite = true
     if (this.#instance !== undefined) this.#open()
+    else this.#wait('timers')
   }
 
   expire(nowMs: number): void {
@@ -180,6 +183,9 @@ export class Activation implements TurnTaker {
     this.#watchers?.flush()
     this.#requests.expire(nowMs)
     this.#requests.timeOut(this.#inbox.takeExpired(nowMs))
+    // The lane of late requests may get no time for as long as an overload lasts.
+    if (this.#inbox.size > 0 || !this.#home.turns.remove('late', this)) return
+    if (this.#loaded && !this.#home.turns.has(this)) this.drop('its requests have timed out')
   }
 
   /** What was not committed may or may not be stored. Its callers ask again, and find out. */
@@ -192,6 +198,7 @@ export class Activation implements TurnTaker {
     this.abortInvocations()
     for (const ticket of this.#calls) this.#home.slots.abandon(ticket)
     this.#alarm.cancel()
+    this.#home.turns.remove('late', this)
     this.#home.bytes.active -= this.#bytes
     this.#countMail(-this.#mailBytes)
     this.#home.dropped(this.name)
@@ -244,7 +251,8 @@ export class Activation implements TurnTaker {
 
   #waitForAll(): void {
     for (const lane of this.#inbox.lanes) this.#wait(lane)
-    if (this.#inbox.size === 0) this.#wait(this.#calls.length > 0 ? 'promises' : 'timers')
+    if (this.#inbox.size === 0 || this.#inbox.hasOnlyLate)
+      this.#wait(this.#calls.length > 0 ? 'promises' : 'timers')
   }
 
   #open(): Change {
@@ -321,21 +329,13 @@ export class Activation implements TurnTaker {
 
   /** Takes the oldest message that the state no longer defers. */
   #undefer(instance: Instance): boolean {
-    const still = new Set<string>()
-    for (const each of this.#deliveries.deferred) {
-      const offer = (change: Change) => this.#deliveries.undefer(each, change)
-      if (!still.has(each.type) && this.#run(messageIdOf(each), each.type, offer)) return true
-      still.add(each.type)
-    }
-    this.#requests.expire(this.#home.cx.monotonic())
-    for (const request of this.#requests.parked) {
-      if (!request.isDeferred || still.has(request.attempt.message)) continue
-      this.#serve(instance, request)
-      if (!request.isDeferred) return true
-      still.add(request.attempt.message)
-    }
-    instance.mayUndefer = false
-    return false
+    const [deliveries, nowMs] = [this.#deliveries, this.#home.cx.monotonic()]
+    const hasTaken = undeferNext(deliveries.deferred, this.#requests, nowMs, {
+      message: (each, id) => this.#run(id, each.type, (change) => deliveries.undefer(each, change)),
+      request: (request) => this.#serve(instance, request),
+    })
+    if (!hasTaken) instance.mayUndefer = false
+    return hasTaken
   }
 
   #serve(instance: Instance, request: Request): void {

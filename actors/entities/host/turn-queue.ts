@@ -57,6 +57,11 @@ export class TurnQueue {
     this.#lanes[lane].add(taker)
   }
 
+  /** Returns whether it was there. */
+  remove(lane: Lane, taker: TurnTaker): boolean {
+    return this.#lanes[lane].remove(taker)
+  }
+
   /** For what follows a commit: its work is done, and only its effects are missing. */
   addFirst(run: () => void): void {
     this.#first.push(run)
@@ -123,17 +128,24 @@ export class TurnQueue {
 /** First come, first served, and each at most once. */
 class Line {
   readonly members = new Set<TurnTaker>()
-  readonly #order = new Ring<TurnTaker>()
+  /** It stays at the first member. A new one would pass all the places of those that have left. */
+  #first = this.members.values()
 
   add(taker: TurnTaker): void {
-    if (this.members.has(taker)) return
     this.members.add(taker)
-    this.#order.push(taker)
+  }
+
+  remove(taker: TurnTaker): boolean {
+    if (!this.members.delete(taker)) return false
+    // An iterator that never moves keeps every former table of its set alive.
+    this.#first = this.members.values()
+    return true
   }
 
   shift(): TurnTaker | undefined {
-    const taker = this.#order.shift()
-    if (taker !== undefined) this.members.delete(taker)
+    if (this.members.size === 0) return undefined
+    const taker = this.#first.next().value!
+    this.members.delete(taker)
     return taker
   }
 }
