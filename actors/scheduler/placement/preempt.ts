@@ -62,7 +62,11 @@ export function preempt(state: PlacementState, group: TaskGroup, rank: number): 
     binding: pendingTask.binding,
     agentId: tie?.host?.agent_id,
   })
-  const agents = agentsNow(state)
+  // On an agent that is reserved for other work, the room of the victims would go to that work.
+  const { barriers = [] } = (wait && state.decision.standings.get(wait)) ?? {}
+  const agents = agentsNow(state).filter(
+    ({ agent_id }) => !barriers.some(({ places }) => places.has(agent_id.value)),
+  )
   // A global service needs room on each of its agents.
   const pinned = new Set(group.pending.map(({ agentId }) => agentId))
   const byAgent = groupBy(lower, ({ task }) => task.agent_id)
