@@ -36,7 +36,7 @@ withPython('a framework in Python passes', slow, () =>
 )
 
 finds('failover', 'takes a new id', /with another id/, '2m')
-finds('broker-restart', 'ignores reconnections', /did not subscribe again/)
+finds('broker-restart', 'subscribes only once', /did not subscribe again/)
 finds('lost-accept', 'names no tasks', /never asked about 3 tasks/)
 finds('lost-agent', 'never revives', /lost 3 tasks, and neither launched/)
 finds('rescinded-offers', 'keeps rescinded offers', /on an offer that had been rescinded/, '2m')
@@ -46,6 +46,10 @@ test.leaveRestToRelease()
 
 test("the SDK's example passes", slow, () =>
   passesAll([process.execPath, '--import', 'tsx', 'examples/hello-framework.mts']),
+)
+
+test('a framework that uses HTTP passes', slow, () =>
+  passesAll([process.execPath, 'test/support/http-framework.mjs']),
 )
 
 test('the framework without a mistake passes', slow, () => passesAll([...mistaken, 'none']))

@@ -54,12 +54,10 @@ function launch() {
     return { name: 'task', ...ids, resources, command: { value: 'sleep 0.1' } }
   })
   missing = 0
-  send('ACCEPT', {
-    offer_ids: [offer.id],
-    operations: [{ type: 'LAUNCH', launch: { task_infos } }],
-  })
+  const operations = [{ type: 'LAUNCH', launch: { task_infos } }]
+  if (makes('never revives')) send('SUPPRESS', {})
+  send('ACCEPT', { offer_ids: [offer.id], operations, filters: { refuse_seconds: 0 } })
   if (!makes('never revives')) return
-  send('SUPPRESS', {})
   send('DECLINE', { offer_ids: [...offers.values()].map((each) => each.id) })
   offers.clear()
 }
@@ -87,7 +85,8 @@ function onEvent(event) {
 }
 
 nats.subscribe('meseta.framework.*.event', { callback: (_, message) => onEvent(message.json()) })
-if (!makes('ignores new leaders')) nats.subscribe('meseta.events.leader.*', { callback: subscribe })
+if (!makes('ignores new leaders') && !makes('subscribes only once'))
+  nats.subscribe('meseta.events.leader.*', { callback: subscribe })
 void subscribe()
 for await (const { type } of nats.status())
-  if (type === 'reconnect' && !makes('ignores reconnections')) void subscribe()
+  if (type === 'reconnect' && !makes('subscribes only once')) void subscribe()

@@ -149,7 +149,8 @@ class Broker:
         await client.subscribe(f"{self._cluster}.events.leader.*", cb=self._on_event)
         if await self._is_denied():
             whose = f"the framework {self.framework_id} of the cluster {self._cluster}"
-            raise MesetaError("DENIED", f"the login is not for {whose}")
+            advice = "Check MESETA_CLUSTER, and leave out framework_id to use the login's own."
+            raise MesetaError("DENIED", f"the login is not for {whose}. {advice}")
         known = {without_password(each) for each in self._servers}
         self._servers.extend({url.geturl() for url in client.discovered_servers} - known)
         self._outbox = asyncio.Queue()

@@ -75,6 +75,14 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
         states = [(await self.next(self.heard.updates)).state for _ in range(3)]
         self.assertEqual(states, ["TASK_STARTING", "TASK_RUNNING", "TASK_FINISHED"])
         self.assertEqual(driver.tasks, {})
+        self.assertTrue(self.heard.others.empty(), "the master drops none of the driver's calls")
+
+    async def test_the_log_names_a_field_that_the_master_ignores(self):
+        driver = self.start()
+        with self.assertLogs("meseta", "WARNING") as logged:
+            await self.launch(driver, "true", lables={"labels": [{"key": "misspelled"}]})
+            self.assertEqual((await self.next(self.heard.others))["type"], "CALL_DROPPED")
+        self.assertRegex(logged.output[0], "ignored a part of ACCEPT: .*lables")
 
     async def test_offers_fit_the_needs_and_an_impossible_need_is_reported(self):
         huge = Need(cpus=999, mem=16)
