@@ -5159,6 +5159,9 @@ components:
                 $ref: "#/components/schemas/AgentID"
               all:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.RESCIND_OFFERS.reply:
       name: "RESCIND_OFFERS reply"
       summary: "Answers RESCIND_OFFERS."
@@ -5332,6 +5335,9 @@ components:
               timeout_ms:
                 type: "number"
                 exclusiveMinimum: 0
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.UPDATE_OFFER_GRANT.reply:
       name: "UPDATE_OFFER_GRANT reply"
       summary: "Answers UPDATE_OFFER_GRANT."
@@ -5359,6 +5365,9 @@ components:
               framework:
                 type: "string"
                 minLength: 1
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.REMOVE_OFFER_GRANT.reply:
       name: "REMOVE_OFFER_GRANT reply"
       summary: "Answers REMOVE_OFFER_GRANT."
@@ -5455,6 +5464,9 @@ components:
             properties:
               framework_id:
                 $ref: "#/components/schemas/FrameworkID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.TEARDOWN.reply:
       name: "TEARDOWN reply"
       summary: "Answers TEARDOWN."
@@ -5483,6 +5495,9 @@ components:
                 $ref: "#/components/schemas/TaskID"
               kill_policy:
                 $ref: "#/components/schemas/KillPolicy"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.KILL_TASK.reply:
       name: "KILL_TASK reply"
       summary: "Answers KILL_TASK."
@@ -5556,6 +5571,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Resource"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.RESERVE_RESOURCES.reply:
       name: "RESERVE_RESOURCES reply"
       summary: "Answers RESERVE_RESOURCES."
@@ -5585,6 +5603,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Resource"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.UNRESERVE_RESOURCES.reply:
       name: "UNRESERVE_RESOURCES reply"
       summary: "Answers UNRESERVE_RESOURCES."
@@ -5614,6 +5635,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Resource"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.CREATE_VOLUMES.reply:
       name: "CREATE_VOLUMES reply"
       summary: "Answers CREATE_VOLUMES."
@@ -5643,6 +5667,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Resource"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.DESTROY_VOLUMES.reply:
       name: "DESTROY_VOLUMES reply"
       summary: "Answers DESTROY_VOLUMES."
@@ -5673,6 +5700,9 @@ components:
                 $ref: "#/components/schemas/Resource"
               addition:
                 $ref: "#/components/schemas/Resource"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.GROW_VOLUME.reply:
       name: "GROW_VOLUME reply"
       summary: "Answers GROW_VOLUME."
@@ -5703,6 +5733,9 @@ components:
                 $ref: "#/components/schemas/Resource"
               subtract:
                 $ref: "#/components/schemas/Value.Scalar"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.SHRINK_VOLUME.reply:
       name: "SHRINK_VOLUME reply"
       summary: "Answers SHRINK_VOLUME."
@@ -5743,6 +5776,9 @@ components:
               mark_gone:
                 type: "boolean"
                 default: false
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.DRAIN_AGENT.reply:
       name: "DRAIN_AGENT reply"
       summary: "Answers DRAIN_AGENT."
@@ -5767,6 +5803,9 @@ components:
             properties:
               agent_id:
                 $ref: "#/components/schemas/AgentID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.DEACTIVATE_AGENT.reply:
       name: "DEACTIVATE_AGENT reply"
       summary: "Answers DEACTIVATE_AGENT."
@@ -5791,6 +5830,9 @@ components:
             properties:
               agent_id:
                 $ref: "#/components/schemas/AgentID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.REACTIVATE_AGENT.reply:
       name: "REACTIVATE_AGENT reply"
       summary: "Answers REACTIVATE_AGENT."
@@ -5815,6 +5857,9 @@ components:
             properties:
               agent_id:
                 $ref: "#/components/schemas/AgentID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.MARK_AGENT_GONE.reply:
       name: "MARK_AGENT_GONE reply"
       summary: "Answers MARK_AGENT_GONE."
@@ -5915,6 +5960,9 @@ components:
             properties:
               schedule:
                 $ref: "#/components/schemas/maintenance.Schedule"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.UPDATE_MAINTENANCE_SCHEDULE.reply:
       name: "UPDATE_MAINTENANCE_SCHEDULE reply"
       summary: "Answers UPDATE_MAINTENANCE_SCHEDULE."
@@ -5941,6 +5989,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/MachineID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.START_MAINTENANCE.reply:
       name: "START_MAINTENANCE reply"
       summary: "Answers START_MAINTENANCE."
@@ -5967,6 +6018,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/MachineID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.STOP_MAINTENANCE.reply:
       name: "STOP_MAINTENANCE reply"
       summary: "Answers STOP_MAINTENANCE."
@@ -6041,6 +6095,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/quota.QuotaConfig"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.UPDATE_QUOTA.reply:
       name: "UPDATE_QUOTA reply"
       summary: "Answers UPDATE_QUOTA."
@@ -6107,6 +6164,9 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/WeightInfo"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.UPDATE_WEIGHTS.reply:
       name: "UPDATE_WEIGHTS reply"
       summary: "Answers UPDATE_WEIGHTS."
@@ -6133,6 +6193,9 @@ components:
                 type: "array"
                 items:
                   type: "string"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.REMOVE_WEIGHTS.reply:
       name: "REMOVE_WEIGHTS reply"
       summary: "Answers REMOVE_WEIGHTS."
@@ -6239,6 +6302,9 @@ components:
                     items:
                       type: "string"
                       minLength: 1
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.ADD_TEAM.reply:
       name: "ADD_TEAM reply"
       summary: "Answers ADD_TEAM."
@@ -6264,6 +6330,9 @@ components:
               name:
                 type: "string"
                 minLength: 1
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.REMOVE_TEAM.reply:
       name: "REMOVE_TEAM reply"
       summary: "Answers REMOVE_TEAM."
@@ -6296,6 +6365,9 @@ components:
                 maxLength: 256
               as_default:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.ADD_MEMBER.reply:
       name: "ADD_MEMBER reply"
       summary: "Answers ADD_MEMBER."
@@ -6326,6 +6398,9 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 256
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.REMOVE_MEMBER.reply:
       name: "REMOVE_MEMBER reply"
       summary: "Answers REMOVE_MEMBER."
@@ -6352,6 +6427,9 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 256
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.FORGET_MEMBER.reply:
       name: "FORGET_MEMBER reply"
       summary: "Answers FORGET_MEMBER."
@@ -6376,6 +6454,9 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.SET_ACLS.reply:
       name: "SET_ACLS reply"
       summary: "Answers SET_ACLS."
@@ -6400,6 +6481,9 @@ components:
             properties:
               principal:
                 type: "string"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     masterCall.END_SESSIONS.reply:
       name: "END_SESSIONS reply"
       summary: "Answers END_SESSIONS."
@@ -7878,6 +7962,9 @@ components:
                 $ref: "#/components/schemas/CommandInfo"
               tty_info:
                 $ref: "#/components/schemas/TTYInfo"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.OPEN_SESSION.reply:
       name: "OPEN_SESSION reply"
       summary: "Answers OPEN_SESSION."
@@ -7918,6 +8005,9 @@ components:
                 maximum: 10000
               forget:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.READ_SESSION.reply:
       name: "READ_SESSION reply"
       summary: "Answers READ_SESSION."
@@ -7983,6 +8073,9 @@ components:
                   - "KILL"
               end:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.WRITE_SESSION.reply:
       name: "WRITE_SESSION reply"
       summary: "Answers WRITE_SESSION."
@@ -8035,6 +8128,9 @@ components:
                 type: "object"
                 additionalProperties:
                   $ref: "#/components/schemas/Value.Scalar"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.LAUNCH_CONTAINER.reply:
       name: "LAUNCH_CONTAINER reply"
       summary: "Answers LAUNCH_CONTAINER."
@@ -8100,6 +8196,9 @@ components:
                 type: "integer"
                 minimum: -2147483648
                 maximum: 2147483647
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.KILL_CONTAINER.reply:
       name: "KILL_CONTAINER reply"
       summary: "Answers KILL_CONTAINER."
@@ -8124,6 +8223,9 @@ components:
             properties:
               container_id:
                 $ref: "#/components/schemas/ContainerID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.REMOVE_CONTAINER.reply:
       name: "REMOVE_CONTAINER reply"
       summary: "Answers REMOVE_CONTAINER."
@@ -8152,6 +8254,9 @@ components:
                 $ref: "#/components/schemas/CommandInfo"
               container:
                 $ref: "#/components/schemas/ContainerInfo"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.LAUNCH_NESTED_CONTAINER.reply:
       name: "LAUNCH_NESTED_CONTAINER reply"
       summary: "Answers LAUNCH_NESTED_CONTAINER."
@@ -8217,6 +8322,9 @@ components:
                 type: "integer"
                 minimum: -2147483648
                 maximum: 2147483647
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.KILL_NESTED_CONTAINER.reply:
       name: "KILL_NESTED_CONTAINER reply"
       summary: "Answers KILL_NESTED_CONTAINER."
@@ -8241,6 +8349,9 @@ components:
             properties:
               container_id:
                 $ref: "#/components/schemas/ContainerID"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.REMOVE_NESTED_CONTAINER.reply:
       name: "REMOVE_NESTED_CONTAINER reply"
       summary: "Answers REMOVE_NESTED_CONTAINER."
@@ -8266,6 +8377,9 @@ components:
                   $ref: "#/components/schemas/Image"
           ended_sandboxes:
             type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     agentCall.PRUNE_IMAGES.reply:
       name: "PRUNE_IMAGES reply"
       summary: "Answers PRUNE_IMAGES."
@@ -8401,6 +8515,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.APPLY_WORK.reply:
       name: "APPLY_WORK reply"
       summary: "Answers APPLY_WORK."
@@ -8426,6 +8543,15 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Finding"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_SERVICES:
       name: "GET_SERVICES"
       summary: "The services and their status."
@@ -8470,6 +8596,15 @@ components:
                   type: "string"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_SERVICE:
       name: "GET_SERVICE"
       summary: "One service with its document."
@@ -8555,6 +8690,15 @@ components:
                 additionalProperties:
                   type: "string"
                   pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_VERSIONS:
       name: "GET_VERSIONS"
       summary: "The last versions of a service, oldest first."
@@ -8597,6 +8741,15 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Version"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_NEWEST_IMAGES:
       name: "GET_NEWEST_IMAGES"
       summary: "Has an agent look up the images of a service, which can take two minutes. RESTART_SERVICE takes them."
@@ -8643,6 +8796,15 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.NewestImage"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.READ_IMAGE:
       name: "READ_IMAGE"
       summary: "Has an agent read the configuration of an image in a registry, with the logins that a service of this name would get."
@@ -8668,6 +8830,9 @@ components:
               image:
                 type: "string"
                 maxLength: 1024
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.READ_IMAGE.reply:
       name: "READ_IMAGE reply"
       summary: "Answers READ_IMAGE."
@@ -8689,6 +8854,15 @@ components:
                 additionalProperties: true
               problem:
                 type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_INSTANCES:
       name: "GET_INSTANCES"
       summary: "The tasks of a service."
@@ -8739,6 +8913,15 @@ components:
                   $ref: "#/components/schemas/Work.Task"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_INSTANCE_PORTS:
       name: "GET_INSTANCE_PORTS"
       summary: "The ports of the instances of all services."
@@ -8779,6 +8962,15 @@ components:
                   $ref: "#/components/schemas/Work.InstancePort"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.RETRY_SERVICE:
       name: "RETRY_SERVICE"
       summary: "Starts failed instances now, without waiting for the end of their back-off."
@@ -8804,12 +8996,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.RETRY_SERVICE.reply:
       name: "RETRY_SERVICE reply"
       summary: "Answers RETRY_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.MARK_RESTORE:
       name: "MARK_RESTORE"
       summary: "Records that a restore of the data of a service begins or is done. Backups leave that data out meanwhile."
@@ -8853,12 +9057,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.MARK_RESTORE.reply:
       name: "MARK_RESTORE reply"
       summary: "Answers MARK_RESTORE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.SCALE_SERVICE:
       name: "SCALE_SERVICE"
       summary: "Sets the number of instances of a service."
@@ -8893,12 +9109,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.SCALE_SERVICE.reply:
       name: "SCALE_SERVICE reply"
       summary: "Answers SCALE_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.PROMOTE_SERVICE:
       name: "PROMOTE_SERVICE"
       summary: "Approves the canaries and continues the update."
@@ -8924,12 +9152,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.PROMOTE_SERVICE.reply:
       name: "PROMOTE_SERVICE reply"
       summary: "Answers PROMOTE_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.REVERT_SERVICE:
       name: "REVERT_SERVICE"
       summary: "Returns to an earlier version; by default to the last one that worked."
@@ -8967,12 +9207,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.REVERT_SERVICE.reply:
       name: "REVERT_SERVICE reply"
       summary: "Answers REVERT_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.CANCEL_DEPLOYMENT:
       name: "CANCEL_DEPLOYMENT"
       summary: "Ends the current deployment of a service without going back. An update is paused."
@@ -8998,12 +9250,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.CANCEL_DEPLOYMENT.reply:
       name: "CANCEL_DEPLOYMENT reply"
       summary: "Answers CANCEL_DEPLOYMENT."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.RESTART_SERVICE:
       name: "RESTART_SERVICE"
       summary: "Replaces all instances step by step, as in an update. They get the current image and secrets."
@@ -9038,12 +9302,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.RESTART_SERVICE.reply:
       name: "RESTART_SERVICE reply"
       summary: "Answers RESTART_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.REBALANCE_SERVICE:
       name: "REBALANCE_SERVICE"
       summary: "Moves instances step by step to the hosts that have the fewest."
@@ -9069,6 +9345,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.REBALANCE_SERVICE.reply:
       name: "REBALANCE_SERVICE reply"
       summary: "Answers REBALANCE_SERVICE."
@@ -9090,6 +9369,15 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.REMOVE_SERVICE:
       name: "REMOVE_SERVICE"
       summary: "Removes a service and ends its instances."
@@ -9115,12 +9403,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.REMOVE_SERVICE.reply:
       name: "REMOVE_SERVICE reply"
       summary: "Answers REMOVE_SERVICE."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_ROUTES:
       name: "GET_ROUTES"
       summary: "The routes of all services, for proxies."
@@ -9204,6 +9504,15 @@ components:
                 type: "string"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.SHARE_TRAFFIC:
       name: "SHARE_TRAFFIC"
       summary: "Sets each version's share of a service's traffic, in percent. Without shares every instance gets the same."
@@ -9234,12 +9543,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.SHARE_TRAFFIC.reply:
       name: "SHARE_TRAFFIC reply"
       summary: "Answers SHARE_TRAFFIC."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_STORAGE:
       name: "GET_STORAGE"
       summary: "The locations of a service's data, even if the service was removed."
@@ -9285,6 +9606,15 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Home"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.FORGET_STORAGE:
       name: "FORGET_STORAGE"
       summary: "Lets instances start with empty volumes. The old volumes remain until they are destroyed."
@@ -9316,6 +9646,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.FORGET_STORAGE.reply:
       name: "FORGET_STORAGE reply"
       summary: "Answers FORGET_STORAGE."
@@ -9340,6 +9673,15 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Home"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_NAMED_STORAGE:
       name: "GET_NAMED_STORAGE"
       summary: "All named storage, also if nothing mounts it."
@@ -9380,6 +9722,15 @@ components:
                   $ref: "#/components/schemas/Work.Storage"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.CREATE_STORAGE:
       name: "CREATE_STORAGE"
       summary: "Declares named storage, so that documents can mount it without a size. Its first task decides its host."
@@ -9410,6 +9761,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.CREATE_STORAGE.reply:
       name: "CREATE_STORAGE reply"
       summary: "Answers CREATE_STORAGE."
@@ -9429,6 +9783,15 @@ components:
             properties:
               storage:
                 $ref: "#/components/schemas/Work.Storage"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.FORGET_NAMED_STORAGE:
       name: "FORGET_NAMED_STORAGE"
       summary: "Removes named storage that nothing mounts. Its volume remains until it is destroyed."
@@ -9458,6 +9821,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.FORGET_NAMED_STORAGE.reply:
       name: "FORGET_NAMED_STORAGE reply"
       summary: "Answers FORGET_NAMED_STORAGE."
@@ -9477,6 +9843,15 @@ components:
             properties:
               storage:
                 $ref: "#/components/schemas/Work.Storage"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.START_TRANSFER:
       name: "START_TRANSFER"
       summary: "Begins to save, restore or move the storage of an instance, or gives it volumes that exist."
@@ -9558,6 +9933,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.START_TRANSFER.reply:
       name: "START_TRANSFER reply"
       summary: "Answers START_TRANSFER."
@@ -9577,6 +9955,15 @@ components:
             properties:
               transfer:
                 $ref: "#/components/schemas/Work.Transfer"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.CONTINUE_TRANSFER:
       name: "CONTINUE_TRANSFER"
       summary: "Exchanges a piece of the data, or cancels a transfer. It waits a moment for news."
@@ -9610,6 +9997,9 @@ components:
                 contentEncoding: "base64"
               cancel:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.CONTINUE_TRANSFER.reply:
       name: "CONTINUE_TRANSFER reply"
       summary: "Answers CONTINUE_TRANSFER."
@@ -9635,6 +10025,15 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.START_RESTORE:
       name: "START_RESTORE"
       summary: "Begins to replace the data of a service. Nothing changes before the step `switch`."
@@ -9688,6 +10087,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.START_RESTORE.reply:
       name: "START_RESTORE reply"
       summary: "Answers START_RESTORE."
@@ -9707,6 +10109,15 @@ components:
             properties:
               restore:
                 $ref: "#/components/schemas/Work.Restore"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.CONTINUE_RESTORE:
       name: "CONTINUE_RESTORE"
       summary: "Keeps a restore open, and takes it to its next step. A repeated call has no further effect."
@@ -9741,6 +10152,9 @@ components:
                 type: "boolean"
               check_room:
                 type: "boolean"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.CONTINUE_RESTORE.reply:
       name: "CONTINUE_RESTORE reply"
       summary: "Answers CONTINUE_RESTORE."
@@ -9760,6 +10174,15 @@ components:
             properties:
               restore:
                 $ref: "#/components/schemas/Work.Restore"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.DISCARD_REPLACED_DATA:
       name: "DISCARD_REPLACED_DATA"
       summary: "Deletes the data that restores of a service have replaced."
@@ -9789,6 +10212,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.DISCARD_REPLACED_DATA.reply:
       name: "DISCARD_REPLACED_DATA reply"
       summary: "Answers DISCARD_REPLACED_DATA."
@@ -9825,6 +10251,15 @@ components:
                       type: "array"
                       items:
                         type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.START_PROVISIONAL_VOLUMES:
       name: "START_PROVISIONAL_VOLUMES"
       summary: "Lets a service whose volumes are lost start on empty ones, to load a dump or a state. Unless a restore commits, it gets the lost ones back."
@@ -9859,12 +10294,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.START_PROVISIONAL_VOLUMES.reply:
       name: "START_PROVISIONAL_VOLUMES reply"
       summary: "Answers START_PROVISIONAL_VOLUMES."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.CONTINUE_PROVISIONAL_VOLUMES:
       name: "CONTINUE_PROVISIONAL_VOLUMES"
       summary: "Keeps the provisional volumes of a service. The scheduler deletes them 20 s after the last call."
@@ -9892,6 +10339,9 @@ components:
                   type: "string"
                   maxLength: 512
                 maxItems: 10000
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.CONTINUE_PROVISIONAL_VOLUMES.reply:
       name: "CONTINUE_PROVISIONAL_VOLUMES reply"
       summary: "Answers CONTINUE_PROVISIONAL_VOLUMES."
@@ -9926,6 +10376,15 @@ components:
                         - "reverted"
                     failure:
                       type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_JOBS:
       name: "GET_JOBS"
       summary: "The jobs and the results of their last runs."
@@ -9991,6 +10450,15 @@ components:
                 type: "string"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_JOB:
       name: "GET_JOB"
       summary: "One job with its document, its next due times and its last runs."
@@ -10048,6 +10516,15 @@ components:
                   $ref: "#/components/schemas/Work.Run"
               caller:
                 type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_RUN:
       name: "GET_RUN"
       summary: "The progress of one run. The run stays listed for at least another minute."
@@ -10095,6 +10572,15 @@ components:
             properties:
               run:
                 $ref: "#/components/schemas/Work.Run"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_RUN_TASKS:
       name: "GET_RUN_TASKS"
       summary: "The last task of each index of a run, or of those with this index or state."
@@ -10163,6 +10649,15 @@ components:
                   $ref: "#/components/schemas/Work.RunTask"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.START_JOB:
       name: "START_JOB"
       summary: "Adds a run to the queue of a job, with additional variables for its tasks."
@@ -10216,6 +10711,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.START_JOB.reply:
       name: "START_JOB reply"
       summary: "Answers START_JOB."
@@ -10235,6 +10733,15 @@ components:
             properties:
               run:
                 $ref: "#/components/schemas/Work.Run"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.RETRY_RUN:
       name: "RETRY_RUN"
       summary: "Repeats the tasks of a run that failed or never finished, with the document of that run."
@@ -10267,6 +10774,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.RETRY_RUN.reply:
       name: "RETRY_RUN reply"
       summary: "Answers RETRY_RUN."
@@ -10286,6 +10796,15 @@ components:
             properties:
               run:
                 $ref: "#/components/schemas/Work.Run"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.UPDATE_RUN:
       name: "UPDATE_RUN"
       summary: "Changes settings of a run. Its tasks that run go on as they are."
@@ -10323,6 +10842,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.UPDATE_RUN.reply:
       name: "UPDATE_RUN reply"
       summary: "Answers UPDATE_RUN."
@@ -10342,6 +10864,15 @@ components:
             properties:
               run:
                 $ref: "#/components/schemas/Work.Run"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.FOLLOW_RUNS:
       name: "FOLLOW_RUNS"
       summary: "Lets a job follow the last run of each job in its `after`, even one that has already ended."
@@ -10371,6 +10902,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.FOLLOW_RUNS.reply:
       name: "FOLLOW_RUNS reply"
       summary: "Answers FOLLOW_RUNS."
@@ -10408,6 +10942,15 @@ components:
                 maximum: 4294967295
               next_id:
                 type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.PAUSE_JOB:
       name: "PAUSE_JOB"
       summary: "Suspends or resumes a job's schedule."
@@ -10436,12 +10979,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.PAUSE_JOB.reply:
       name: "PAUSE_JOB reply"
       summary: "Answers PAUSE_JOB."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.STOP_RUN:
       name: "STOP_RUN"
       summary: "Ends a run of a job, or some tasks of an array. Only RETRY_RUN repeats them."
@@ -10482,12 +11037,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.STOP_RUN.reply:
       name: "STOP_RUN reply"
       summary: "Answers STOP_RUN."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.REMOVE_JOB:
       name: "REMOVE_JOB"
       summary: "Removes a job and ends its runs."
@@ -10513,12 +11080,24 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.REMOVE_JOB.reply:
       name: "REMOVE_JOB reply"
       summary: "Answers REMOVE_JOB."
       payload:
         type: "object"
-        properties: {}
+        properties:
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.SEND_FILE:
       name: "SEND_FILE"
       summary: "Sends a chunk of a file for a service or job. Continue at `received` until that is the size; the file is then stored."
@@ -10558,6 +11137,9 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.SEND_FILE.reply:
       name: "SEND_FILE reply"
       summary: "Answers SEND_FILE."
@@ -10579,6 +11161,15 @@ components:
                 type: "integer"
                 minimum: 0
                 maximum: 4294967295
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_FILE:
       name: "GET_FILE"
       summary: "A chunk, counted from 0, of what was sent for the field `files` of a service or job."
@@ -10634,6 +11225,15 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_SECRETS:
       name: "GET_SECRETS"
       summary: "The secrets, without their values."
@@ -10674,6 +11274,15 @@ components:
                   $ref: "#/components/schemas/Work.Secret"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.SET_SECRET:
       name: "SET_SECRET"
       summary: "Stores a secret. Services whose instances have another value begin a rolling update."
@@ -10709,6 +11318,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.SET_SECRET.reply:
       name: "SET_SECRET reply"
       summary: "Answers SET_SECRET."
@@ -10743,6 +11355,15 @@ components:
                 type: "array"
                 items:
                   type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.REMOVE_SECRET:
       name: "REMOVE_SECRET"
       summary: "Removes a secret. CONFLICT while a service or job uses it."
@@ -10768,6 +11389,9 @@ components:
             type: "string"
             minLength: 1
             maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.REMOVE_SECRET.reply:
       name: "REMOVE_SECRET reply"
       summary: "Answers REMOVE_SECRET."
@@ -10779,6 +11403,15 @@ components:
           type:
             type: "string"
             const: "REMOVE_SECRET"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.LEASE_LOGIN:
       name: "LEASE_LOGIN"
       summary: "A login that reaches the actors of a service's role, for those who may start its tasks; or with `framework`, the login that a task of the caller could have. It ends 30 seconds after the last call."
@@ -10820,6 +11453,9 @@ components:
               purpose:
                 type: "string"
                 maxLength: 500
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
     workCall.LEASE_LOGIN.reply:
       name: "LEASE_LOGIN reply"
       summary: "Answers LEASE_LOGIN."
@@ -10846,6 +11482,15 @@ components:
                 patternProperties:
                   ^.*$:
                     type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_QUEUE:
       name: "GET_QUEUE"
       summary: "The waiting work in its order, and why it waits."
@@ -10886,6 +11531,15 @@ components:
                   $ref: "#/components/schemas/Work.QueueEntry"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_SCHEDULER:
       name: "GET_SCHEDULER"
       summary: "The leading scheduler. Schedulers ask each other, because a cluster can have only one."
@@ -10925,6 +11579,15 @@ components:
                 type: "array"
                 items:
                   type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workEvent.ROUTE_CHANGED:
       name: "ROUTE_CHANGED"
       summary: "The route of a service has changed."
@@ -11119,6 +11782,15 @@ components:
                 type: "string"
           next_page_token:
             type: "string"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workRoutes.GET_CERTIFICATE:
       name: "GET_CERTIFICATE"
       summary: "The chain and key of a certificate that a route names, encrypted for the proxy that asks."
@@ -11166,6 +11838,15 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workLogins.GET_TASK_LOGINS:
       name: "GET_TASK_LOGINS"
       summary: "The logins that the broker of a server must accept. It is answered when they change, or after a few seconds."

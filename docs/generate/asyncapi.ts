@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs'
 import type { TSchema } from 'typebox'
 import { parse } from 'yaml'
+import { isAudited } from '../../protocol/audit.ts'
 import { ErrorReply } from '../../protocol/errors.ts'
 import { clusterEvents } from '../../protocol/events.ts'
 import { executorCalls, executorEvents } from '../../protocol/executor.ts'
@@ -41,6 +42,27 @@ interface Channel {
   readonly description: string
   readonly action: 'receive' | 'send'
   readonly messages: readonly Message[]
+  /** Fields that the transport adds to the declared ones of a call, and of each answer. */
+  readonly callFields?: (type: string) => JsonObject
+  readonly replyFields?: JsonObject
+}
+
+function auditFields(type: string): JsonObject {
+  const description = 'Who makes the call, for the audit log of a cluster without logins.'
+  return isAudited(type) ? { unix_user: { type: 'string', description } } : {}
+}
+
+const schedulerFields: JsonObject = {
+  repeatable: {
+    type: 'boolean',
+    description: 'A change with a request_id may be sent again, and takes effect once.',
+  },
+  default_role: { type: 'string', description: 'In lists, the role whose names have no prefix.' },
+  login_role: {
+    type: 'string',
+    description:
+      'In lists for the login of a team, the role in which it uses names without a prefix.',
+  },
 }
 
 /**
@@ -103,6 +125,7 @@ function channels(): Channel[] {
       description: 'Calls of operators to the leading master.',
       action: 'receive',
       messages: masterCalls,
+      callFields: auditFields,
     },
     {
       name: 'agentCall',
@@ -110,6 +133,7 @@ function channels(): Channel[] {
       description: 'Calls of operators to an agent.',
       action: 'receive',
       messages: agentCalls,
+      callFields: auditFields,
     },
     {
       name: 'workCall',
@@ -117,6 +141,8 @@ function channels(): Channel[] {
       description: 'Calls of operators to the scheduler of services and jobs.',
       action: 'receive',
       messages: workCalls,
+      callFields: auditFields,
+      replyFields: schedulerFields,
     },
     {
       name: 'workEvent',
@@ -131,6 +157,7 @@ function channels(): Channel[] {
       description: 'Requests of proxies for the routes to services, and for their certificates.',
       action: 'receive',
       messages: [GetRoutes, GetCertificate],
+      replyFields: schedulerFields,
     },
     {
       name: 'workLogins',
@@ -184,8 +211,10 @@ export function asyncApiDocument(): JsonObject {
     'channels' | 'operations' | 'messages',
     JsonObject
   >
-  const declare = (key: string, name: string, summary: string, schema: TSchema) => {
-    out.messages[key] = { name, summary, payload: schemas.convert(schema) }
+  const declare = (key: string, name: string, summary: string, schema: TSchema, more = {}) => {
+    const payload = schemas.convert(schema)
+    if (payload.properties !== undefined) Object.assign(payload.properties as object, more)
+    out.messages[key] = { name, summary, payload }
   }
   declare('ErrorReply', 'ErrorReply', 'The request was refused and had no effect.', ErrorReply)
   declare('leader.reply', 'Leader', 'The leading master and its epoch.', Leader.body)
@@ -195,7 +224,7 @@ export function asyncApiDocument(): JsonObject {
     const members: JsonObject = {}
     for (const each of channel.messages) {
       const key = `${channel.name}.${each.name}`
-      declare(key, each.name, each.doc, each.body)
+      declare(key, each.name, each.doc, each.body, channel.callFields?.(each.name))
       members[each.name] = ref('messages', key)
       const operation: JsonObject = {
         action: channel.action,
@@ -204,7 +233,8 @@ export function asyncApiDocument(): JsonObject {
         messages: [{ $ref: `#/channels/${channel.name}/messages/${each.name}` }],
       }
       if (each.reply) {
-        declare(`${key}.reply`, `${each.name} reply`, `Answers ${each.name}.`, each.reply)
+        const summary = `Answers ${each.name}.`
+        declare(`${key}.reply`, `${each.name} reply`, summary, each.reply, channel.replyFields)
         replies[`${key}.reply`] = ref('messages', `${key}.reply`)
         operation.reply = replyOf(`${key}.reply`)
       }
