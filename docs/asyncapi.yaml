@@ -17041,6 +17041,8 @@ components:
                 type: "number"
               backup_age_ms:
                 type: "number"
+              superseded:
+                type: "boolean"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:
