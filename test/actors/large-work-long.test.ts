@@ -332,7 +332,8 @@ test('a waiting gang leaves its role what the limit has to spare, and no more', 
   await c.submit('lab/gang', { ...gang, cpus: 2, ...on('a1') })
   await c.submit('lab/other', { command: 'sleep 1e6 # other', count: 4, ...on('a2') })
   await c.w.world.advance(20_000)
-  assert.is(c.running('other').length, 2)
+  // The gang starts when `long` has ended, so it needs 4 of the 7 cpus.
+  assert.is(c.running('other').length, 3)
   await c.starts('gang', 45_000, 2)
   await c.stop()
 })

@@ -13,7 +13,7 @@ import {
 } from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
@@ -26,7 +26,7 @@ import { explainObstacle } from '../data/watch.ts'
 import type { SeesFramework } from './holders.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { Shares } from './queue/shares.ts'
-import { explainBarrier, explainReservation } from './reserved.ts'
+import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
 import { REASONS_MAX } from './search.ts'
 import type { PlacementState } from './state.ts'
 import { OUTDATED_MS, type Survey } from './survey.ts'
@@ -84,20 +84,6 @@ export function explainWait(
   const reworded = reword((message) => `${message} (some resources are kept for a larger task)`)
   if (obstacle === undefined || others.length > 0) return reworded
   return [...reworded, explainBarrier(obstacle.reservation, group.name)]
-}
-
-function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const [task] = group.pending
-  if (task === undefined || state.waits.get(group.name) === undefined) return undefined
-  const { main, storage } = rolesOfName(state.roles, group.name)
-  const agentId = task.binding?.used
-    ? task.binding.agent_id
-    : tieOf(state.data, group, task)?.host?.agent_id
-  return state.keptRooms.explain(group, {
-    role: usesStorage(nextTemplateOf(group)) ? storage : main,
-    isPreempting: state.master.isPreempting === true,
-    ...(agentId !== undefined && { agentId }),
-  })
 }
 
 /** What the master's check of its request misses. */

@@ -69,30 +69,21 @@ export class KeptRooms {
     return sum
   }
 
-  /**
-   * Undefined unless room is kept for tasks like those of the group.
-   * @param agentId the only agent that its next task can use, if there is one
-   */
-  explain(
-    group: TaskGroup,
-    { role, agentId, isPreempting }: { role: string; agentId?: string; isPreempting: boolean },
-  ): Reason | undefined {
-    if (!this.areAny) return undefined
+  /** The rooms for tasks of this role and size. Several groups may have such tasks. */
+  like(group: TaskGroup, role: string): KeptRoom[] {
+    if (!this.areAny) return []
     // The request has the disk of new volumes too.
     const wanted = { ...toAmounts(launchAmounts(nextTemplateOf(group))), disk: 0 }
-    const rooms = this.#found.filter(({ role: own, agent_id, nomination }) => {
+    return this.#found.flatMap(({ role: own, agent_id, hostname, nomination }) => {
       const amounts = { ...toAmounts(nomination!.resources), disk: 0 }
-      const isSame = !excessOf(amounts, wanted) && !excessOf(wanted, amounts)
-      return isSame && own === role && (agentId ?? agent_id.value) === agent_id.value
+      const isSame = own === role && !excessOf(amounts, wanted) && !excessOf(wanted, amounts)
+      return isSame ? { agentId: agent_id.value, hostname, missing: nomination!.missing } : []
     })
-    return explainRooms(
-      rooms.map(({ hostname, nomination }) => ({ hostname, missing: nomination!.missing })),
-      isPreempting,
-    )
   }
 }
 
-interface KeptRoom {
+export interface KeptRoom {
+  readonly agentId: string
   readonly hostname: string
   readonly missing: Readonly<Record<string, number | undefined>>
 }

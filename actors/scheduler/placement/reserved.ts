@@ -1,9 +1,13 @@
-/** Explains the queue's reservations: to the work that has one, and to the work behind it. */
+/** Explains the room that the queue reserves or the master keeps: to the work that has it, and to the work behind it. */
 import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import type { TaskGroup } from '../core/groups.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { usesStorage } from '../../../src/workloads/storage.ts'
+import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
-import { explainRooms } from './kept-rooms.ts'
+import { rolesOfName } from '../core/roles.ts'
+import { tieOf } from '../data/ties.ts'
+import { explainRooms, type KeptRoom } from './kept-rooms.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { reservationOf } from './queue/findings.ts'
 import type { Reservation } from './queue/model.ts'
@@ -26,7 +30,7 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
   const { byId } = capacityOf(surveyor.last)
   const rooms = [...places.keys()].flatMap((id) => {
     const hostname = byId.get(id)?.agent.offer.hostname
-    return hostname === undefined ? [] : { hostname, missing: missing.get(id) ?? {} }
+    return hostname === undefined ? [] : { agentId: id, hostname, missing: missing.get(id) ?? {} }
   })
   return explainRooms(rooms, master.isPreempting === true)
 }
@@ -42,4 +46,38 @@ export function explainBarrier({ want, startMs }: Reservation, name: string): Re
     ? '; a job passes only if its time_limit ends before that work can start'
     : ''
   return because('QUEUED_BEHIND', `waits behind ${holder}${way}`)
+}
+
+/** Undefined unless the master keeps room that the group can use, and that no work ahead of it will take. */
+export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
+  const { waits, decision, master } = state
+  const wait = waits.get(group.name)
+  let rooms = wait === undefined ? [] : keptRoomsFor(state, group)
+  const position = (wait && decision.standings.get(wait)?.position) ?? 0
+  for (const [other, standing] of rooms.length > 0 ? decision.standings : []) {
+    if (standing.position >= position) continue
+    const taken = keptRoomsFor(state, other.group)
+    rooms = rooms.filter(({ agentId }) => !taken.some((each) => each.agentId === agentId))
+    if (rooms.length === 0) break
+  }
+  return explainRooms(rooms, master.isPreempting === true)
+}
+
+function keptRoomsFor(state: PlacementState, group: TaskGroup): KeptRoom[] {
+  const [task] = group.pending
+  if (task === undefined) return []
+  const { main, storage } = rolesOfName(state.roles, group.name)
+  const rooms = state.keptRooms.like(group, usesStorage(nextTemplateOf(group)) ? storage : main)
+  if (rooms.length === 0) return rooms
+  const only = task.binding?.used
+    ? task.binding.agent_id
+    : tieOf(state.data, group, task)?.host?.agent_id
+  const constraints = new Constraints(group.place, state.master.region)
+  const hosts = state.surveyor.last && capacityOf(state.surveyor.last).byId
+  return rooms.filter(({ agentId }) => {
+    const { agent } = hosts?.get(agentId) ?? {}
+    return (
+      (only ?? agentId) === agentId && !(agent && constraints.broken(agent, new SpreadCounts([])))
+    )
+  })
 }

@@ -114,7 +114,7 @@ test('a reservation keeps only what the work needs at its start', () => {
 
 test('while its limit is short, work reserves the limit and no agent', () => {
   const model = new QueueModel(2, { cpus: 8 }, { limits: { lab: { cpus: 8 } } })
-  model.start({ name: 'lab/long', cpus: 4 }, 'a0')
+  model.start({ name: 'lab/long', cpus: 6 }, 'a0')
   model.submit({ name: 'lab/gang', kind: 'gang', cpus: 4, count: 2 })
   assert.not.ok(starts(model, { name: 'lab/small', cpus: 1 }, 'a1'))
   assert.ok(starts(model, { name: 'shop/whole', cpus: 8 }, 'a1'))
@@ -125,6 +125,22 @@ test("a gang that would need another role's unused guarantee reserves nothing", 
   model.start({ name: 'old/long', cpus: 4 }, 'a0')
   model.submit({ name: 'lab/gang', kind: 'gang', cpus: 4, count: 2 })
   assert.ok(starts(model, { name: 'old/small', cpus: 1 }))
+})
+
+test('a guarantee does not make a reservation keep its need on other agents too', () => {
+  const model = new QueueModel(2, { cpus: 8 }, guaranteed.quotas)
+  model.start({ name: 'old/long', cpus: 4, limit: 60 }, 'a0')
+  model.start({ name: 'old/web', cpus: 4, kind: 'service' }, 'a1')
+  model.submit({ name: 'lab/gang', kind: 'gang', cpus: 8, count: 1 })
+  assert.ok(starts(model, { name: 'old/small', cpus: 3 }, 'a1'))
+})
+
+test('work keeps its agents if the tasks in its way there also free its limit', () => {
+  const model = new QueueModel(1, { cpus: 8 }, { limits: { lab: { cpus: 8 } } })
+  model.start({ name: 'lab/long', cpus: 4 }, 'a0')
+  model.submit({ name: 'lab/gang', kind: 'gang', cpus: 4, count: 2 })
+  model.decide()
+  assert.not.ok(starts(model, { name: 'shop/small', cpus: 1 }))
 })
 
 test('with a time-out of 0, only a gang reserves', () => {

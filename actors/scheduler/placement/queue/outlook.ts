@@ -5,6 +5,7 @@ import {
   type Amounts,
   addAmounts,
   atLeastNothing,
+  noAmounts,
   toAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { BookedTask } from '../../core/books.ts'
@@ -17,6 +18,7 @@ import type { Awaits, Want } from './model.ts'
 /** A task whose end the waiter may wait for. Times are on the wall clock. */
 export interface Awaited {
   readonly size: Amounts
+  readonly topRole: string
   /** By its time limit. Infinity without one. */
   readonly endMs: number
   /** Orders the tasks and the agents. A wrong estimate costs time, but breaks no promise. */
@@ -82,8 +84,7 @@ export class Outlook {
   gathering(account: Account, tasks: number): Gathering | undefined {
     const free = this.#freeOn(account)
     const fits = (amounts: Amounts) => placesIn(amounts, this.#want.size) >= tasks
-    // A quota with room may have a great many tasks, and none of them matters.
-    const awaited = fits(free) && !account.host ? [] : this.#awaitedOn(account)
+    const awaited = this.#awaitedOn(account)
     const then = { ...free }
     const first: Awaited[] = []
     for (const each of awaited) {
@@ -101,6 +102,17 @@ export class Outlook {
     return { needed, awaited, free }
   }
 
+  /**
+   * The same for a quota. It often has room once the tasks have ended that are in the way on the agents,
+   * and then none of its other tasks matter, of which it may have a great many.
+   */
+  gatheringIn(quota: Account, tasks: number, onAgents: readonly Awaited[]): Gathering | undefined {
+    const [free, returned] = [this.#freeOn(quota), this.#returnsTo(quota)]
+    for (const task of onAgents) addAmounts(free, returned(task).size)
+    const hasRoom = placesIn(free, this.#want.size) >= tasks
+    return hasRoom ? { needed: [], awaited: [], free } : this.gathering(quota, tasks)
+  }
+
   /** Earlier reservations are served first. */
   #freeOn(account: Account): Amounts {
     const free = account.withExclusive(this.#want.role, { ...account.free })
@@ -115,10 +127,10 @@ export class Outlook {
     const returned = this.#returnsTo(account)
     for (const booked of account.tasks) {
       const awaited = this.#ofRunning(booked)
-      if (awaited && all.push(returned(awaited, booked.topRole)) === AWAITED_MAX) break
+      if (awaited && all.push(returned(awaited)) === AWAITED_MAX) break
     }
     for (const want of account.taken)
-      if (!want.waiter.isLasting) all.push(returned(this.#ofNew(want), topRoleOf(want.role)))
+      if (!want.waiter.isLasting) all.push(returned(this.#ofNew(want)))
     all.sort((a, b) => a.likelyMs - b.likelyMs)
     this.#awaited.set(account, all)
     return all
@@ -128,16 +140,18 @@ export class Outlook {
    * What the end of each task returns to the account. The cluster gets back only what another role uses
    * beyond its guarantee: with a guarantee of 2 cpus and three tasks of 1, only one of them counts.
    */
-  #returnsTo(account: Account): (task: Awaited, top: string) => Awaited {
+  #returnsTo(account: Account): (task: Awaited) => Awaited {
     const ledger = this.#ledger
     const { role } = this.#want
-    if (account.host !== undefined || account === ledger.limit(role)) return (task) => task
+    if (account.host !== undefined) return (task) => task
+    if (account === ledger.limit(role))
+      return (task) => (task.topRole === topRoleOf(role) ? task : { ...task, size: noAmounts() })
     const surplus = new Map<string, Amounts>()
     for (const [top, guarantee] of ledger.capacity.guarantees)
       surplus.set(top, atLeastNothing(addAmounts(ledger.consumedBy(top), guarantee, -1)))
     surplus.delete(topRoleOf(role))
-    return (task, top) => {
-      const left = surplus.get(top)
+    return (task) => {
+      const left = surplus.get(task.topRole)
       if (left === undefined) return task
       const size = { ...task.size }
       for (const name of AMOUNT_NAMES) size[name] = Math.min(size[name], left[name])
@@ -146,23 +160,23 @@ export class Outlook {
     }
   }
 
-  #ofRunning({ workload, task, size, serial }: BookedTask): Awaited | undefined {
+  #ofRunning({ workload, task, size, serial, topRole }: BookedTask): Awaited | undefined {
     const { nowMs } = this.#ledger
     if (task.state === 'unreachable') return undefined
-    if (task.ending) return { size, endMs: nowMs, likelyMs: nowMs, isOlderJob: false }
+    if (task.ending) return { size, topRole, endMs: nowMs, likelyMs: nowMs, isOlderJob: false }
     const isLater = serial > this.#serial
     if (workload.isLasting || (!isLater && this.#awaits === 'later')) return undefined
     const endMs = workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY
     if (!isLater && this.#awaits === 'limited' && !Number.isFinite(endMs)) return undefined
-    return this.#estimated(workload, size, endMs, nowMs - task.launched_ms, isLater)
+    return { size, topRole, ...this.#estimated(workload, endMs, nowMs - task.launched_ms, isLater) }
   }
 
-  #ofNew({ waiter: { workload, group }, size }: Want): Awaited {
+  #ofNew({ waiter: { workload, group }, size, role }: Want): Awaited {
     const endMs = this.#ledger.nowMs + 1000 * (group.timeLimit ?? Number.POSITIVE_INFINITY)
-    return this.#estimated(workload, size, endMs, 0, true)
+    return { size, topRole: topRoleOf(role), ...this.#estimated(workload, endMs, 0, true) }
   }
 
-  #estimated(workload: Workload, size: Amounts, endMs: number, ageMs: number, isLater: boolean) {
+  #estimated(workload: Workload, endMs: number, ageMs: number, isLater: boolean) {
     const { nowMs } = this.#ledger
     const remaining = this.#arrays.get(workload)
     let likelyMs = endMs
@@ -170,7 +184,7 @@ export class Outlook {
       likelyMs = Math.min(endMs, nowMs + remaining(ageMs))
     else if (!Number.isFinite(endMs))
       likelyMs = (isLater && !this.#isBounded ? nowMs : LAST_MS) + ageMs
-    return { size, endMs, likelyMs, isOlderJob: !isLater && remaining === undefined }
+    return { endMs, likelyMs, isOlderJob: !isLater && remaining === undefined }
   }
 }
 

@@ -242,10 +242,20 @@ export class Reservations {
     return ledger.suits(want, host) && ledger.agent(host).keeps.length === 0
   }
 
-  #inQuotas(want: Want, outlook: Outlook, tasks: number): Part[] | undefined {
+  #inQuotas(
+    want: Want,
+    outlook: Outlook,
+    tasks: number,
+    onAgents: Part[] = [],
+  ): Part[] | undefined {
+    const needed = onAgents.flatMap(({ gathering }) => gathering.needed)
     const parts = this.#ledger
       .quotas(want.role)
-      .map((account) => ({ account, tasks, gathering: outlook.gathering(account, tasks) }))
+      .map((account) => ({
+        account,
+        tasks,
+        gathering: outlook.gatheringIn(account, tasks, needed),
+      }))
     return parts.every((part): part is Part => part.gathering !== undefined) ? parts : undefined
   }
 
@@ -257,13 +267,13 @@ export class Reservations {
     places: ReadonlyMap<Host, number>,
   ): Reservation | undefined {
     const ledger = this.#ledger
-    const inQuotas = this.#inQuotas(want, outlook, tasksIn(places))
-    if (inQuotas === undefined) return undefined
-    const limit = inQuotas.find(({ account }) => account === ledger.limit(want.role))
     const onAgents = [...places].map(([host, tasks]) => {
       const account = ledger.agent(host)
       return { account, tasks, gathering: outlook.gathering(account, tasks) as Gathering }
     })
+    const inQuotas = this.#inQuotas(want, outlook, tasksIn(places), onAgents)
+    if (inQuotas === undefined) return undefined
+    const limit = inQuotas.find(({ account }) => account === ledger.limit(want.role))
     // Until its role is far enough below its limit, agents would idle for it in vain.
     const awaitsLimit = limit !== undefined && limit.gathering.needed.length > 0
     const parts = awaitsLimit ? [limit] : [...onAgents, ...inQuotas]
