@@ -319,6 +319,16 @@ for (const [rate, seconds] of [
     await e.w.stop()
   })
 
+test('an entity whose attempt is next stays in memory, however little there is', async () => {
+  let calls = 0
+  const options = { onDone: 'idle', invokes: { call: { attemptsPerSecondMax: 2 } } }
+  const e = await entityWorld([caller(async () => calls++, options)], { activeBytes: 1, idleMs: 1 })
+  await e.w.run(Promise.all([...'abcdefghij'].map((id) => e.get(id).ask(Call, {}))))
+  await e.w.advance(5_000)
+  assert.is(calls, 10)
+  await e.w.stop()
+})
+
 test('equal failures share a line of the log, with their count', async () => {
   let calls = 0
   const call = async ({ input }) => {

@@ -56,10 +56,11 @@ export class Invocations {
     return this.#runs.size
   }
 
-  /** Whether the record has all that is needed to go on later: none runs, and no events wait for one. */
+  /** Whether the record has all that is needed to go on later: none runs or is about to, and no events wait for one. */
   get areWaiting(): boolean {
-    for (const { actor, mailbox } of this.#runs.values())
-      if (actor || mailbox.length > 0) return false
+    for (const { actor, mailbox, ticket } of this.#runs.values())
+      if (actor || mailbox.length > 0 || (ticket && this.#home.slots.isHolding(ticket)))
+        return false
     return true
   }
 

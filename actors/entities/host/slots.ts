@@ -82,6 +82,10 @@ export class Slots {
     else if (pool.unstarted.delete(ticket)) start()
   }
 
+  isHolding(ticket: string): boolean {
+    return this.#poolOf(ticket)?.holding.has(ticket) === true
+  }
+
   /** Frees the slots of an entity's calls that no invocation has taken. Returns the tickets that its record lacks. */
   endCalls(calls: readonly string[], { queued = [] }: EntityRecord, entity: string): string[] {
     const untaken = calls.filter((ticket) => !this.#starts.has(ticket))
