@@ -68,8 +68,11 @@ export interface Overloaded {
   sleep(ms: number): Promise<void>
 }
 
-export async function overload(world: Overloaded, plan: Overload): Promise<Finding[]> {
-  const findings: Finding[] = []
+export async function overload(
+  world: Overloaded,
+  plan: Overload,
+  findings: Finding[],
+): Promise<void> {
   const each = Math.ceil((world.nodes * BACKLOG_MS) / plan.turnMs / RECEIVERS)
   const times = (count: number, run: (index: number) => Promise<unknown>) =>
     Promise.all(Array.from({ length: count }, (_, index) => run(index)))
@@ -119,5 +122,4 @@ export async function overload(world: Overloaded, plan: Overload): Promise<Findi
   isOver = true
   world.setTurnMs(0)
   await callers
-  return findings
 }

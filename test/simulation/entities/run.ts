@@ -71,8 +71,12 @@ export async function runEntities(
   void story()
     .catch((error: Error) => findings.push(['answers', error.message]))
     .then(() => (isOver = true))
+  // An overload that makes no progress would take very long to simulate.
   const hasEnded = () =>
-    isOver || asserted.trouble !== undefined || world.clock.monotonic() >= untilSeconds * 1000
+    isOver ||
+    findings[0]?.[0] === 'progress' ||
+    asserted.trouble !== undefined ||
+    world.clock.monotonic() >= untilSeconds * 1000
   await world.clock.advanceUntil(hasEnded, HOUR_MS).finally(unwatch)
   findings.unshift(...checkWorld(world), ...checkHistories(requests.all))
   if (asserted.trouble !== undefined) findings.unshift([assertionRule, asserted.trouble.message])
@@ -95,7 +99,7 @@ async function disturb(world: World, requests: Requests, findings: Finding[]): P
   for (const name of plan.replicas)
     while ((await ask(world, pid('state-log', name), Positions, {})).status !== 'VOTING')
       await world.sleep(500)
-  if (plan.overload) findings.push(...(await overload(overloaded(world), plan.overload)))
+  if (plan.overload) await overload(overloaded(world), plan.overload, findings)
   for (const fault of plan.faults) world.schedule(fault)
   const untilMs = clock.monotonic() + plan.forMs
   const fill = async (id: string) => {
