@@ -10,7 +10,7 @@ import { until } from '../support/wait.ts'
 const test = suite('administration')
 const slow = { timeoutMs: 180_000 }
 const cluster = clusterFor(test, {
-  resources: 'cpus:4;mem:1024;disk:1000',
+  resources: 'cpus:4;mem:1024;disk:1000;gpus:2',
   masterFlags: { 'lease-ms': 2000 },
 })
 
@@ -29,6 +29,12 @@ async function state(): Promise<string | undefined> {
   const listed = await done('agent', 'ls')
   return /^\S+ +agent-1 +(\S+)/m.exec(listed)?.[1]
 }
+
+test('the list of agents shows their GPUs', slow, async () => {
+  const listed = await done('agent', 'ls')
+  assert.match(listed, /^ID +HOST +STATE +CPUS +MEM +GPUS +AGE$/m)
+  assert.match(listed, / agent-1 +active +0\/4 +0\/1024 +0\/2 /)
+})
 
 test('draining kills tasks within the grace period and survives the master', slow, async () => {
   // Deaf to SIGTERM: only the grace period of the operator ends it.

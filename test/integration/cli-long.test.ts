@@ -243,6 +243,7 @@ test('the cluster is shown: status, agents, leader, actors, health', slow, async
   assert.equal(counts, { active: 2, inactive: 0, recovered: 0 })
   assert.is(resources.find(({ name }: { name: string }) => name === 'cpus').total, 4)
   assert.match(agents.stdout, /agent-1 +active/)
+  assert.match(agents.stdout, /^ID +HOST +STATE +CPUS +MEM +AGE$/m)
   assert.is(names.stdout.trim().split('\n').length, 2)
   assert.match(leader.stdout, /^\S+\n$/)
   // The tree leaves out a node that answers a quarter of a second after the others.

@@ -27,7 +27,7 @@ const ls = viewCommand({
   name: 'ls',
   summary: 'List the agents and their resources.',
   examples: [
-    ['meseta agent ls', 'a table; CPUS and MEM are used/total'],
+    ['meseta agent ls', 'a table; CPUS, MEM and any GPUS are used/total'],
     ['meseta agent ls -o name', 'ids only'],
     ['meseta agent ls --all -o json', 'as JSON, also the unreachable ones'],
     ['meseta agent ls --watch', 'refreshed every two seconds'],
@@ -46,7 +46,7 @@ const ls = viewCommand({
     const rows = [...agents, ...absent.filter((each) => !ids.has(idOf(each)))]
     if (isTable && rows.length > agents.length)
       terminal.note('If an agent is lost for good: meseta agent gone ID --yes')
-    return renderListing(listing(terminal), rows, output, terminal)
+    return renderListing(listing(terminal, rows), rows, output, terminal)
   },
 })
 
@@ -126,7 +126,8 @@ function drainFacts({ drain_info, estimated_drain_start_time }: AgentState) {
   return [['draining since', timestamp(timeMs(estimated_drain_start_time))] as const]
 }
 
-function listing({ color }: Terminal): Listing<Row> {
+function listing({ color }: Terminal, rows: readonly Row[]): Listing<Row> {
+  const hasGpus = rows.some(({ total_resources }) => amountsOf(total_resources).has('gpus'))
   const used = (name: string) => (agent: Row) =>
     agent.state
       ? '-'
@@ -144,6 +145,7 @@ function listing({ color }: Terminal): Listing<Row> {
       },
       { title: 'CPUS', value: used('cpus'), right: true },
       { title: 'MEM', value: used('mem'), right: true },
+      ...(hasGpus ? [{ title: 'GPUS', value: used('gpus'), right: true }] : []),
       { title: 'DISK', value: used('disk'), right: true, wide: true },
       { title: 'AGE', value: ({ registered_time }) => age(timeMs(registered_time)), right: true },
       {
