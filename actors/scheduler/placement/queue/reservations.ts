@@ -249,13 +249,11 @@ export class Reservations {
     onAgents: Part[] = [],
   ): Part[] | undefined {
     const needed = onAgents.flatMap(({ gathering }) => gathering.needed)
-    const parts = this.#ledger
-      .quotas(want.role)
-      .map((account) => ({
-        account,
-        tasks,
-        gathering: outlook.gatheringIn(account, tasks, needed),
-      }))
+    const parts = this.#ledger.quotas(want.role).map((account) => ({
+      account,
+      tasks,
+      gathering: outlook.gatheringIn(account, tasks, needed),
+    }))
     return parts.every((part): part is Part => part.gathering !== undefined) ? parts : undefined
   }
 
