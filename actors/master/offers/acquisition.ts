@@ -6,7 +6,7 @@ import { AcquireResources, type Share } from '../../../protocol/allocator.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'
-import { add, none, type Resources, subtract } from '../../../src/resources/index.ts'
+import { add, filter, none, type Resources, subtract } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { ACQUIRE_MS } from '../../allocator/index.ts'
 import { count } from '../books/counters.ts'
@@ -42,7 +42,7 @@ export function acquire(
     resources.length === 0 ? [] : [{ ...owner, resources: [...resources], lent }]
   const exclusive = resourcesOf(offers.filter(({ share }) => !share.lent))
   // The allocator has already forgotten the offers that were taken.
-  const lent = resourcesOf(offers.filter(({ id, share }) => share.lent && state.offers.get(id)))
+  const accepted = resourcesOf(offers.filter(({ id, share }) => share.lent && state.offers.get(id)))
   const missing = subtract(neededBy(operations, resourcesOf(offers), first), exclusive)
   const nowMs = cx.monotonic()
   const takenMs = offers.reduce(
@@ -54,6 +54,7 @@ export function acquire(
 
   const finish = (isAcquired: boolean) => {
     const held = add(exclusive, isAcquired ? missing : none)
+    const lent = subtract(accepted, lentAgain(first))
     // The allocator frees everything of a removed agent or framework by itself.
     const isKnown =
       state.agents.get(agent.id) === agent && state.frameworks.get(framework.id) === framework
@@ -84,6 +85,18 @@ export function acquire(
     finish(outcome.value.acquired)
     resumeCalls(framework)
   })
+}
+
+/**
+ * The ports and other sets in the lent offers that the framework has of this offer's agent. While an ACCEPT
+ * waits, a new offer may replace the accepted ones and be lent in turn. The allocator then has its ports
+ * only once, and would offer them a second time if they were returned.
+ */
+function lentAgain({ framework, agent, share: { role } }: Offer): Resources {
+  const own = [...agent.offers].filter(
+    (each) => each.framework === framework && each.share.role === role && each.share.lent,
+  )
+  return filter(resourcesOf(own), ({ type }) => type !== 'SCALAR')
 }
 
 /** Serves the calls that have waited, up to the next one that has to acquire resources. */
