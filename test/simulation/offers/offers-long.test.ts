@@ -20,6 +20,12 @@ const keptSeeds = [
   'offers:8000277',
   // Two frozen frameworks have their terms together with a gang, and would halve its share twice.
   'offers:8000000088',
+  // A nomination keeps room for a frozen gang.
+  'offers:2322',
+  // A framework freezes after a slow answer, and claims spare its offer.
+  'offers:6117',
+  // An offer is made and lent while an ACCEPT waits for the same ports.
+  'offers:9100427',
 ]
 
 for (const seed of [...seeds, ...keptSeeds, fragmentsSeed, debtorSeed]) {

@@ -58,9 +58,12 @@ export interface OffersPlan {
   readonly coversSilentGangs?: boolean
 }
 
+/** The port of all tasks that need a certain one. */
+export const fixedPort = 31_000
+
 const small: Size = { cpus: 1, mem: 128, gpus: 0 }
 const twoCpus: Size = { ...small, cpus: 2 }
-const withPort: Size = { ...small, port: 31_000 }
+const withPort: Size = { ...small, port: fixedPort }
 const mixed: readonly Size[] = [
   small,
   twoCpus,

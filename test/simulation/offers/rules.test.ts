@@ -8,14 +8,18 @@ import { drawOffersPlan, type FrameworkPlan, type OffersPlan, type Size } from '
 import {
   checkIdle,
   checkRunning,
+  type Kept,
   Limits,
   MeanShares,
+  nothingKept,
+  onNoAgent,
   Shares,
   type Task,
   type Waiting,
   Waits,
   Waste,
 } from './rules.ts'
+import { type Nomination, type Protection, Terms } from './terms.ts'
 
 const test = suite('rules of competing frameworks')
 
@@ -202,6 +206,142 @@ test('large tasks may keep a flood below its share by one of them', () => {
     after(30_000, [wants(1, flood)], tasks(count, flood), new Displacement(wide))
   assert.is(withFlood(2), undefined)
   assert.is(withFlood(1), 'O14')
+})
+
+const frozen: FrameworkPlan = { ...quick, habit: 'holding', role: 'db' }
+
+/** The rule that is broken if something waits for this long, while the room stays kept. */
+function beside(kept: Partial<Kept>, ms: number, waiting: Waiting, rule: Pick<Waits, 'look'>) {
+  rule.look([waiting], [], 0, { ...nothingKept, ...kept })
+  return broken(() => rule.look([waiting], [], ms, { ...nothingKept, ...kept }))
+}
+
+function nominating(parts: Task[], more: Partial<Nomination> = {}): Nomination {
+  return {
+    parts,
+    isGuaranteed: false,
+    answerMs: 0,
+    offerAgeMs: undefined,
+    hasLapsedForMs: -1,
+    ...more,
+  }
+}
+
+test('room counts as used only if it is kept for another framework', () => {
+  const check = (kept: Partial<Kept>) => beside(kept, 10_000, wants(1, quick), new Waits(plan))
+  const nominated = (parts: Task[]) => check({ nominated: [nominating(parts)] })
+  assert.is(nominated(tasks(4, frozen)), undefined)
+  assert.equal([nominated(tasks(3, frozen)), nominated(tasks(4, quick))], ['O2', 'O2'])
+  assert.is(check({ spared: tasks(4, frozen) }), undefined)
+  assert.is(check({ protected: tasks(4, frozen) }), 'O2')
+})
+
+test('a request within its guarantee need not wait for the room that another role gathers', () => {
+  const guaranteed = { ...plan, guarantees: new Map([['web', 1]]) }
+  const check = (nomination: Nomination) =>
+    beside(
+      { nominated: [nomination] },
+      10_000,
+      wants(1, { ...quick, hasNeeds: true }),
+      new Waits(guaranteed),
+    )
+  assert.is(check(nominating(tasks(4, frozen))), 'O2')
+  assert.is(check(nominating(tasks(4, frozen), { offerAgeMs: 0 })), undefined)
+  assert.is(check(nominating(tasks(4, frozen), { isGuaranteed: true })), undefined)
+  const ofLimit = tasks(2, gatherer).map((task) => ({ ...task, agent: onNoAgent }))
+  assert.is(check(nominating(ofLimit)), undefined)
+})
+
+test('the frameworks of a role share no more than its limit', () => {
+  const check = (cpus: number) => {
+    const cluster = { ...plan.cluster, agents: [{ ...agent, cpus: 16, mem: 4096 }] }
+    const frameworks = [quick, { ...frozen, role: 'web' }]
+    const rule = new Waits({ cluster, frameworks, guarantees: new Map([['web', 2]]) })
+    return after(10_000, [wants(1, quick)], tasks(cpus, quick), rule)
+  }
+  assert.equal([check(1), check(2)], ['O2', undefined])
+})
+
+test('protected cpus are not idle', () => {
+  const check = (cpus: number) =>
+    beside({ protected: tasks(cpus, frozen) }, 120_000, wants(1, flood), new Waste(plan))
+  assert.equal([check(3), check(2)], [undefined, 'O9'])
+})
+
+test('a nomination counts until it lapses, or its offer has had its time', () => {
+  const counts = (more: Partial<Nomination>) =>
+    new Terms(plan).look({ nominations: [nominating([], more)], protections: [] }, 0).nominated
+      .length === 1
+  assert.equal([counts({}), counts({ hasLapsedForMs: 2000 })], [true, false])
+  assert.equal([counts({ offerAgeMs: 30_000 }), counts({ offerAgeMs: 32_000 })], [true, false])
+  const ofQuick = (offerAgeMs: number) => counts({ answerMs: 10, offerAgeMs })
+  assert.equal([ofQuick(12_000), ofQuick(14_000)], [true, false])
+})
+
+/** The spans of seconds in which `holds`, while a framework has protected offers of half the cluster as `has` says. */
+function spans(
+  has: (second: number) => boolean,
+  holds: (kept: Kept) => boolean,
+  more: Partial<Protection> = {},
+): string {
+  const terms = new Terms(plan)
+  const [room] = tasks(1, frozen, { cpus: 2 })
+  const seconds = Array.from({ length: 120 }, (_, second) => second).filter((second) => {
+    const offers = has(second) ? [{ room: room!, ageMs: 1000 * second }] : []
+    const protection = {
+      framework: frozen,
+      launches: 0,
+      answerMs: 0,
+      offers,
+      claimedAgents: [],
+      ...more,
+    }
+    return holds(terms.look({ nominations: [], protections: [protection] }, 1000 * second))
+  })
+  const isEdge = (second: number) => !seconds.includes(second - 1) || !seconds.includes(second + 1)
+  return seconds.filter(isEdge).join(' ')
+}
+
+test('protected offers count for a term, and for twice as long once the debt is repaid', () => {
+  const counted = (has: (second: number) => boolean) =>
+    spans(has, (kept) => kept.protected.length > 0)
+  assert.is(
+    counted(() => true),
+    '0 13',
+  )
+  assert.is(
+    counted((second) => second < 12 || second >= 30),
+    '0 11',
+  )
+  assert.is(
+    counted((second) => second < 12 || second >= 60),
+    '0 11 60 85',
+  )
+})
+
+test('claims spare an offer for twice the last answer, up to 24 s', () => {
+  const spared = (answerMs: number) =>
+    spans(
+      () => true,
+      (kept) => kept.spared.length > 0,
+      { answerMs },
+    )
+  assert.equal([spared(0), spared(3000), spared(60_000)], ['', '0 5', '0 23'])
+})
+
+test('a claim costs a term and its pause only before the first answer, and only beside a flood', () => {
+  const lost = (more: Partial<Protection>) =>
+    spans(
+      (second) => second < 5,
+      (kept) => kept.lostTerms.length > 0,
+      more,
+    )
+  assert.is(lost({ claimedAgents: ['a'] }), '5 72')
+  assert.equal([lost({}), lost({ claimedAgents: ['a'], answerMs: 3000 })], ['', ''])
+  const thinker = { ...quick, thinkMs: 3000 }
+  const check = (frameworks: FrameworkPlan[]) =>
+    beside({ lostTerms: [thinker] }, 60_000, wants(1, thinker), new Waits({ ...plan, frameworks }))
+  assert.equal([check([thinker, flood]), check([thinker, quick])], [undefined, 'O1'])
 })
 
 test.run()

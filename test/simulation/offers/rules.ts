@@ -1,6 +1,6 @@
 /**
- * No framework can hold up another. These rules know only which processes run and what frameworks
- * want, so they do not depend on how the allocator keeps its books.
+ * No framework can hold up another. These rules know which processes run and what frameworks want.
+ * Of the allocator's books they know only the room that it may keep for a framework (terms.ts).
  */
 import { Violation } from '../history.ts'
 import type { AgentPlan } from '../plan.ts'
@@ -27,6 +27,26 @@ export interface Offered {
   readonly framework: FrameworkPlan
   readonly cpus: number
 }
+
+/** Room that counts as used by a framework, although nothing runs there. */
+export interface Kept {
+  readonly nominated: ReadonlyArray<{
+    readonly parts: readonly Task[]
+    readonly isGuaranteed: boolean
+    readonly offerAgeMs: number | undefined
+  }>
+  /** Protected offers within their term. */
+  readonly protected: readonly Task[]
+  /** Those that not even a framework below its share may claim yet. */
+  readonly spared: readonly Task[]
+  /** The frameworks that have never answered, during a term that a claim has spoiled and the pause after it. */
+  readonly lostTerms: readonly FrameworkPlan[]
+}
+
+export const nothingKept: Kept = { nominated: [], protected: [], spared: [], lostTerms: [] }
+
+/** The agent of a part of a role's limit that is kept. */
+export const onNoAgent = ''
 
 export const floodRunMsMax = 8000
 /** The longest wait of a framework that answers at once, while no slow one and no gang waits. */
@@ -61,7 +81,12 @@ export class Waits {
     this.#plan = plan
   }
 
-  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+  look(
+    waiting: readonly Waiting[],
+    running: readonly Task[],
+    nowMs: number,
+    kept = nothingKept,
+  ): void {
     const plan = this.#plan
     const before = this.#sinceMs
     this.#sinceMs = new Map()
@@ -87,15 +112,22 @@ export class Waits {
       const isLarge = isFlooded && each.size.cpus > 1 && !plan.coversSilentGangs
       const roomMs = isLarge ? promisedMs : contestedMs
       const limitMs = roomMs + attemptsMax * thinkMs + (isSilentGang ? silentGangMs : 0)
-      if ((hasNeeds || !isLarge) && fits(plan, each, lasting)) expect('O1', each, limitMs)
+      const nominated = nominatedBeside(plan, each, running, kept)
+      // A flood claims the offers of a framework that has never answered, as if that were frozen.
+      const hasLostTerm = isFlooded && kept.lostTerms.includes(each.framework)
+      const isDue = (hasNeeds || !isLarge) && !hasLostTerm && fits(plan, each, lasting)
+      // Kept room only defers a job, so the run must not end before it has started.
+      this.isAnyDue ||= isDue && !isFlood(each)
+      if (isDue && fits(plan, each, [...lasting, ...nominated])) expect('O1', each, limitMs)
       const areAllQuick = waiting.every(({ framework }) => isQuick(framework))
       // Without needs, a framework that declines offers for lack of a GPU or port looks idle.
       const isKnown = hasNeeds || (each.size.gpus === 0 && each.size.port === undefined)
       // For a term, a frozen framework looks like one that thinks, so it has a share too.
       const isFirst =
         isWithinShare(plan, each, running, keepsOffers) && isWithinOwnPart(plan, each, running)
-      if (isFirst && areAllQuick && isKnown && fits(plan, each, running))
-        expect('O2', each, quickMs)
+      const spared = kept.spared.filter(({ framework }) => framework !== each.framework)
+      const used = [...running, ...nominated, ...spared]
+      if (isFirst && areAllQuick && isKnown && fits(plan, each, used)) expect('O2', each, quickMs)
       // It must wait for the tasks of a flood to end, and may think once about offers that others take.
       const gangMs = floodRunMsMax + 2 * thinkMs + quickMs
       const isRequestedGang = habit === 'gathering' && hasNeeds && !isLarge
@@ -108,6 +140,27 @@ export class Waits {
         expect('O10', each, gangMs)
     }
   }
+}
+
+/** What nominations keep from it. A request within its guarantee may take what another role still gathers. */
+function nominatedBeside(
+  { guarantees }: OffersPlan,
+  { framework, size, count }: Waiting,
+  running: readonly Task[],
+  { nominated }: Kept,
+): Task[] {
+  const { role, hasNeeds } = framework
+  const ofOthers = nominated
+    .flatMap(({ parts }) => parts)
+    .filter((part) => part.framework !== framework)
+  const isGuaranteed =
+    hasNeeds &&
+    cpusOf(role, [...running, ...ofOthers]) + count * size.cpus <= (guarantees.get(role) ?? 0)
+  const takable = nominated
+    .filter((each) => isGuaranteed && !each.isGuaranteed && each.offerAgeMs === undefined)
+    .flatMap(({ parts }) => parts)
+    .filter((part) => part.framework.role !== role)
+  return ofOthers.filter((part) => !takable.includes(part))
 }
 
 /**
@@ -186,16 +239,21 @@ export class Waste {
     this.#plan = plan
   }
 
-  look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
+  look(
+    waiting: readonly Waiting[],
+    running: readonly Task[],
+    nowMs: number,
+    kept = nothingKept,
+  ): void {
     const passedMs = nowMs - this.#lastMs
     this.#lastMs = nowMs
     if (!waiting.some(isFlood) || !waiting.every(({ framework }) => isQuick(framework))) return
-    const withinLimits = sum(waiting.filter(isFlood), ({ framework: { role } }) => {
-      return (
-        2 * (this.#plan.guarantees.get(role) ?? Number.POSITIVE_INFINITY) - cpusOf(role, running)
-      )
-    })
-    this.#idleCpuMs += Math.min(withinLimits, spareCpus(this.#plan, running)) * passedMs
+    const used = [...running, ...kept.nominated.flatMap(({ parts }) => parts), ...kept.protected]
+    const withinLimits = sum(
+      waiting.filter(isFlood),
+      ({ framework: { role } }) => limitOf(this.#plan, role) - cpusOf(role, used),
+    )
+    this.#idleCpuMs += Math.max(0, Math.min(withinLimits, spareCpus(this.#plan, used))) * passedMs
     const total = sum(this.#plan.cluster.agents, ({ cpus }) => cpus)
     if (this.#idleCpuMs <= total * (idlePart * nowMs + idleMs)) return
     const mean = (this.#idleCpuMs / nowMs).toFixed(1)
@@ -217,14 +275,17 @@ export class Limits {
     this.#sinceMs = new Map()
     for (const { framework, cpus } of offered) {
       const { name, role, ignoresRescinds } = framework
-      const limit = 2 * (this.#plan.guarantees.get(role) ?? Number.POSITIVE_INFINITY)
-      if (ignoresRescinds || cpus + cpusOf(role, running) <= limit) continue
+      if (ignoresRescinds || cpus + cpusOf(role, running) <= limitOf(this.#plan, role)) continue
       const sinceMs = before.get(framework) ?? nowMs
       this.#sinceMs.set(framework, sinceMs)
       if (nowMs - sinceMs > quickMs)
         throw new Violation('O11', `${name} keeps offers of ${cpus} cpus, which exceed its limit`)
     }
   }
+}
+
+function limitOf({ guarantees }: OffersPlan, role: string): number {
+  return 2 * (guarantees.get(role) ?? Number.POSITIVE_INFINITY)
 }
 
 function weightOf({ weights }: OffersPlan, role: string): number {
@@ -266,7 +327,7 @@ export function isWithinShare(
   )
 }
 
-/** The frameworks of one role have equal parts of its share. */
+/** The frameworks of one role have equal parts of its share, which never exceeds its limit. */
 function isWithinOwnPart(plan: OffersPlan, waiting: Waiting, running: readonly Task[]): boolean {
   const { framework, size, count } = waiting
   const { role } = framework
@@ -275,7 +336,8 @@ function isWithinOwnPart(plan: OffersPlan, waiting: Waiting, running: readonly T
     role,
     running.filter((task) => task.framework === framework),
   )
-  return own === 0 || own + count * size.cpus <= shareOf(plan, role, keepsOffers) / siblings.length
+  const share = Math.min(limitOf(plan, role), shareOf(plan, role, keepsOffers))
+  return own === 0 || own + count * size.cpus <= share / siblings.length
 }
 
 /** Whether the agents and the quotas have room for it beside these tasks. */
@@ -315,13 +377,14 @@ function overused(agent: AgentPlan, tasks: readonly Task[]): string | undefined 
 }
 
 function brokenQuota(plan: OffersPlan, tasks: readonly Task[]): string | undefined {
-  for (const [role, guarantee] of plan.guarantees)
-    if (cpusOf(role, tasks) > 2 * guarantee) return `${role} is above its limit`
+  for (const role of plan.guarantees.keys())
+    if (cpusOf(role, tasks) > limitOf(plan, role)) return `${role} is above its limit`
   return spareCpus(plan, tasks) < 0 ? 'the guarantees have no room' : undefined
 }
 
 /** Cpus that are neither used nor kept for a guarantee. */
-function spareCpus({ cluster, guarantees }: OffersPlan, tasks: readonly Task[]): number {
+function spareCpus({ cluster, guarantees }: OffersPlan, all: readonly Task[]): number {
+  const tasks = all.filter(({ agent }) => agent !== onNoAgent)
   const kept = sum([...guarantees], ([role, cpus]) => Math.max(0, cpus - cpusOf(role, tasks)))
   return sum(cluster.agents, ({ cpus }) => cpus) - sum(tasks, ({ size }) => size.cpus) - kept
 }

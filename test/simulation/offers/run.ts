@@ -7,6 +7,7 @@ import type { Outcome, RunOptions } from '../outcome.ts'
 import { runStory } from '../story.ts'
 import { isWhole } from '../views.ts'
 import { taskVariable } from '../workload.ts'
+import { readBooks } from './books.ts'
 import { Framework } from './framework.ts'
 import { Displacement, Idleness, Promises } from './nomination-rules.ts'
 import type { OffersPlan } from './plan.ts'
@@ -20,6 +21,7 @@ import {
   Waits,
   Waste,
 } from './rules.ts'
+import { Terms } from './terms.ts'
 
 /** Shorter than any task. */
 const lookMs = 250
@@ -33,6 +35,7 @@ export function runOffers(plan: OffersPlan, options: RunOptions = {}): Promise<O
 class OffersRun {
   readonly #plan: OffersPlan
   readonly #cluster: Cluster
+  readonly #terms: Terms
   readonly #waits: Waits
   readonly #limits: Limits
   readonly #idleness: Idleness
@@ -43,6 +46,7 @@ class OffersRun {
   constructor(plan: OffersPlan, cluster: Cluster) {
     this.#plan = plan
     this.#cluster = cluster
+    this.#terms = new Terms(plan)
     this.#waits = new Waits(plan)
     this.#limits = new Limits(plan)
     this.#idleness = new Idleness(plan)
@@ -103,6 +107,8 @@ class OffersRun {
   }
 
   async #idle(): Promise<void> {
+    // The end of the last task still causes offers, and these may replace lent ones.
+    await this.#pass(this.#plan.cluster.allocationMs)
     for (const { counts } of this.#frameworks) Object.assign(counts, { offers: 0, rescinds: 0 })
     await this.#pass(idleMs)
     for (const { plan, counts } of this.#frameworks)
@@ -124,7 +130,9 @@ class OffersRun {
       checkRunning(this.#plan, running)
       const awake = this.#frameworks.filter(({ plan }) => !this.#frozen.has(plan.name))
       const waiting = awake.flatMap((framework) => framework.waiting ?? [])
-      for (const rule of this.#rules) rule.look(waiting, running, clock.monotonic())
+      const books = readBooks(this.#plan, this.#cluster.masters[0]!)
+      const kept = this.#terms.look(books, clock.monotonic())
+      for (const rule of this.#rules) rule.look(waiting, running, clock.monotonic(), kept)
       const offered = awake.map((framework) => framework.offered)
       this.#limits.look(offered, running, clock.monotonic())
       this.#idleness.look(waiting, running, offered, clock.monotonic())
