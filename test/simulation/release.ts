@@ -15,7 +15,7 @@ export interface ReleaseRun {
 const campaigns = {
   offers: { release: 3, soak: 60 },
   queue: { release: 2, soak: 60 },
-  small: { release: 3, soak: 60 },
+  small: { release: 2, soak: 60 },
   cluster: { release: 4, soak: 120 },
   reuse: { release: 1, soak: 30 },
   members: { release: 3, soak: 60 },
@@ -33,7 +33,7 @@ const campaigns = {
 const memory = { release: 3, soak: 60 }
 
 /** Minutes to replay the planted bugs of each simulator, and to search for those that it misses. */
-const hunts = { cluster: 16, offers: 3, servers: 7, work: 2, entities: 3 }
+const hunts = { cluster: 16, offers: 3, queue: 1, servers: 7, work: 2, entities: 3 }
 
 /** More than any machine runs of one world. The soak test has the second half. */
 const seedsPerVersion = 1_000_000
