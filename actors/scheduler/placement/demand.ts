@@ -85,12 +85,13 @@ function delayOf({ cx, master }: PlacementState, { group, wait }: Waiter): numbe
  * Held offers count towards a quota. Whole ones can use it up before a gang has all its agents, so
  * a gang that has room asks for exactly that room.
  */
-function needsOfHolder({ decision, surveyor }: PlacementState): Need[] {
+function needsOfHolder(state: PlacementState): Need[] {
+  const { decision, surveyor } = state
   const { want, places } = decision.claims.find((each) => each.want.waiter.group.together) ?? {}
   if (want === undefined || places === undefined) return []
   const { group, role, workload } = want.waiter
   // The class "spare" must not make the master preempt.
-  if (workload.rank === 0 || !surveyor.last?.limits.has(topRoleOf(role))) return []
+  if (workload.rank === 0 || !surveyor.last || !isCutByQuotas(state, role)) return []
   const need = needOf(nextTemplateOf(group), group.place, role)
   const agents = surveyor.last.agents.filter((agent) => places.has(idOf(agent)))
   const needs = [
@@ -98,6 +99,11 @@ function needsOfHolder({ decision, surveyor }: PlacementState): Need[] {
     ...[...places].map(([agentId, count]) => ({ ...need, agentId, count, roomSelfOrdered: true })),
   ]
   return needs.length > NEEDS_MAX ? [] : needs
+}
+
+/** Whether the role's limit, or what is held back for guarantees, can leave less to offer than is free. */
+function isCutByQuotas(state: PlacementState, role: string): boolean {
+  return isLimited(state, role) || (state.surveyor.last?.guarantees.size ?? 0) > 0
 }
 
 /**
@@ -117,12 +123,12 @@ function needOfIdleStorage(agent: AgentState, role: string): Need | undefined {
   return { ...atLeastNothing(idle), role, agentId: idOf(agent), count: 1, revocable: true }
 }
 
-/** The room of claims that a limit keeps from their offers: each whole offer of another agent uses it up. */
+/** The room of claims that a quota keeps from their offers: each whole offer of another agent uses it up. */
 function overdueClaims(state: PlacementState): Need[] {
   const { cx, decision, surveyor } = state
   return decision.claims.flatMap(({ want: { waiter, role, request }, places, sinceMs }) => {
     const { group, workload } = waiter
-    if (group.together || cx.monotonic() - sinceMs < OVERDUE_MS || !isLimited(state, role))
+    if (group.together || cx.monotonic() - sinceMs < OVERDUE_MS || !isCutByQuotas(state, role))
       return []
     const home = request.binding?.used ? request.binding : undefined
     const need = {

@@ -20,8 +20,8 @@ export interface Keep {
    * If a task of 6 cpus waits for one of 5 on an agent of 8, then 2 of the 3 free cpus are spare.
    */
   readonly spare: Amounts
-  /** The part of its need that is exclusive to its role. */
-  readonly exclusive: Amounts
+  /** The part of that which other top-level roles may have. The rest is exclusive to its own. */
+  readonly sharedSpare: Amounts
 }
 
 export class Account {

@@ -16,7 +16,7 @@ import {
 import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
 import { wantedPorts } from '../../../../src/workloads/network.ts'
 import { topRoleOf } from '../../core/roles.ts'
-import { Account, placesIn } from './account.ts'
+import { Account, type Keep, placesIn } from './account.ts'
 import type { Capacity, Exclusive, Host } from './capacity.ts'
 import type { Situation, Want } from './model.ts'
 import { endsInTime, mayPass, type PassingFacts } from './passing.ts'
@@ -65,15 +65,15 @@ export class Ledger implements PassingFacts {
 
   /** What the task may take of an account, beside the reservations that it may not pass. */
   leftFor(want: Want, account: Account): Amounts {
-    const left = { ...account.free }
-    const exclusive = account.withExclusive(want.role, toAmounts({}))
+    const left = account.freeFor(want.role)
     for (const keep of account.keeps) {
       if (mayPass(want, keep, this)) continue
-      for (const name of AMOUNT_NAMES) left[name] = Math.min(left[name], keep.spare[name])
-      if (topRoleOf(keep.reservation.want.role) === topRoleOf(want.role))
-        addAmounts(exclusive, keep.exclusive, -1)
+      const spare = isOfRole(want, keep)
+        ? keep.spare
+        : account.withExclusive(want.role, atLeastNothing(leastOf(keep.spare, keep.sharedSpare)))
+      Object.assign(left, leastOf(left, spare))
     }
-    return addAmounts(atLeastNothing(left), atLeastNothing(exclusive))
+    return atLeastNothing(left)
   }
 
   /** Number of such tasks for which the quotas leave room. */
@@ -87,8 +87,11 @@ export class Ledger implements PassingFacts {
     const accounts = [...(host ? [this.agent(host)] : []), ...this.quotas(want.role)]
     for (const account of accounts) {
       const taken = account.take(want)
-      for (const keep of account.keeps)
-        if (!endsInTime(want, keep, this.nowMs)) addAmounts(keep.spare, taken, -1)
+      for (const keep of account.keeps) {
+        if (endsInTime(want, keep, this.nowMs)) continue
+        addAmounts(keep.spare, isOfRole(want, keep) ? want.size : taken, -1)
+        addAmounts(keep.sharedSpare, taken, -1)
+      }
     }
     return accounts
   }
@@ -178,4 +181,18 @@ export class Ledger implements PassingFacts {
 /** The agent that has the task's data, or that a global service wants it on. */
 export function onlyAgentOf({ request: { binding, agentId } }: Want): string | undefined {
   return binding?.used ? binding.agent_id : agentId
+}
+
+function isOfRole({ role }: Want, { reservation }: Keep): boolean {
+  return topRoleOf(role) === topRoleOf(reservation.want.role)
+}
+
+function leastOf(a: Amounts, b: Amounts): Amounts {
+  const { min } = Math
+  return {
+    cpus: min(a.cpus, b.cpus),
+    mem: min(a.mem, b.mem),
+    disk: min(a.disk, b.disk),
+    gpus: min(a.gpus, b.gpus),
+  }
 }

@@ -301,11 +301,13 @@ export class Reservations {
       const startMs = isAlone ? (bounds[index] as number) : lastMs
       const need = toAmounts(want.size, tasks)
       const spare = addAmounts(freeAt(gathering, startMs), need, -1)
-      // Other roles cannot have what is exclusive to this one.
       const exclusive = account.withExclusive(want.role, toAmounts({}))
-      const surplus = atLeastNothing(addAmounts({ ...exclusive }, need, -1))
-      for (const amounts of [spare, exclusive]) addAmounts(amounts, surplus, -1)
-      account.keeps.push({ reservation, need, startMs, spare, exclusive })
+      const sharedSpare = addAmounts(
+        { ...spare },
+        atLeastNothing(addAmounts(exclusive, need, -1)),
+        -1,
+      )
+      account.keeps.push({ reservation, need, startMs, spare, sharedSpare })
     }
     this.all.push(reservation)
     this.#keeps.push(parts[0]!.account.keeps.at(-1) as Keep)
