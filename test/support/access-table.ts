@@ -269,7 +269,7 @@ export const workCallRows: Calls = {
   START_RESTORE: ['changes', 'user', named({ source: 'replaced' })],
   CONTINUE_RESTORE: ['changes', 'user', named({ id: 'absent' })],
   DISCARD_REPLACED_DATA: ['changes', 'user', named()],
-  START_PROVISIONAL_VOLUMES: ['changes', 'deny', named({ lost: [] })],
+  START_PROVISIONAL_VOLUMES: ['changes', 'user', named({ lost: [] })],
   CONTINUE_PROVISIONAL_VOLUMES: ['changes', 'user', named()],
   FORGET_STORAGE: ['changes', 'deny', named()],
   CREATE_STORAGE: ['changes', 'deny', named({ size: 1 })],

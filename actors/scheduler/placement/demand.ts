@@ -30,6 +30,7 @@ import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import { OVERDUE_MS } from './queue/claims.ts'
+import type { Claim } from './queue/model.ts'
 import { isLimited, spreadingOf } from './spread.ts'
 import type { PlacementState } from './state.ts'
 import { namesDomain, unsuitedHosts } from './unsuited.ts'
@@ -59,7 +60,9 @@ export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): 
   const others = joined(waiting).filter(({ role }) => !asking.has(role))
   const needs =
     ofHolder.length > 0 ? ofHolder : inTurns(state, [...places, ...others]).slice(0, NEEDS_MAX)
-  const demand = JSON.stringify([isExact, needs])
+  // A whole offer may have been on its way to the gang, so an overdue one returns its offers once more.
+  const isRepeated = ofHolder.length > 0 && isOverdue(state, gangClaimOf(state) as Claim)
+  const demand = JSON.stringify([isExact, isRepeated, needs])
   if (demand === state.demand) return
   state.demand = demand
   // Good placement has to see all agents.
@@ -86,8 +89,8 @@ function delayOf({ cx, master }: PlacementState, { group, wait }: Waiter): numbe
  * a gang that has room asks for exactly that room.
  */
 function needsOfHolder(state: PlacementState): Need[] {
-  const { decision, surveyor } = state
-  const { want, places } = decision.claims.find((each) => each.want.waiter.group.together) ?? {}
+  const { surveyor } = state
+  const { want, places } = gangClaimOf(state) ?? {}
   if (want === undefined || places === undefined) return []
   const { group, role, workload } = want.waiter
   // The class "spare" must not make the master preempt.
@@ -99,6 +102,14 @@ function needsOfHolder(state: PlacementState): Need[] {
     ...[...places].map(([agentId, count]) => ({ ...need, agentId, count, roomSelfOrdered: true })),
   ]
   return needs.length > NEEDS_MAX ? [] : needs
+}
+
+function gangClaimOf({ decision }: PlacementState): Claim | undefined {
+  return decision.claims.find(({ want }) => want.waiter.group.together)
+}
+
+function isOverdue({ cx }: PlacementState, { sinceMs }: Claim): boolean {
+  return cx.monotonic() - sinceMs >= OVERDUE_MS
 }
 
 /** Whether the role's limit, or what is held back for guarantees, can leave less to offer than is free. */
@@ -125,11 +136,14 @@ function needOfIdleStorage(agent: AgentState, role: string): Need | undefined {
 
 /** The room of claims that a quota keeps from their offers: each whole offer of another agent uses it up. */
 function overdueClaims(state: PlacementState): Need[] {
-  const { cx, decision, surveyor } = state
-  return decision.claims.flatMap(({ want: { waiter, role, request }, places, sinceMs }) => {
+  const { decision, surveyor } = state
+  return decision.claims.flatMap((claim) => {
+    const { want, places } = claim
+    const { waiter, role, request } = want
     const { group, workload } = waiter
-    if (group.together || cx.monotonic() - sinceMs < OVERDUE_MS || !isCutByQuotas(state, role))
-      return []
+    // These needs replace the role's others, which would withdraw a preemption for a guarantee.
+    const isCut = state.master.isPreempting ? isLimited(state, role) : isCutByQuotas(state, role)
+    if (group.together || !isOverdue(state, claim) || !isCut) return []
     const home = request.binding?.used ? request.binding : undefined
     const need = {
       ...needWithStorage(state, group, request.template, home),
