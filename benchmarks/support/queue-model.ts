@@ -128,6 +128,7 @@ export class QueueModel {
         servedMs: new Map(),
         capacity: capacityOf(this.#survey),
         offered: new Map(),
+        restarts: [],
         isClosed: () => false,
         timeoutMs: this.timeoutMs,
         nowMs: this.nowMs,

@@ -158,6 +158,18 @@ test('a service is updated although a larger one keeps the rest of their limit w
   await c.stop()
 })
 
+for (const role of ['shop', 'lab']) {
+  test(`a crashed service gets its room back, although an array of ${role} waits for it`, async () => {
+    const c = await floodedCluster({ agents: 1 })
+    await c.w.apply({ service: { 'shop/web': { command: 'sleep 100; exit 1', cpus: 1, update } } })
+    await c.w.reaches('shop/web', 'running')
+    await c.submit(`${role}/array`, { command: 'sleep 1e6 # array', count: 10 })
+    await c.w.world.advance(110_000)
+    assert.equal([c.running('array').length, c.w.running().length], [3, 4])
+    await c.stop()
+  })
+}
+
 test('a large job starts beside the arrays of its own role', async () => {
   const c = await floodedCluster({ agents: 1 })
   await c.arrays('lab')

@@ -182,6 +182,7 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
       role !== first?.role ||
       isLasting !== first.isLasting ||
       group.together ||
+      state.restarts.length > 0 ||
       decision.standings.get(wait)?.passedMs !== undefined ||
       (knowsGpus && !nextTemplateOf(group).gpus),
   )

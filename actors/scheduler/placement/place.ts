@@ -16,6 +16,7 @@ import { KeptRooms } from './kept-rooms.ts'
 import { launchAll } from './offers.ts'
 import { preempt } from './preempt.ts'
 import { NO_DECISION } from './queue/model.ts'
+import { reviewRestarts } from './restarts.ts'
 import { nextSpreadingMs } from './spread.ts'
 import type { PlacementState } from './state.ts'
 import { Surveyor } from './survey.ts'
@@ -46,6 +47,7 @@ export function createPlacement(
     decidedMs: Number.NEGATIVE_INFINITY,
     askedMs: new Map(),
     promisedAgents: new Map(),
+    restarts: [],
     knowsGpus: false,
     excluded: new Map(),
     placementFailures: new Map(),
@@ -66,11 +68,18 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
   const groups = waiters.map(({ group }) => group)
   const isRevived = reviveOrSuppress(state, rolesNeedingOffers(state, groups), isNew)
   checkFeasibility(state, all, isNew || isRevived)
+  const restartMs = reviewRestarts(state, waiters)
   const gatherMs = waiters.length > 0 ? state.gatherMs - state.cx.monotonic() : 0
   const launchMs = gatherMs > 0 ? gatherMs : launchAll(state, waiters, nowMs)
   stateDemand(state, waiters)
   const spreadMs = nextSpreadingMs(waiters, state.cx.monotonic())
-  return Math.min(launchMs, spreadMs, nextDemandMs(state, waiters), preemptForAll(state, groups))
+  return Math.min(
+    launchMs,
+    restartMs,
+    spreadMs,
+    nextDemandMs(state, waiters),
+    preemptForAll(state, groups),
+  )
 }
 
 export function addOffer(state: PlacementState, offer: Offer): void {

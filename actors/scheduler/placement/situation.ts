@@ -30,6 +30,7 @@ export function situationOf(
     servedMs,
     capacity: survey && capacityOf(survey),
     offered: offeredIn(survey === undefined ? [] : offers),
+    restarts: state.restarts,
     isClosed: (waiter, agentId) => isClosed(state, waiter, agentId, nowMs),
     timeoutMs: master.nominationTimeoutMs ?? TIMEOUT_MS,
     nowMs,

@@ -9,7 +9,7 @@ import type { DataState } from '../data/state.ts'
 import type { FailingHosts } from './failing-hosts.ts'
 import type { Holders } from './holders.ts'
 import type { KeptRooms } from './kept-rooms.ts'
-import type { Decision } from './queue/model.ts'
+import type { Decision, Restart } from './queue/model.ts'
 import type { Surveyor } from './survey.ts'
 import type { Wait } from './waiter.ts'
 
@@ -41,6 +41,8 @@ export interface PlacementState extends Core {
   readonly askedMs: Map<string, number>
   /** By agent id: the role for which the master preempts tasks there. No other role keeps room there. */
   readonly promisedAgents: Map<string, { readonly role: string; readonly untilMs: number }>
+  /** Until a monotonic time, or until that service waits in the queue (restarts.ts). */
+  restarts: ReadonlyArray<Restart & { readonly record: string; readonly untilMs: number }>
   /** An agent has offered GPUs, so the place of other work depends on a survey. */
   knowsGpus: boolean
   /** By group: why a hook keeps it out of the queue. */

@@ -40,7 +40,7 @@ const listing: Listing<QueueEntry> = {
     {
       title: 'REASON',
       value: ({ reason, starts_by }) =>
-        starts_by === undefined ? reason : `${reason}, by ${timestamp(starts_by * 1000)}`,
+        starts_by === undefined ? reason : `${reason}; starts by ${timestamp(starts_by * 1000)}`,
     },
   ],
 }

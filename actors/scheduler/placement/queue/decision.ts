@@ -108,7 +108,9 @@ class Pass implements Gate {
 
   leftOn(want: Want, agentId: string): Amounts | undefined {
     const { ledger, claims, reservations } = this.#room ?? {}
-    if (!ledger || claims!.all.length + reservations!.all.length === 0) return undefined
+    const { restarts } = this.#situation
+    if (!ledger || claims!.all.length + reservations!.all.length + restarts.length === 0)
+      return undefined
     const host = ledger.capacity.byId.get(agentId)
     const account = host && ledger.agent(host)
     return account?.isKept ? ledger.leftFor(want, account) : undefined

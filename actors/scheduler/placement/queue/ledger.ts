@@ -39,6 +39,12 @@ export class Ledger implements PassingFacts {
     this.monotonicMs = situation.monotonicMs
     this.#shares = shares
     this.#cluster = capacity.guarantees.size > 0 ? this.#openCluster() : undefined
+    for (const { agentId, role, size } of situation.restarts) {
+      for (const account of this.#accountsOf(role, agentId)) {
+        addAmounts(account.free, size, -1)
+        account.isClaimed = true
+      }
+    }
   }
 
   agent(host: Host): Account {
@@ -83,8 +89,7 @@ export class Ledger implements PassingFacts {
 
   /** Enters one task that starts on the agent, or claims room there. Returns the accounts. */
   take(want: Want, agentId: string): Account[] {
-    const host = this.capacity.byId.get(agentId)
-    const accounts = [...(host ? [this.agent(host)] : []), ...this.quotas(want.role)]
+    const accounts = this.#accountsOf(want.role, agentId)
     for (const account of accounts) {
       const taken = account.take(want)
       for (const keep of account.keeps) {
@@ -136,6 +141,11 @@ export class Ledger implements PassingFacts {
   consumedBy(top: string): Amounts {
     const own = this.situation.books.byTopRole.get(top)?.used ?? {}
     return addAmounts(toAmounts(own), this.capacity.consumedByOthers.get(top) ?? {})
+  }
+
+  #accountsOf(role: string, agentId: string): Account[] {
+    const host = this.capacity.byId.get(agentId)
+    return [...(host ? [this.agent(host)] : []), ...this.quotas(role)]
   }
 
   #openAgent(host: Host): Account {

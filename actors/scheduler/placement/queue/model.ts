@@ -14,6 +14,8 @@ export interface Situation extends ShareFacts {
   readonly capacity: Capacity | undefined
   /** By agent id, and then by role: the sum of the unanswered offers. */
   readonly offered: ReadonlyMap<string, ReadonlyMap<string, Amounts>>
+  /** The room of instances that have crashed, and are about to start again. */
+  readonly restarts: readonly Restart[]
   /** Whether the work may neither claim nor reserve on the agent, as before its maintenance. */
   readonly isClosed: (waiter: Waiter, agentId: string) => boolean
   /** The longest that a single task or a service reserves. With 0, they never do. */
@@ -24,6 +26,12 @@ export interface Situation extends ShareFacts {
   /** From 0 to 1. In a large cluster, it picks the agents that a reservation compares. */
   readonly random: number
   readonly last: Decision
+}
+
+export interface Restart {
+  readonly agentId: string
+  readonly role: string
+  readonly size: Amounts
 }
 
 export interface Decision {
