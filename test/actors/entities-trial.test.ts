@@ -1,9 +1,12 @@
 /** An instance that an update has started, until it has passed its health check. */
 import Type from 'typebox'
 import { entitiesOf, entity } from '../../actors/entities/index.ts'
+import { encodeData } from '../../actors/entities/store/data.ts'
+import { AskEntity } from '../../protocol/entities.ts'
 import { message } from '../../protocol/message.ts'
 import { STATE_NODES } from '../../protocol/state.ts'
 import { HEALTHY_MARK, ON_TRIAL } from '../../protocol/work/entity-versions.ts'
+import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -11,18 +14,24 @@ const test = suite('entities on an instance that is not healthy yet')
 const [Add, Ping, Reset] = ['ADD', 'PING', 'RESET'].map((name) =>
   message(name, 'Answers with the version of the code.', Type.Object({}), Type.Integer()),
 )
+const Count = message('COUNT', 'Answers with the cents.', Type.Object({}), Type.Integer())
 const ids = [...'abcdefghijkl']
 
-function account(version: number, label = 'account') {
+function account(version: number, label = 'account', migrateMessages = {}) {
   const ADD = (state, _body, cx) => {
     state.cents++
     cx.reply(version)
   }
-  const added = { PING: (_state, _body, cx) => cx.reply(version), RESET: ADD }
+  const added = {
+    PING: (_state, _body, cx) => cx.reply(version),
+    RESET: ADD,
+    COUNT: (state, _body, cx) => cx.reply(state.cents),
+  }
   return entity({
     label,
     version,
-    messages: version === 1 ? [Add] : [Add, Ping, Reset],
+    messages: version === 1 ? [Add] : [Add, Ping, Reset, Count],
+    migrateMessages,
     init: () => ({ cents: 0 }),
     handlers: { ADD, ...(version > 1 && added) },
   })
@@ -71,16 +80,70 @@ test('it gets its share once it is healthy', async () => {
   await e.w.stop()
 })
 
-test('it answers a new message that only reads, and a writing one waits for its health', async () => {
+test('it answers a new message that only reads, and leaves the entity to the others', async () => {
   const e = await bank()
   await e.update('c')
   const accounts = await e.handleOf(account(2))
   assert.is(await e.outcome(accounts.get('a').ask(Ping, {})), 2)
-  const reset = accounts.get('b').ask(Reset, {})
-  await e.w.advance(10_000)
   assert.equal(await e.round(), [1])
-  await e.passCheck('c')
-  assert.is(await e.outcome(reset), 2)
+  await e.w.stop()
+})
+
+test('a health check may send a new or changed message that writes, or has a key', async () => {
+  const e = await bank()
+  const changed = account(2, 'account', { 2: { RESET: (body) => body } })
+  await e.update('c', [changed])
+  for (const [id, type] of Object.entries({ added: account(2), changed })) {
+    const accounts = await e.handleOf(type)
+    await e.outcome(e.get(id).ask(Add, {}))
+    for (const each of [id, id, `new-${id}`])
+      assert.is(await e.outcome(accounts.get(each).ask(Reset, {})), 2)
+    assert.is(await e.outcome(accounts.get(`keyed-${id}`).ask(Ping, {}, { key: 'check' })), 2)
+    assert.is(await e.outcome(accounts.get('a').ask(Add, {})), 1)
+  }
+  assert.equal(await e.round(), [1])
+  await e.w.stop()
+})
+
+test('an entity that it has written loses no turn, and is the only one that a revert leaves unreadable', async () => {
+  const e = await bank()
+  await e.update('c')
+  const written = (await e.handleOf(account(2))).get('written')
+  const add = () => e.get('written').ask(Add, {})
+  await e.w.run(add())
+  await e.w.run(Promise.all([add(), written.ask(Reset, {}), add(), written.ask(Reset, {}), add()]))
+  assert.is(await e.outcome(written.ask(Count, {})), 6)
+  e.w.ports('c').host.env = () => ({})
+  await e.restart('c')
+  await e.w.advance(10_000)
+  assert.equal([await e.round(), (await e.stuck()).length], [[1], 1])
+  await e.w.stop()
+})
+
+test('it writes nothing for a caller that takes it for the former process of its node', async () => {
+  const e = await bank()
+  await e.update('c')
+  const attempt = {
+    to: { entity: 'account', id: 'a' },
+    message: 'ADD',
+    body: encodeData({}),
+    version: 2,
+    caller: 'outdated',
+    number: 0,
+    serial: 1,
+    open: [[0, 0]],
+    is_repeated: false,
+    timeout_ms: 5_000,
+  }
+  const outcome = await e.w.run(
+    new Promise((resolve) =>
+      e.probe.turn((cx) =>
+        cx.ask(pid('entities', 'c'), AskEntity, { ...attempt, sent_ms: cx.now() }, {}, resolve),
+      ),
+    ),
+  )
+  assert.match(outcome.error.message, 'has never been healthy')
+  assert.equal(await e.round(), [1])
   await e.w.stop()
 })
 

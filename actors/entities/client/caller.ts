@@ -208,6 +208,8 @@ export class Caller {
       body,
       ...(key !== undefined && { key }),
       ...call.stamp,
+      // A host on trial cannot know which messages the other hosts lack.
+      ...(host.withheld.has(to.entity) && { version_min: call.versionMin }),
       caller: this.#id,
       number,
       serial: ++this.#serial,

@@ -19,7 +19,7 @@ export interface Host {
   readonly codes: ReadonlyMap<string, string | undefined>
   /** The labels of the types with `keepGivenUp`. */
   readonly keeping: ReadonlySet<string>
-  /** Its instance has never been healthy (host/trial.ts). It has these further types, which it does not write. */
+  /** Its instance has never been healthy (host/trial.ts). It has these further types, which it leaves to other hosts. */
   readonly isOnTrial: boolean
   readonly withheld: ReadonlyMap<string, number>
   readonly seed: number

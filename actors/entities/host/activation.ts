@@ -55,8 +55,8 @@ export class Activation implements TurnTaker {
   #instance: Instance | undefined
   #deliveries!: Deliveries
   #version = ''
-  /** The version of its type in that record, when it was loaded. */
-  #storedVersion = 0
+  /** The version of its type that a node needs for the loaded record, and for the requests since then. */
+  #versionMin = 0
   #bytes = 0
   readonly #inbox = new Inbox()
   /** When it has last taken an item from there. */
@@ -225,7 +225,7 @@ export class Activation implements TurnTaker {
   #openEntity(loaded: Loaded): void {
     this.#loaded = undefined
     this.#version = loaded.version
-    this.#storedVersion = loaded.record.version
+    this.#versionMin = loaded.record.version
     this.#revision = loaded.record.stamp
     const { instance, deliveries } = openEntity(this.address, loaded, this.#home, (turn, change) =>
       this.#taken(turn, change),
@@ -351,7 +351,8 @@ export class Activation implements TurnTaker {
 
   #execute(instance: Instance, attempt: Attempt): Served {
     const { cx, crashes, mailboxes } = this.#home
-    const { message, caller, number } = attempt
+    const { message, caller, number, version_min = 0 } = attempt
+    this.#versionMin = Math.max(this.#versionMin, version_min)
     if (message === INSPECT)
       return encodeData({ ok: true, value: inspect(instance, this.#deliveries, cx.node) })
     if (message === RETRY) mailboxes.get(this.name)?.retrySoon()
@@ -403,8 +404,7 @@ export class Activation implements TurnTaker {
   }
 
   #taken({ answers, mail, sent, toInvocations }: Turn, change: Change): void {
-    const { effects } = change
-    const home = this.#home
+    const [home, effects] = [this.#home, change.effects]
     for (const [held, answer] of answers) this.#requests.answerHeld(held, answer, change)
     for (const [to] of mail) effects.push(() => home.mailStored(to))
     for (const [to, message, body] of sent)
@@ -437,8 +437,8 @@ export class Activation implements TurnTaker {
     change.isWrite ||= this.#needsWrite
     if (instance.problem === undefined)
       writeRecord(instance, variable, change, this.#home.slots.nextPlace)
-    if (change.isWrite && !this.#home.trial.mayWrite(this.address.entity, this.#storedVersion))
-      return void this.drop('only an instance that has never been healthy takes this request')
+    if (change.isWrite && !this.#home.trial.mayWrite(this.address.entity, this.#versionMin))
+      return void this.drop('its instance has never been healthy, and leaves it to the others')
     const record = { ...instance.record }
     const isNew = this.#version === ''
     return {

@@ -3,7 +3,8 @@
  * is reverted, and the former code must still read every entity. So it leaves each type to the other nodes, as long
  * as one of them hosts that type and is not on trial itself.
  *
- * It still gets the requests that those nodes are too old for, since its health check may send one. But it stores none of them.
+ * It still takes and stores the requests that those nodes are too old for. Its health check may send one, and looks like
+ * any other caller. It need not own such an entity, because each commit expects the record that it has read.
  */
 import { resolve } from 'node:path'
 import { FetchVariable, RESTORING, STATE_NODES } from '../../../protocol/state.ts'
@@ -46,11 +47,11 @@ export class Trial {
     return this.#withheld.includes(label)
   }
 
-  /** It may write what the other nodes cannot read as it is. */
-  mayWrite(label: string, storedVersion: number): boolean {
+  /** It writes only what the other nodes are too old for. A caller that remembers its node's former process sends more. */
+  mayWrite(label: string, versionMin: number): boolean {
     if (!this.withholds(label)) return true
     const others = this.#othersOf(label)
-    return others.length > 0 && others.every(({ versions }) => versions.get(label)! < storedVersion)
+    return others.length > 0 && others.every(({ versions }) => versions.get(label)! < versionMin)
   }
 
   #othersOf(label: string) {
