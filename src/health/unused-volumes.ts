@@ -45,7 +45,10 @@ function comparison(
   return `; ${which} is ${age(0, backupMs)} old${verdict}`
 }
 
-function adoptLine(service: string, { volume, index, storage }: UnusedVolume): string {
+export function adoptLine(
+  service: string,
+  { volume, index, storage }: Pick<UnusedVolume, 'volume' | 'index' | 'storage'>,
+): string {
   const subject =
     storage === undefined ? `service adopt ${service} ${index}` : `storage adopt ${storage}`
   return `meseta ${subject} --volume ${volume}`

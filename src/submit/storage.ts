@@ -37,7 +37,7 @@ import { partOf, reservationsOf, volumesOf } from '../cluster/reserved.ts'
 import { glanceAt } from '../cluster/work-health.ts'
 import { volumePath } from '../resources/service-storage.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { callScheduler, roleOf, unlessMissing } from './client.ts'
+import { advisedName, callScheduler, roleOf, unlessMissing } from './client.ts'
 
 const LOOK_MS = 200
 const REQUESTS_AT_ONCE = 16
@@ -110,7 +110,13 @@ export async function deleteData(
     forget_storage: { ...forget_storage, end_restore: true },
   })
   for (const home of forgotten.forget_storage.homes)
-    await destroy(client, home, `the data of instance ${home.index}`, terminal)
+    await destroy(
+      client,
+      home,
+      `the data of instance ${home.index}`,
+      terminal,
+      `service adopt ${advisedName(client, name)} ${home.index}`,
+    )
 }
 
 /** @param keep the storage stays, and starts empty. Otherwise no document may mount it. */
@@ -132,7 +138,9 @@ export async function deleteNamedStorage(
     })
   ).forget_named_storage
   const location = locationOf(storage)
-  if (location !== undefined) await destroy(client, location, `the data of ${what}`, terminal)
+  const adopt = keep ? `storage adopt ${present.name}` : undefined
+  if (location !== undefined)
+    await destroy(client, location, `the data of ${what}`, terminal, adopt)
   else terminal.out(keep ? `${what} has no data\n` : `removed ${what}, which had no data\n`)
 }
 
@@ -176,17 +184,23 @@ async function awaitRelease(
   }
 }
 
-/** Destroys the volumes, and removes their reservations. */
+/**
+ * Destroys the volumes, and removes their reservations.
+ * @param adopt the command that takes them back, if they are out of reach now
+ */
 async function destroy(
   client: ClusterClient,
   location: Location,
   what: string,
   terminal: Terminal,
+  adopt: string | undefined,
 ): Promise<void> {
   const agent = agentWith(await agentsOf(client), location)
   if (agent === undefined || !(await isListening(client, idOf(agent)))) {
+    const ids = Object.keys(location.volumes)
+    const other = adopt ? `, or go on with it by "meseta ${adopt} --volume ${ids[0]}"` : ''
     terminal.note(
-      `${location.hostname} is unreachable or gone: if it comes back, delete the data with "meseta volume rm ${Object.keys(location.volumes).join(' ')}"`,
+      `${location.hostname} is unreachable or gone: if it comes back, delete the data with "meseta volume rm ${ids.join(' ')}"${other}`,
     )
     return
   }

@@ -1,4 +1,7 @@
 /** Hosts that are given up and return, on a whole cluster in memory. */
+import { restoreData } from '../../src/backup/data/restore/index.ts'
+import { CommandError } from '../../src/base/command-error.ts'
+import { clientOf } from '../../src/cluster/connection.ts'
 import { Hosts } from '../simulation/workloads/loss-hosts.ts'
 import { RestoringCluster } from '../support/restoring.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -97,6 +100,58 @@ test('a service that is removed during a restore keeps its lost data', slow, asy
   await cluster.call('REMOVE_SERVICE')
   await cluster.w.world.advance(30_000)
   assert.is((await cluster.call('GET_STORAGE')).homes[0].id, id)
+  await end()
+})
+
+test('the provisional data of a killed restore does not become replaced data', slow, async () => {
+  const { cluster, lose, beginRestore, end } = await started()
+  await lose()
+  await beginRestore()
+  await cluster.step(await cluster.switchTo('dump', { lost: [] }), 'load')
+  const repeat = () => cluster.call('START_RESTORE', { source: 'dump', lost: [] })
+  let answer = await repeat()
+  for (; answer.error !== undefined; answer = await repeat()) await cluster.w.world.advance(1000)
+  const { id } = answer.restore
+  await cluster.w.until(async () => (await cluster.step(id, 'switch')).phase === 'switched')
+  assert.is((await cluster.step(id, 'commit')).phase, 'committed')
+  await cluster.settle()
+  assert.is((await cluster.w.service('db')).replaced, undefined)
+
+  await cluster.step(await cluster.switchTo('dump'), 'commit')
+  assert.is((await cluster.w.service('db')).replaced.length, 1)
+  await end()
+})
+
+test('a load that the returning host has ended is not blamed on its command', slow, async () => {
+  const { cluster, hosts, host, lose, end } = await started()
+  const { world } = cluster.w
+  await lose()
+  const connection = await world.run(world.broker.transport('admin').connect({ name: 'command' }))
+  const client = clientOf(connection, 'meseta', 5000, world.ports('admin'))
+  let failLoad: ((error: Error) => void) | undefined
+  const load = () =>
+    new Promise((_, reject) => {
+      failLoad = reject
+    })
+  const contents = { check: async () => {}, load }
+  const saved = { service: 'db', source: 'dump', index: 0 }
+  const [said, returned]: string[][] = [[], []]
+  const note = (line: string) => said.push(line)
+  const restoring = restoreData([{ name: 'data:db:0', saved, service: 'db', index: 0, contents }], {
+    ...{ client, clock: world.clock, signal: new AbortController().signal, note, out: note },
+    onReturned: (part) => returned.push(part),
+  })
+  await world.until(() => failLoad !== undefined, 120_000)
+  await hosts.powerOn(host)
+  // The load must fail before the command's next heartbeat.
+  while ((await cluster.call('CONTINUE_PROVISIONAL_VOLUMES')).reverts.length === 0)
+    await world.advance(10)
+  failLoad(new CommandError('COMMAND_FAILED', 'its restore command exited with 2'))
+  assert.equal([await world.run(restoring), returned], [['data:db:0'], ['data:db:0']])
+  assert.match(said.at(-1), /its data on a\d has come back\n.* newer than the backup/, said.at(-1))
+  await world.run(client.close())
+  await cluster.settle()
+  assert.equal(await cluster.contents(), { '0/data': ['today'] })
   await end()
 })
 

@@ -47,6 +47,13 @@ const table = [
   ['a removed service', undefined, {}, /^leave out: the service was removed.*--document/],
   ['a removed service by name', undefined, { areNamed: true }, /^refuse: there is no service db/],
   ['data that exists', 'present', {}, /^leave out: it has data on h0\. .* db --force/],
+  ['data that may be newer', 'present', {}, /may be newer than the backup\. To replace it, add/],
+  [
+    'the volumes of a removed service',
+    undefined,
+    {},
+    /kept volumes back, which may be newer .* replace that data .* db --force$/,
+  ],
   ['data that exists, by force', 'present', force, /^restore: none/],
   ['data of a new copy', 'present', { isNew: true }, /^restore: all/],
   ['lost data', 'lost', {}, /^restore: all/],

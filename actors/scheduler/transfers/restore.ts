@@ -30,6 +30,7 @@ import {
   hasSwitched,
   isCurrent,
   isProvisional,
+  lostDataOf,
   usableSnapshots,
 } from '../data/restores.ts'
 import { addRestore, type DataState } from '../data/state.ts'
@@ -166,9 +167,12 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     ...data,
     snapshots: data.snapshots.filter((each) => !isTaken(each)),
   }))
-  if (open.source === 'dump' || open.source === 'state') keepProvisional(state, restore, open)
+  const isLoad = open.source === 'dump' || open.source === 'state'
+  // A caller that has taken over the provisional volumes of a killed one sees them as present data.
+  const hasNoValue = discard || (isLoad && open.swaps.every((swap) => isOnProvisional(state, swap)))
+  if (isLoad) keepProvisional(state, restore, open)
   discardUseless(state, restore)
-  if (discard) record.garbage.push(...snapshots)
+  if (hasNoValue) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)
     record.replaced.push({ number, replaced_ms, used_ms, is_replicated, snapshots })
   if (record.replaced.length > replacedDataMax) {
@@ -186,6 +190,11 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     state.records.whenWritten(restorePrefix + record.name, () =>
       endMarks(state, workload, open.indexes),
     )
+}
+
+function isOnProvisional(state: DataState, { holder, binding }: Data): boolean {
+  const lost = lostDataOf(state, holder)
+  return lost !== undefined && lost.binding.id !== binding.id
 }
 
 /** The volumes that have got the data are no longer provisional. One write decides this and the commit. */

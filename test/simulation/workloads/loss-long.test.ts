@@ -31,6 +31,25 @@ test('a host that returns while the restore waits for one ends that restore', sl
   assert.match(said, /its data on a\d has come back/)
 })
 
+test('a host that returns during the load is the reason that the command gives', slow, async () => {
+  const pauses = [
+    ['write', 30_000],
+    ['lose host', 30_000],
+    ['restore', 2500],
+    ['return', 30_000],
+  ] as const
+  const actions = pauses.map(([type, pauseMs]) => ({ type, pauseMs, afterMs: 2500 }))
+  const { failure, output } = await runLoss({ seed: 1, into: 'empty', isNamed: false, actions })
+  const said = output.join('\n')
+  assert.is(failure, undefined)
+  assert.match(
+    said,
+    /restoring data:db.*has come back\n.* newer than the backup. It needs no restore/s,
+    said,
+  )
+  assert.not.match(said, 'its restore command')
+})
+
 test('a host that returns after a restore is named, and its data is adopted', slow, async () => {
   const { writes, said } = await story('files', 'restore', 'return', 'follow advice')
   assert.equal(writes, ['w1'])

@@ -10,7 +10,7 @@ import { type DataRestore, restoreData } from './index.ts'
 export interface FileRestore
   extends Pick<Cluster, 'client' | 'terminal'>,
     Pick<Subject, 'options' | 'signal'>,
-    Pick<DataRestore, 'force' | 'areNamed' | 'loadAfterMs' | 'savedMs'> {
+    Pick<DataRestore, 'force' | 'areNamed' | 'loadAfterMs' | 'savedMs' | 'onReturned'> {
   /** Of the backup file. */
   readonly descriptor: number
   /** Another service gets the data. */

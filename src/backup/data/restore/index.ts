@@ -30,6 +30,8 @@ export interface DataRestore extends RestorePorts, Flags {
   readonly savedMs?: number | undefined
   /** For the results. */
   out(text: string): void
+  /** The part has failed because all its lost data has come back, so a repetition has nothing to do. */
+  onReturned?(part: string): void
 }
 
 interface DueStep extends Step {
@@ -75,7 +77,9 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
       const broken = all.find((step) => step.service === service && !isIntact(step))
       if (broken !== undefined && loss !== 'all')
         throw new CommandError('INCOMPLETE', `its data is replaced together with ${broken.name}`)
-      await replaceData(steps, { ...restore, signal: volumes?.signal ?? signal })
+      await replaceData(steps, { ...restore, signal: volumes?.signal ?? signal }).catch((error) =>
+        explainReturn(error, steps, volumes, restore),
+      )
       await volumes?.close(true)
     })
   // Storage comes first, because the other services may mount it. Those then start all at once,
@@ -89,7 +93,11 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
   })
   try {
     for (const { steps, volumes } of restore.isNew ? [] : loads)
-      await attempt(steps, () => replaceLostVolumes(steps, volumes, restore))
+      await attempt(steps, () =>
+        replaceLostVolumes(steps, volumes, restore).catch((error) =>
+          explainReturn(error, steps, undefined, restore),
+        ),
+      )
     for (const { steps, volumes } of loads) if (steps.every(isIntact)) await replace(steps, volumes)
   } finally {
     // Not before the end, because the others may need a service to run, even without its data.
@@ -168,6 +176,25 @@ async function replaceLostVolumes(
   if (returned !== undefined)
     throw new CommandError('CONFLICT', `its data on ${returned.hostname} has come back`)
   await volumes.start(places.filter(isLost), force)
+}
+
+/** Throws the error, unless that is only a symptom: the scheduler ends the load when lost data returns. */
+async function explainReturn(
+  error: Error,
+  steps: readonly DueStep[],
+  volumes: ProvisionalVolumes | undefined,
+  { signal, onReturned }: DataRestore,
+): Promise<never> {
+  if (signal.aborted) throw error
+  const cause = [error.message, await volumes?.failure()].find((text) =>
+    /^its data on \S+ has come back/.test(text ?? ''),
+  )
+  if (cause === undefined) throw error
+  const { service, name } = steps[0] as DueStep
+  const isAll = steps.length === 1 && lostIn(steps).length === 1
+  if (isAll) onReturned?.(name)
+  const advice = `That host is back, and ${service} goes on with its data, which is newer than the backup.`
+  throw new CommandError('CONFLICT', cause, isAll ? `${advice} It needs no restore.` : advice)
 }
 
 function lostIn(steps: readonly DueStep[]): string[] {

@@ -38,7 +38,7 @@ export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: 
   if (facts === undefined) return withoutService(service, flags)
   const { places, quorum } = facts
   const unfinished = returnedAmong(places, facts.unfinished?.homes) ? undefined : facts.unfinished
-  const toReplace = `To replace it, add: ${saved.service} --force`
+  const toReplace = `Its data may be newer than the backup. To replace it, add: ${saved.service} --force`
   // Then a replica that is away or lost does not call for a restore of the state.
   if (!force && !isNew && unfinished === undefined && quorum === 'held')
     return leaveOut(`most replicas of its state run. ${toReplace}`)
@@ -112,7 +112,7 @@ function toGiveUp({ hostname, agent_id }: Place): string {
 }
 
 function withoutService(service: string, { areNamed }: Flags): Decision {
-  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document" first. Then add: ${service} --force`
+  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document". It then gets its kept volumes back, which may be newer than the backup, so look at its data first. To replace that data with the backup's, add: ${service} --force`
   if (!areNamed) return leaveOut(`the service was removed. ${advice}`)
   const error = new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
   return { to: 'refuse', error }

@@ -11,6 +11,7 @@ import {
 import { isUnknownCall } from '../../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { poll, retry, sleepUnless } from '../../../base/time.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { callScheduler } from '../../../submit/client.ts'
 import type { Place } from './facts.ts'
 import type { Restorer } from './ports.ts'
@@ -73,6 +74,13 @@ export class ProvisionalVolumes {
     if (hasCommitted || this.#ids.length === 0) return
     // Without an answer, the scheduler reverts when it misses the heartbeats.
     await this.#awaitReverts({ forMs: REVERT_MS }, this.#ids).catch(() => {})
+  }
+
+  /** Why the scheduler has reverted them, if it has. The load may fail before a heartbeat tells. */
+  async failure(): Promise<string | undefined> {
+    if (this.#ids.length === 0) return undefined
+    const reverts = (await this.#send().catch(ignoreRefusal)) ?? []
+    return reverts.find(({ id }) => this.#ids.includes(id))?.failure
   }
 
   async #keep(): Promise<void> {

@@ -62,13 +62,15 @@ const restoreDataCommand = command({
         )
       if (all.length === 0) return terminal.out('The backup has no data of services.\n')
       const parts = all.filter(({ name }) => selector({ only })(name))
+      const returned = new Set<string>()
+      const onReturned = (part: string) => void returned.add(part)
       const failed = await withCluster(options, (client) =>
         untilStopped(async (signal) => {
           const savedMs = Date.parse(backup.saved)
           const areNamed = only.length > 0
           const flags = { force, areNamed, loadAfterMs: options.load_after_ms || undefined }
           const restore = { client, terminal, options, signal, descriptor, savedMs, ...flags }
-          if (as === '') return restoreParts(parts, restore)
+          if (as === '') return restoreParts(parts, { ...restore, onReturned })
           const { service, failed } = await restoreAs(as, backup, parts, restore)
           terminal.note(
             `When you no longer need ${service}: meseta service rm ${service} && meseta service wipe ${service} --yes`,
@@ -77,13 +79,16 @@ const restoreDataCommand = command({
         }),
       )
       if (failed.length === 0) return
-      const names = new Set(failed.map(({ content }) => (content as SavedData).service))
-      const which = failed.length < parts.length ? ` for ${[...names].join(' ')}` : ''
+      const toRepeat = failed.filter(({ name }) => !returned.has(name))
+      const names = new Set(toRepeat.map(({ content }) => (content as SavedData).service))
+      const which = toRepeat.length < parts.length ? ` for ${[...names].join(' ')}` : ''
       const problem = `not restored: ${failed.map(({ name }) => name).join(', ')}`
       throw new CommandError(
         'INCOMPLETE',
         problem,
-        `Remove the cause, and repeat the command${which}.`,
+        toRepeat.length > 0
+          ? `Remove the cause, and repeat the command${which}.`
+          : 'The lost data is back, so there is nothing to repeat.',
       )
     })
   },

@@ -15,6 +15,7 @@ import {
   pathsOf,
   readNamedStorage,
 } from '../../../submit/storage.ts'
+import { unusedVolumeWarnings } from '../../../submit/unused-volumes.ts'
 import { sizeText } from '../../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
@@ -66,7 +67,9 @@ export const wipe = command({
       throw usage(`the index must be a number, not ${text}`)
     const index = text === undefined ? {} : { index: Number(text) }
     return withCluster(options, async (client) => {
-      const { homes, named, service } = await dataOf(client, name)
+      const data = await dataOf(client, name)
+      const { homes, named, service } = data
+      for (const line of await unusedVolumeWarnings(client, data, index.index)) terminal.note(line)
       const meant = homes.filter((home) => text === undefined || home.index === Number(text))
       const own: WorkStorage[] = []
       for (const each of text === undefined ? named.filter(({ location }) => location) : []) {
@@ -106,7 +109,8 @@ export async function keptDataNote(
   client: ClusterClient,
   name: string,
 ): Promise<string | undefined> {
-  const { homes, named } = await dataOf(client, name)
+  const data = await dataOf(client, name)
+  const { homes, named } = data
   const own = named.filter(
     (each) => each.services.length + each.jobs.length === 0 && !each.external,
   )
@@ -115,7 +119,8 @@ export async function keptDataNote(
   const megabytes = all.flatMap(({ volumes }) => Object.values(volumes)).reduce((a, b) => a + b, 0)
   const hosts = [...new Set(all.map(({ hostname }) => hostname))].join(', ')
   const more = homes.length > 0 ? ', with the CPUs and memory of its instances' : ''
-  return `Its storage of ${sizeText(megabytes)} stays on ${hosts}. That is still reserved${more}, and counts in the limit of its role. To delete it: meseta service wipe ${name} --yes`
+  const kept = `Its storage of ${sizeText(megabytes)} stays on ${hosts}. That is still reserved${more}, and counts in the limit of its role. To delete it: meseta service wipe ${name} --yes`
+  return [kept, ...(await unusedVolumeWarnings(client, { ...data, named: own }))].join('\n')
 }
 
 /** `service` is its full name. */
