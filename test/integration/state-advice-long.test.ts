@@ -123,7 +123,7 @@ test('a failed update tells how many entities its revert has left unreadable', s
     { what: 'an order on the healthy instance', timeoutMs: 120_000 },
   )
   const { code, stdout, stderr } = await update
-  assert.match(stdout, 'the revert has left 1 order entity unreadable')
+  assert.match(stdout, 'the revert has left 1 order entity unreadable', stdout + stderr)
   assert.match(stderr, 'correct version')
   assert.is(code, 1)
 })
