@@ -187,9 +187,7 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
   const gangs = barriers.filter(({ want }) => want.waiter.group.together)
   // The gang is the first request of its role.
   if (gangs.some(({ want }) => topRoleOf(want.role) === topRoleOf(waiter.role))) return []
-  // The class "spare" takes only what nobody wants. Its gangs are requested so that their offers are not lent.
-  if (workload.rank === 0 && !group.together) return []
-  // Preemption cannot spread a gang.
+  // The class "spare" must not kill, and preemption cannot spread a gang.
   const isSpreadGang = group.together && Object.keys(group.place.max_per).length > 0
   const onlyGathers = workload.rank === 0 || isSpreadGang || namesDomain(group.place)
   const neverPreempts = master.isPreempting && (onlyGathers || gangs.length > 0)
@@ -208,7 +206,6 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
     ...(waiter.isLasting && { roomForService: true }),
     ...(group.together && { together: true }),
     ...(group.together && perHost !== undefined && { roomPerAgent: perHost }),
-    ...(workload.rank === 0 && { revocable: true }),
     ...(priority && { roomPriority: priority }),
     ...(neverPreempts && { neverPreempts }),
   }

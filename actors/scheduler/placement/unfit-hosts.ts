@@ -53,7 +53,7 @@ export function fullHosts(
   misfits: ReadonlyMap<string, Misfit>,
 ): Array<readonly [string, Misfit]> {
   const survey = recentSurvey(state)
-  if (survey === undefined || ![...misfits.values()].some(({ lacks }) => lacks)) return []
+  if (survey === undefined || misfits.size === 0) return []
   const size = toAmounts(launchAmounts(nextTemplateOf(group)))
   const large = capacityOf(survey).hosts.filter(
     (host) => lackingIn(addAmounts({ ...host.size }, host.foreign), size).length === 0,
