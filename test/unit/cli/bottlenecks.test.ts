@@ -17,7 +17,8 @@ test('a saturated process is named, and two processes of agents have two cores',
 test('full cores are put down to the benchmark, or to other programs', () => {
   const full = { machine_utilisation: 1 }
   assert.match(verdict({ master: 0.8, agents: 1 }, full, 2), /^Together[^|]+$/)
-  assert.match(verdict({ master: 0.4, agents: 0.5 }, full, 2), /^[^|]+other programs[^|]+$/)
+  const busy = { ...full, other_programs: { interfered: true, cores: 1.1, machine_cores: 2 } }
+  assert.match(verdict({ master: 0.4, agents: 0.5 }, busy, 2), /^Other programs took 1.1 of[^|]+$/)
 })
 
 test('tasks that pile up always get an explanation, and others need none', () => {
