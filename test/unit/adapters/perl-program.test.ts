@@ -32,7 +32,10 @@ test('it names the files of a record as their readers do', () => {
     assert.ok(launcherProgram.includes(`'${suffix}'`), suffix)
 })
 
-/** A full pipe blocks a write until the reader wakes up, and alarms interrupt it in the meantime. */
+/**
+ * A full pipe blocks a write until the reader wakes up, and alarms interrupt it in the meantime. They repeat by
+ * themselves, because Perl defers one that comes just before the write until another interrupts it.
+ */
 const interruptedWrite = String.raw`
 pipe my $reader, my $writer or die;
 my $flags = fcntl $writer, F_GETFL, 0;
@@ -40,8 +43,8 @@ fcntl $writer, F_SETFL, $flags | O_NONBLOCK;
 1 while syswrite $writer, 'x' x 4096;
 fcntl $writer, F_SETFL, $flags;
 my $alarms = 0;
-$SIG{ALRM} = sub { if (++$alarms < 3) { Time::HiRes::ualarm(1000) } else { sysread $reader, my $_drained, 65536 } };
-Time::HiRes::ualarm(1000);
+$SIG{ALRM} = sub { return if $alarms == 3 || ++$alarms < 3; Time::HiRes::ualarm(0); sysread $reader, my $_drained, 65536 };
+Time::HiRes::ualarm(1000, 1000);
 my $written = set("/dev/fd/" . fileno $writer, 'limit');
 print "$alarms alarms, $written bytes\n";
 `
