@@ -24,10 +24,10 @@ const RESERVED_PART = 0.1
 /** Agents that were chosen by an estimate are chosen again when the wait has doubled, but not before this. */
 const CHOICE_MS = 30_000
 /** Agents that one reservation compares beyond those that it needs, until a decision has compared the second number. */
-const SAMPLE = 200
-const COMPARED_MAX = 1000
+const SAMPLE = 100
+const COMPARED_MAX = 400
 /** Agents that each further reservation compares. */
-const LATE_SAMPLE = 10
+const LATE_SAMPLE = 3
 /** An agent that is out of the question counts as this part of one that is compared. */
 const SKIP_COST = 0.02
 
