@@ -102,6 +102,8 @@ test('a new after reaches an idle entity once the update is complete', slow, asy
   })
 })
 
+test.leaveRestToRelease()
+
 test('a failed update tells how many entities its revert has left unreadable', slow, async () => {
   // Only the first instance that the update replaces becomes healthy.
   const health = {
