@@ -26,7 +26,7 @@ const CHOICE_MS = 30_000
 /** Agents that one reservation compares beyond those that it needs, until a decision has compared the second number. */
 const SAMPLE = 100
 const COMPARED_MAX = 400
-/** Agents that each further reservation compares. */
+/** The same for each further reservation. */
 const LATE_SAMPLE = 3
 /** An agent that is out of the question counts as this part of one that is compared. */
 const SKIP_COST = 0.02
@@ -224,7 +224,7 @@ export class Reservations {
     const hosts = this.#ledger.hostsFor(want)
     const first = Math.floor(this.#ledger.situation.random * hosts.length)
     const isEarly = this.#compared < COMPARED_MAX
-    let left = isEarly ? tasks + SAMPLE : LATE_SAMPLE
+    let left = tasks + (isEarly ? SAMPLE : LATE_SAMPLE)
     for (let step = 0; step < hosts.length && (left > 0 || (isEarly && isShort())); step++) {
       const host = hosts[(first + step) % hosts.length] as Host
       const isCandidate = this.#isCandidate(want, host)
