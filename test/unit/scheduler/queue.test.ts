@@ -135,6 +135,17 @@ test('a guarantee does not make a reservation keep its need on other agents too'
   assert.ok(starts(model, { name: 'old/small', cpus: 3 }, 'a1'))
 })
 
+test('a role may use elsewhere what its awaited tasks will give back to its guarantee', () => {
+  const model = new QueueModel(2, { cpus: 8 }, { guarantees: { prod: { cpus: 3 } } })
+  model.start({ name: 'prod/long', cpus: 3, limit: 60 }, 'a0')
+  model.start({ name: 'old/web', cpus: 4, kind: 'service' }, 'a1')
+  model.submit({ name: 'lab/gang', kind: 'gang', cpus: 8, count: 1 })
+  assert.equal(placesOf(model.decide().reservations), ['lab/gang on a0'])
+  assert.not.ok(starts(model, { name: 'old/small', cpus: 2 }, 'a1'))
+  assert.ok(starts(model, { name: 'prod/small', cpus: 4 }, 'a1'))
+  assert.equal(placesOf(model.decide().reservations), ['lab/gang on a0'])
+})
+
 test('two reservations do not keep what the tasks in their way return to a limit', () => {
   const model = new QueueModel(3, { cpus: 8 }, { limits: { lab: { cpus: 23 } } })
   for (const agent of ['a0', 'a1'])

@@ -49,6 +49,14 @@ export interface ReservedRoom {
    * role.
    */
   readonly sharedExtra: Amounts
+  /**
+   * By top-level role: what the awaited tasks will give back to that role's guarantee, and not to
+   * the reserving work. The role may take this much elsewhere, on top of `sharedExtra`.
+   *
+   * Example: `lab` has a guarantee of 2 cpus and uses 3, all on the reserved agent. Their end
+   * frees only 1 cpu for others. If `lab` starts 2 more on another agent, their end frees all 3.
+   */
+  readonly guaranteedExtra: ReadonlyMap<string, Amounts>
 }
 
 export class Account {

@@ -18,6 +18,7 @@ import {
   addAmounts,
   atLeastNothing,
   excessOf,
+  noAmounts,
   toAmounts,
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
@@ -92,10 +93,7 @@ export class Accounts implements PassingFacts {
       if (mayPass(want, reserved, this)) continue
       const extra = isOfRole(want, reserved)
         ? reserved.extra
-        : account.withExclusive(
-            want.role,
-            atLeastNothing(leastOf(reserved.extra, reserved.sharedExtra)),
-          )
+        : account.withExclusive(want.role, extraOfOtherRole(want, reserved))
       Object.assign(left, leastOf(left, extra))
     }
     return atLeastNothing(left)
@@ -119,8 +117,12 @@ export class Accounts implements PassingFacts {
       const taken = account.take(want)
       for (const reserved of account.reservedRooms) {
         if (endsInTime(want, reserved, this.nowMs)) continue
-        addAmounts(reserved.extra, isOfRole(want, reserved) ? want.size : taken, -1)
-        addAmounts(reserved.sharedExtra, taken, -1)
+        const guaranteed = reserved.guaranteedExtra.get(topRoleOf(want.role)) ?? noAmounts()
+        const covered = leastOf(guaranteed, taken)
+        const rest = addAmounts({ ...taken }, covered, -1)
+        addAmounts(guaranteed, covered, -1)
+        addAmounts(reserved.extra, isOfRole(want, reserved) ? want.size : rest, -1)
+        addAmounts(reserved.sharedExtra, rest, -1)
       }
     }
     return charged
@@ -254,6 +256,12 @@ export function onlyAgentOf({ request: { binding, agentId } }: Want): string | u
 /** Whether the task has the same top-level role as the reserving work. */
 function isOfRole({ role }: Want, { reservation }: ReservedRoom): boolean {
   return topRoleOf(role) === topRoleOf(reservation.want.role)
+}
+
+/** What a reservation leaves to a task of another top-level role, apart from exclusive room. */
+function extraOfOtherRole({ role }: Want, reserved: ReservedRoom): Amounts {
+  const shared = atLeastNothing(leastOf(reserved.extra, reserved.sharedExtra))
+  return addAmounts(shared, reserved.guaranteedExtra.get(topRoleOf(role)) ?? {})
 }
 
 function leastOf(a: Amounts, b: Amounts): Amounts {

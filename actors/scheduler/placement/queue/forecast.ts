@@ -161,6 +161,22 @@ export class Forecaster {
   }
 
   /**
+   * By top-level role: the part of these tasks that the masters will hold back for the role's
+   * guarantee when they end. Empty for an agent or a limit.
+   */
+  heldBackIn(account: Account, tasks: readonly AwaitedTask[]): Map<string, Amounts> {
+    const heldBack = new Map<string, Amounts>()
+    if (account.host !== undefined || account === this.#accounts.limit(this.#want.role))
+      return heldBack
+    const returned = this.#returnsTo(account)
+    for (const task of tasks) {
+      const sum = addAmounts(heldBack.get(task.topRole) ?? noAmounts(), task.size)
+      heldBack.set(task.topRole, addAmounts(sum, returned(task).size, -1))
+    }
+    return heldBack
+  }
+
+  /**
    * What the waiter's role can use of the account. Earlier reservations are served first: with 3
    * free cpus and an earlier reservation of 6, the result is -3.
    */

@@ -407,6 +407,7 @@ export class Reservations {
       isGuaranteed: accounts.isGuaranteed(want),
       passedMs,
     }
+    const inWay = onAgents.flatMap(({ forecast }) => forecast.needed)
     for (const [index, { account, tasks, forecast }] of awaitedIn.entries()) {
       // Tasks that need not start together each go by their own agent. If agent a is free by 12:10
       // and agent b by 12:30, a backfilling job on a must end by 12:10. For a gang, 12:30 holds on
@@ -425,7 +426,9 @@ export class Reservations {
         -1,
       )
       const net = atLeastNothing(addAmounts({ ...need }, forecast.returned ?? {}, -1))
-      account.reservedRooms.push({ reservation, need: net, startMs, extra, sharedExtra })
+      const guaranteedExtra = forecaster.heldBackIn(account, inWay)
+      const room = { reservation, need: net, startMs, extra, sharedExtra, guaranteedExtra }
+      account.reservedRooms.push(room)
     }
     this.all.push(reservation)
     this.#reservedRooms.push(awaitedIn[0]!.account.reservedRooms.at(-1) as ReservedRoom)
