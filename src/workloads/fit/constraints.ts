@@ -19,8 +19,8 @@ interface Sibling {
 
 /** Counts the tasks of a service or run by the attributes of their agents. */
 export class SpreadCounts {
-  readonly #counts = new Map<string, number>()
-  readonly #weights = new Map<string, number>()
+  readonly #counts: ByPlace = new Map()
+  readonly #weights: ByPlace = new Map()
   #ending: SpreadCounts | undefined
 
   /** A task that is about to end no longer spreads its group, but still counts for `max_per`. */
@@ -37,36 +37,31 @@ export class SpreadCounts {
   }
 
   add(places: Readonly<Record<string, string>>): void {
-    for (const [name, value] of Object.entries(places)) {
-      const key = `${name}=${value}`
-      this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1)
-    }
+    for (const [name, value] of Object.entries(places)) addAt(this.#counts, name, value, 1)
   }
 
   of(name: string, value: string): number {
-    return this.#counts.get(`${name}=${value}`) ?? 0
+    return this.#counts.get(name)?.get(value) ?? 0
   }
 
   /** Makes a place look more or less crowded for spreading. `max_per` still counts only tasks. */
   weigh(name: string, value: string, change: number): void {
-    const key = `${name}=${value}`
-    this.#weights.set(key, (this.#weights.get(key) ?? 0) + change)
+    addAt(this.#weights, name, value, change)
   }
 
   /** Takes back the weight that has stood for an absent task, if the place has any. */
   release(name: string, value: string): void {
-    if ((this.#weights.get(`${name}=${value}`) ?? 0) > 0) this.weigh(name, value, -1)
+    if ((this.#weights.get(name)?.get(value) ?? 0) > 0) this.weigh(name, value, -1)
   }
 
   forSpreading(name: string, value: string): number {
-    const weight = this.#weights.size > 0 ? this.#weights.get(`${name}=${value}`) : 0
-    return this.of(name, value) + (weight ?? 0)
+    return this.of(name, value) + (this.#weights.get(name)?.get(value) ?? 0)
   }
 
   copy(): SpreadCounts {
     const copy = new SpreadCounts([])
-    for (const [key, count] of this.#counts) copy.#counts.set(key, count)
-    for (const [key, weight] of this.#weights) copy.#weights.set(key, weight)
+    for (const [name, counts] of this.#counts) copy.#counts.set(name, new Map(counts))
+    for (const [name, weights] of this.#weights) copy.#weights.set(name, new Map(weights))
     copy.#ending = this.#ending
     return copy
   }
@@ -74,6 +69,14 @@ export class SpreadCounts {
   withEnding(name: string, value: string): number {
     return this.of(name, value) + (this.#ending?.of(name, value) ?? 0)
   }
+}
+
+/** Numbers by the name of an attribute, and then by its value. */
+type ByPlace = Map<string, Map<string, number>>
+
+function addAt(numbers: ByPlace, name: string, value: string, change: number): void {
+  const byValue = numbers.get(name) ?? new Map<string, number>()
+  numbers.set(name, byValue.set(value, (byValue.get(value) ?? 0) + change))
 }
 
 /** The rules in `place`, compiled. */

@@ -22,6 +22,7 @@ import {
   excessOf,
   noAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
+import type { Waiter } from '../waiter.ts'
 import { type Account, placesIn } from './account.ts'
 import { type Accounts, onlyAgentOf } from './accounts.ts'
 import type { Host } from './capacity.ts'
@@ -58,6 +59,8 @@ export class Claims {
   readonly #last: ReadonlyMap<string, ClaimAttempt>
   /** The kinds of which a task has started in this decision. */
   readonly #started = new Set<string>()
+  /** By waiter: the hosts of its last search that may still have room, the best one last. */
+  readonly #found = new Map<Waiter, Host[]>()
   #open: OpenAgents | undefined
 
   constructor(accounts: Accounts) {
@@ -128,9 +131,33 @@ export class Claims {
    * Chooses free room for all tasks of the want, and returns their number on each host. Undefined
    * if the quotas or the agents have too little.
    */
-  #find(want: Want, admits: (host: Host) => boolean = () => true): Map<Host, number> | undefined {
+  #find(want: Want, admits?: (host: Host) => boolean): Map<Host, number> | undefined {
+    if (this.#accounts.placesInQuotas(want) < want.count) return undefined
+    const isPlain = want.count === 1 && admits === undefined && onlyAgentOf(want) === undefined
+    const slots = isPlain ? this.#nextSlot(want) : this.#slotsFor(want, admits)
+    const places = takeSlots(slots, want, want.count)
+    return tasksIn(places) === want.count ? places : undefined
+  }
+
+  /**
+   * The best slot for a single task, or none. The waiter's tasks use up the agents of one search
+   * before the next search, so 200 claims of an array need a few searches, and not 200.
+   */
+  #nextSlot(want: Want): Host[] {
     const accounts = this.#accounts
-    if (accounts.placesInQuotas(want) < want.count) return undefined
+    const fits = (host: Host) =>
+      placesIn(accounts.leftFor(want, accounts.agent(host)), want.size) > 0 &&
+      accounts.suits(want, host)
+    let found = this.#found.get(want.waiter) ?? []
+    while (found.length > 0 && !fits(found.at(-1) as Host)) found.pop()
+    if (found.length === 0) found = this.#slotsFor(want).reverse()
+    this.#found.set(want.waiter, found)
+    return found.slice(-1)
+  }
+
+  /** Each host once for every task of the want that it has free room for, the best slot first. */
+  #slotsFor(want: Want, admits: (host: Host) => boolean = () => true): Host[] {
+    const accounts = this.#accounts
     const slots = this.#fittingAgents(want).flatMap((account) => {
       const host = account.host as Host
       const places = Math.min(want.count, placesIn(accounts.leftFor(want, account), want.size))
@@ -149,11 +176,8 @@ export class Claims {
       const preference = 3 * Number(host.hasGpus && !want.size.gpus) + (own ? 0 : offers ? 2 : 1)
       return Array<Slot>(places).fill({ host, preference, cpus: account.free.cpus })
     })
-    if (slots.length < want.count) return undefined
     slots.sort((a, b) => a.preference - b.preference || a.cpus - b.cpus)
-    const hosts = slots.map(({ host }) => host)
-    const places = takeSlots(hosts, want, want.count)
-    return tasksIn(places) === want.count ? places : undefined
+    return slots.map(({ host }) => host)
   }
 
   /**
@@ -183,7 +207,7 @@ export class Claims {
 /** Number of agents that a claim compares, beyond the number that it needs. */
 const SAMPLE = 50
 
-/** Room for one task on a host, with the two values by which `#find` sorts. */
+/** Room for one task on a host, with the two values by which `#slotsFor` sorts. */
 interface Slot {
   readonly host: Host
   readonly preference: number
