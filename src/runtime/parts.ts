@@ -102,7 +102,7 @@ interface PeersPart<Cell> extends Readonly<Record<'gaps' | 'breaks' | 'malformed
 
 /** What ends when contact with another node is lost. */
 export interface Ties<Cell> {
-  /** Links between actors here and there, by the key of the end here. */
+  /** Links between actors here and there. */
   readonly links: Map<string, { readonly cell: Cell; readonly other: Pid; readonly me: Pid }>
   /** Local monitors of actors there. */
   readonly monitors: Map<

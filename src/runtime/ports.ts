@@ -20,7 +20,7 @@ export interface Clock {
   /** Milliseconds since some fixed time; never goes back. All deadlines use it. */
   monotonic(): number
   /** Calls `run` once, after at least `delayMs`. */
-  setTimeout(run: () => void, delayMs: number, options?: TimerOptions): TimerHandle
+  setTimeout(run: () => void, delayMs: number, options?: ClockTimerOptions): TimerHandle
   clearTimeout(handle: TimerHandle): void
   /** Calls `run` soon, but after the current turn and after pending input. */
   defer(run: () => void): void
@@ -36,6 +36,14 @@ export interface Clock {
 export interface TimerOptions {
   /** The timer repeats a check or a heartbeat that changes nothing while all is idle. A test may leave out rounds. */
   readonly upkeep?: boolean
+}
+
+export interface ClockTimerOptions extends TimerOptions {
+  /**
+   * A hint that the timer will probably be cleared before the event loop goes on. It fires at the same time, but
+   * `run` cannot rely on the caller's `AsyncLocalStorage`.
+   */
+  readonly shortLived?: boolean
 }
 
 /** The result of `Clock.setTimeout`. Opaque: each clock knows only its own. */

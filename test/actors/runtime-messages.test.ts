@@ -60,6 +60,23 @@ test('an ask ends with TIMEOUT, NO_ACTOR, ACTOR_DIED or DISCONNECTED, as the cas
   await w.stop()
 })
 
+test('an actor that dies refuses exactly its unanswered requests, oldest first', async () => {
+  const w = world()
+  const a = await w.start('a', { children: [worker()] })
+  const probe = await w.probe(a)
+  const outcomes: string[] = []
+  await probe.turn((cx) => {
+    for (const [n, message] of [Mute, Echo, Mute, Echo, Mute].entries())
+      cx.ask(pid('worker', 'a'), message, { text: 'x' }, {}, (outcome) => {
+        outcomes.push(`${n} ${outcome.ok ? 'OK' : outcome.error.code}`)
+      })
+  })
+  await probe.send(pid('worker', 'a'), Crash, { why: 'test' })
+  assert.equal(outcomes, ['1 OK', '3 OK', '0 ACTOR_DIED', '2 ACTOR_DIED', '4 ACTOR_DIED'])
+  assert.is(a.deadLetters.count, 0)
+  await w.stop()
+})
+
 test('an ask whose request or answer is lost ends soon, without a link; a slow answer has its time', async () => {
   for (const lost of ['a', 'b']) {
     for (const isFirst of [true, false]) {

@@ -276,4 +276,20 @@ test("XState's persisted snapshot has the state and the data, and nothing of the
   await w.stop()
 })
 
+test('a machine starts once, with the id of its actor and its input, as under createActor', async () => {
+  const seen = []
+  const machine = setup({}).createMachine({
+    context: ({ input, self }) => ({ state: seen.push(['context', self.id, input.args]) }),
+    entry: ({ event, self }) => seen.push([event.type, self.id, event.input.args]),
+  })
+  const behaviour = statechart({ label: 'order', messages: [], machine, handlers: {} })
+  const w = world()
+  await w.start('a', { children: [child({ id: 'order-7', behaviour, args: 'tea' })] })
+  assert.equal(seen, [
+    ['context', 'order-7', 'tea'],
+    ['xstate.init', 'order-7', 'tea'],
+  ])
+  await w.stop()
+})
+
 test.run()

@@ -2,7 +2,7 @@
 import { uptime } from 'node:os'
 // The global of the same name is a getter, which takes as long as reading the time.
 import { performance } from 'node:perf_hooks'
-import type { Clock } from '../../runtime/ports.ts'
+import type { Clock, TimerHandle } from '../../runtime/ports.ts'
 
 /** Node turns longer delays into 1 ms. */
 const nodeDelayMsMax = 2 ** 31 - 1
@@ -39,6 +39,45 @@ class NextTurn {
   clear(): void {
     clearImmediate(this.#immediate)
   }
+}
+
+/**
+ * A timer that gets one of Node's only if it is still set when the running code has returned. No timer can fire before
+ * that, and setting and clearing one of Node's takes a sixth of a local request.
+ */
+class ShortLived {
+  static #waiting: ShortLived[] = []
+  readonly #setMs = performance.now()
+  readonly #delayMs: number
+  #run: (() => void) | undefined
+  #timer: TimerHandle
+
+  constructor(run: () => void, delayMs: number) {
+    this.#run = run
+    this.#delayMs = delayMs
+    if (ShortLived.#waiting.push(this) === 1) queueMicrotask(ShortLived.startAll)
+  }
+
+  static startAll(): void {
+    if (ShortLived.#waiting.length === 0) return
+    const nowMs = performance.now()
+    for (const each of ShortLived.#waiting.splice(0))
+      if (each.#run !== undefined)
+        each.#timer = start(each.#run, each.#delayMs - Math.floor(nowMs - each.#setMs))
+  }
+
+  clear(): void {
+    this.#run = undefined
+    if (this.#timer !== undefined) systemClock.clearTimeout(this.#timer)
+  }
+}
+
+function start(run: () => void, delayMs: number): TimerHandle {
+  if (delayMs <= 0) return new NextTurn(run)
+  // Node counts whole milliseconds from a rounded-down start, and may fire up to one early. A
+  // deadline would then not seem due to its own timer.
+  const wholeMs = Math.ceil(delayMs) + 1
+  return wholeMs > nodeDelayMsMax ? new LongTimeout(run, wholeMs) : setTimeout(run, wholeMs)
 }
 
 /** A difference between the two clocks that is larger than a correction of the time, ms. */
@@ -83,16 +122,16 @@ export const systemClock: Clock = {
     sinceBoot: () => uptime() * 1000,
     wall: Date.now,
   }),
-  setTimeout(run, delayMs) {
+  setTimeout(run, delayMs, options) {
     if (Number.isNaN(delayMs)) throw new RangeError('the delay of a timer is not a number')
-    if (delayMs <= 0) return new NextTurn(run)
-    // Node counts whole milliseconds from a rounded-down start, and may fire up to one early. A
-    // deadline would then not seem due to its own timer.
-    const wholeMs = Math.ceil(delayMs) + 1
-    return wholeMs > nodeDelayMsMax ? new LongTimeout(run, wholeMs) : setTimeout(run, wholeMs)
+    if (options?.shortLived && delayMs > 0) return new ShortLived(run, delayMs)
+    // Timers with the same delay fire in the order in which they were set.
+    ShortLived.startAll()
+    return start(run, delayMs)
   },
   clearTimeout(handle) {
-    if (handle instanceof LongTimeout || handle instanceof NextTurn) handle.clear()
+    if (handle instanceof ShortLived || handle instanceof LongTimeout || handle instanceof NextTurn)
+      handle.clear()
     else clearTimeout(handle as NodeJS.Timeout | undefined)
   },
   defer(run) {

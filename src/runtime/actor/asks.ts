@@ -20,6 +20,12 @@ export interface PendingAsk {
   fail(error: AskError): void
 }
 
+/** A local actor usually answers within the slice. */
+const LOCAL_TIMER = { shortLived: true }
+
+/** Puts an outcome into the actor's mailbox. */
+type Deliver = (ask: number, outcome: Outcome<never>) => void
+
 interface Pending extends PendingAsk {
   readonly message: Message
   readonly then: (outcome: Outcome<never>) => void
@@ -32,12 +38,14 @@ interface Pending extends PendingAsk {
 
 export class Asks {
   readonly #clock: Clock
-  /** Puts an outcome into the actor's mailbox. */
-  readonly #deliver: (ask: number, outcome: Outcome<never>) => void
+  readonly #deliver: Deliver
   readonly #pending = new Map<number, Pending>()
-  readonly #unanswered = new Map<string, ReplyTo>()
+  /** The last received request, until it is answered. Most are answered in their own turn, and never need a key. */
+  #latest: ReplyTo | undefined
+  /** The earlier ones without an answer, oldest first. */
+  readonly #held = new Map<string, ReplyTo>()
 
-  constructor(clock: Clock, deliver: (ask: number, outcome: Outcome<never>) => void) {
+  constructor(clock: Clock, deliver: Deliver) {
     this.#clock = clock
     this.#deliver = deliver
   }
@@ -47,7 +55,7 @@ export class Asks {
   }
 
   get unanswered(): number {
-    return this.#unanswered.size
+    return this.#held.size + (this.#latest === undefined ? 0 : 1)
   }
 
   /** Waits for the outcome of a request that is about to be sent. */
@@ -71,6 +79,7 @@ export class Asks {
           message: `no answer to ${message.name} from ${to} in ${timeoutMs} ms`,
         }),
       timeoutMs,
+      group === undefined ? LOCAL_TIMER : undefined,
     )
     const pending: Pending = { message, then, timer, group, ended: false, fail }
     this.#pending.set(ask, pending)
@@ -103,25 +112,34 @@ export class Asks {
 
   /** A request is being handled. */
   received({ from, ask }: Envelope): void {
-    if (this.#unanswered.size >= UNANSWERED_MAX) {
-      const [oldest] = this.#unanswered.keys()
-      this.#unanswered.delete(oldest!)
+    if (this.#latest !== undefined) this.#held.set(keyOf(this.#latest), this.#latest)
+    if (this.#held.size >= UNANSWERED_MAX) {
+      const [oldest] = this.#held.keys()
+      this.#held.delete(oldest!)
     }
-    this.#unanswered.set(`${ask} ${from}`, { to: from, ask })
+    this.#latest = { to: from, ask }
   }
 
   /** An answer is being sent. */
-  answered({ to, ask }: ReplyTo): void {
-    this.#unanswered.delete(`${ask} ${to}`)
+  answered(request: ReplyTo): void {
+    if (this.#latest?.ask === request.ask && this.#latest.to === request.to)
+      this.#latest = undefined
+    else this.#held.delete(keyOf(request))
   }
 
   /** Requests that will never be answered, because the actor is dead. */
   abandon(): ReplyTo[] {
     for (const [ask, pending] of this.#pending) this.#forget(ask, pending)
-    const left = [...this.#unanswered.values()]
-    this.#unanswered.clear()
+    const left = [...this.#held.values()]
+    if (this.#latest !== undefined) left.push(this.#latest)
+    this.#held.clear()
+    this.#latest = undefined
     return left
   }
+}
+
+function keyOf({ to, ask }: ReplyTo): string {
+  return `${ask} ${to}`
 }
 
 const replyChecks = new WeakMap<Message, Check>()

@@ -3,11 +3,12 @@
  * with the `Context` that uses it. The registry controls its life cycle, and the run queue gives it
  * turns.
  */
-import { type Actor, type AnyMachineSnapshot, createActor, type Snapshot } from 'xstate'
+import type { AnyMachineSnapshot, Snapshot } from 'xstate'
 import { version } from '../../version.ts'
 import { Meter } from '../inspect/meter.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Pid } from '../pid.ts'
+import type { TimerHandle } from '../ports.ts'
 import { ActorTracing } from '../tracing/actor-tracing.ts'
 import { admissionOf } from './accepted.ts'
 import type { RuntimeContext, Unhandled } from './behaviour.ts'
@@ -15,6 +16,7 @@ import type { Behaviour, ChildSpec, ReplyTo } from './context.ts'
 import { EffectRecorder } from './effects.ts'
 import { call, type Envelope, REPLY } from './envelope.ts'
 import type { ExitReason } from './exit.ts'
+import { HostedActor } from './hosted-actor.ts'
 import { Mailbox } from './mailbox.ts'
 import { MailboxMemory } from './mailbox-memory.ts'
 import { asSpelled } from './mistakes.ts'
@@ -39,13 +41,14 @@ export interface Failure {
   readonly error: unknown
 }
 
-/**
- * XState has no public way to defer the answer of an invoked actor (`_relay`), or to stop one whose
- * machine threw (`_stop`). So its version is pinned, and `runtime-statecharts.test.ts` checks both.
- */
-interface ActorInternals {
-  send(event: unknown): void
-  readonly system: { _relay(source: unknown, target: unknown, event: unknown): void }
+/** A stop under way. */
+export interface Stop {
+  readonly reason: ExitReason
+  killTimer: TimerHandle
+  /** Called at the end. A later caller replaces an earlier one. */
+  onEnd: (() => void) | undefined
+  /** It has reported that it is ready, and its children are being stopped. */
+  descending: boolean
 }
 
 export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
@@ -60,6 +63,8 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   readonly tracing: ActorTracing | undefined
 
   phase: CellPhase = 'active'
+  /** Only in the phase `stopping`. */
+  stopping: Stop | undefined
   /** Whether it is in the run queue. */
   queued = false
   /** Whether it is in the run queue for urgent messages. */
@@ -82,7 +87,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   /** Actors that monitor this one. */
   readonly watchers = new Map<string, { readonly pid: Pid; readonly ref: number }>()
 
-  #actor: Actor<never> | undefined
+  #actor: HostedActor | undefined
   #failure: Failure | undefined
   /** The statechart has reached its final state. */
   #done = false
@@ -175,14 +180,14 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   /** Creates and starts the XState actor: the init turn. Returns the error if it threw. */
   start(): Failure | undefined {
     this.inTurn = true
-    const actor = createActor(this.spec.behaviour.logic, {
+    const actor = new HostedActor(this.spec.behaviour.logic, {
       id: this.id,
       input: { cx: this, args: this.spec.args },
-      clock: this.ownTimers.machineClock(() => this.tracing?.active) as never,
+      clock: this.#machineClock(),
       logger: (...items: unknown[]) => this.log('debug', items.map(String).join(' ')),
-    }) as unknown as Actor<never>
+    })
     this.#actor = actor
-    this.#bindToTurns(actor as unknown as ActorInternals)
+    this.#bindToTurns(actor)
     actor.subscribe({
       error: (error: unknown) => {
         this.#failure ??= { error }
@@ -199,16 +204,31 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     return this.#failure
   }
 
+  /** The clock for XState: its delayed events are turns of the actor, and die with it. */
+  #machineClock() {
+    return {
+      setTimeout: (run: () => void, delayMs: number): object => {
+        const id = {}
+        this.ownTimers.set(id, delayMs, run, undefined, this.tracing?.active)
+        return id
+      },
+      clearTimeout: (id: object): void => this.ownTimers.cancel(id),
+    }
+  }
+
   /**
    * Promises and callbacks invoked by a statechart may answer at any time. Their answers become
    * turns, so that effects are carried out and a rejection is a crash like any other.
    */
-  #bindToTurns({ system }: ActorInternals): void {
-    const relay = system._relay.bind(system)
-    system._relay = (source, target, event) => {
+  #bindToTurns({ system }: HostedActor): void {
+    const relay = system._relay
+    // V8 puts a function that is written straight into a field in the old generation. That would keep a cell that
+    // has ended until the next full collection.
+    const relayInTurn: typeof relay = (source, target, event) => {
       if (this.inTurn) relay(source, target, event)
       else this.owner.callIn(this.tracing?.active, this, () => relay(source, target, event))
     }
+    system._relay = relayInTurn
   }
 
   /** One turn. Returns the error if it threw; none of its effects may be carried out then. */
@@ -228,7 +248,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     this.inTurn = true
     this.steps = 0
     this.current = event
-    ;(this.#actor as unknown as ActorInternals).send(event)
+    this.#actor!.send(event)
     this.#drainRaised()
     if (this.spec.behaviour.settled !== undefined) this.#settle(this.spec.behaviour.settled)
     this.current = undefined
@@ -246,7 +266,7 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   #drainRaised(): void {
     for (let event = this.raised.shift(); event !== undefined; event = this.raised.shift()) {
       if (this.#failure !== undefined) return
-      ;(this.#actor as unknown as ActorInternals).send(event)
+      this.#actor!.send(event)
     }
   }
 

@@ -3,6 +3,7 @@
  * MessagePack can represent may be sent. A frozen object counts as deeply immutable and is not copied.
  * Fields that are undefined are left out.
  */
+import type { Outcome } from './envelope.ts'
 
 /** Deeper nesting is refused, also on the wire. */
 export const DEPTH_MAX = 64
@@ -11,6 +12,8 @@ export const DEPTH_MAX = 64
 const OBJECT_BYTES = 48
 const BUFFER_BYTES = 192
 const VALUE_BYTES = 16
+
+const ANSWER_BYTES = sizeOf({ ok: true, value: null })
 
 /** Counted on the way, because a second walk would slow every local message. */
 let copied = 0
@@ -37,6 +40,13 @@ export function sizeOf(value: unknown): number {
 export function copy<T>(value: T): T {
   copied = 0
   return copyAt(value, 0) as T
+}
+
+/** The same as `copy`, without a walk over the fields that every answer has. */
+export function copyOutcome(outcome: Outcome<unknown>): Outcome<unknown> {
+  if (!outcome.ok || outcome.value === undefined) return copy(outcome)
+  copied = ANSWER_BYTES
+  return { ok: true, value: copyAt(outcome.value, 1) }
 }
 
 function copyAt(value: unknown, depth: number): unknown {

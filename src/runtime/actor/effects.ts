@@ -6,15 +6,7 @@
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import type { NodeParts } from '../parts.ts'
 import { describeInvalidId, exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
-import type {
-  Delivery,
-  Host,
-  LogLevel,
-  Ports,
-  Random,
-  Subscription,
-  TimerOptions,
-} from '../ports.ts'
+import type { Delivery, Host, LogLevel, Ports, Random, TimerOptions } from '../ports.ts'
 import { denied, type Refusal } from '../remote/refusals.ts'
 import { writeValues } from '../remote/value-writer.ts'
 import type { ActorTracing } from '../tracing/actor-tracing.ts'
@@ -28,11 +20,10 @@ import type {
   RawSubscribe,
   ReplyTo,
 } from './context.ts'
-import { payloadOf, sizeOf } from './copy.ts'
+import { payloadOf } from './copy.ts'
 import {
   type AskError,
   CALL,
-  call,
   DEMONITOR,
   Envelope,
   LINK,
@@ -42,8 +33,9 @@ import {
   UNLINK,
 } from './envelope.ts'
 import { type ExitReason, NORMAL } from './exit.ts'
-import type { Mailbox } from './mailbox.ts'
 import * as mistakes from './mistakes.ts'
+import { RawSubjects, type Subscriber } from './raw-subjects.ts'
+import { Ring } from './ring.ts'
 import { Timers } from './timers.ts'
 
 export const ASK_TIMEOUT_MS = 5000
@@ -51,10 +43,8 @@ export const ASK_TIMEOUT_MS = 5000
 /** A recorded effect: an envelope to route, or a function to call. */
 type Effect = Envelope | (() => void)
 
-interface Recorded {
-  readonly id: string
+interface Recorded extends Subscriber {
   readonly spec: ChildSpec
-  readonly mailbox: Mailbox
   readonly phase: string
 }
 
@@ -62,7 +52,6 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   readonly self: Pid
   readonly id: string
   readonly owner: NodeParts<Cell>
-  readonly asks: Asks
   abstract readonly tracing: ActorTracing | undefined
   /** Monitors that this actor holds: ref -> target. */
   readonly monitors = new Map<number, Pid>()
@@ -70,19 +59,17 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   /** The message in service. */
   protected current: Envelope | undefined
   protected inTurn = false
-  protected readonly ownTimers: Timers
   protected readonly raised: Array<{ readonly type: string }> = []
-  readonly #effects: Effect[] = []
+  readonly #effects = new Ring<Effect>(4)
   /** The actor has asked to stop in this turn, which happens after all other effects. */
   #stopReason: ExitReason | undefined
-  readonly #subscriptions = new Map<string, Subscription>()
-  readonly #whenRefused = new Map<string, (error: AskError) => void>()
-  #whenReconnected: (() => void) | undefined
-  /** Pending requests on raw subjects, as functions that cancel them. */
-  readonly #requests = new Set<() => void>()
   #isFlushing = false
   /** An empty turn waits in the mailbox, or the actor has ended and the log says so. */
   #isWoken = false
+  /** These are created on demand, because many actors never need them. */
+  #asks: Asks | undefined
+  #timers: Timers | undefined
+  #raw: RawSubjects<Cell> | undefined
   #aborter: AbortController | undefined
   #nextAsk = 0
   #nextRef = 0
@@ -91,32 +78,42 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   protected abstract readonly cell: Cell
 
   constructor(node: NodeParts<Cell>, id: string, serial: number) {
-    const { clock } = node.ports
     this.owner = node
     this.id = id
     this.self = exactPid(id, node.name, node.incarnation, serial)
-    this.ownTimers = new Timers(clock, (run, cause) => node.callIn(cause, this.cell, run))
-    this.asks = new Asks(clock, (ask, outcome) =>
-      node.router.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
+  }
+
+  get asks(): Asks {
+    this.#asks ??= new Asks(this.ports.clock, (ask, outcome) =>
+      this.owner.router.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
     )
+    return this.#asks
+  }
+
+  protected get ownTimers(): Timers {
+    this.#timers ??= new Timers(this.ports.clock, (run, cause) =>
+      this.owner.callIn(cause, this.cell, run),
+    )
+    return this.#timers
+  }
+
+  get #rawSubjects(): RawSubjects<Cell> {
+    this.#raw ??= new RawSubjects(this.owner, this.cell)
+    return this.#raw
   }
 
   /** Carries out what the turn recorded. Throws if an effect cannot be carried out. */
   flush(): void {
     const effects = this.#effects
-    if (effects.length > 0) {
-      this.#isFlushing = true
-      for (let i = 0; i < effects.length; i++) {
-        const effect = effects[i] as Effect
-        if (typeof effect === 'function') effect()
-        else {
-          if (effect.type === REPLY) this.asks.answered(effect)
-          this.owner.router.route(effect)
-        }
+    this.#isFlushing = true
+    for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
+      if (typeof effect === 'function') effect()
+      else {
+        if (effect.type === REPLY) this.#asks?.answered(effect)
+        this.owner.router.route(effect)
       }
-      effects.length = 0
-      this.#isFlushing = false
     }
+    this.#isFlushing = false
     const reason = this.#stopReason
     if (reason === undefined) return
     this.#stopReason = undefined
@@ -143,29 +140,26 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   protected discardEffects(): void {
     this.#isFlushing = false
     this.#isWoken = false
-    this.#effects.length = 0
+    this.#effects.clear()
     this.raised.length = 0
     this.#stopReason = undefined
   }
 
   /** Ends timers, subscriptions, requests and jobs. Returns the requests that the actor has not answered. */
   protected releaseOwned(): ReplyTo[] {
-    this.ownTimers.clear()
-    for (const subscription of this.#subscriptions.values()) subscription.close()
-    this.#subscriptions.clear()
-    for (const forget of this.#requests) forget()
-    this.#requests.clear()
+    this.#timers?.clear()
+    this.#raw?.close()
     this.#aborter?.abort()
     this.tracing?.abandon()
-    return this.asks.abandon()
+    return this.#asks?.abandon() ?? []
   }
 
   get timers(): number {
-    return this.ownTimers.size
+    return this.#timers?.size ?? 0
   }
 
   get subscriptions(): number {
-    return this.#subscriptions.size
+    return this.#raw?.subscriptions ?? 0
   }
 
   // ---- Context
@@ -243,9 +237,9 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
 
   hold(): ReplyTo | undefined {
     const current = this.current
-    return current === undefined || current.ask === 0
-      ? undefined
-      : { to: current.from, ask: current.ask, ...(current.urgent && { urgent: true }) }
+    if (current === undefined || current.ask === 0) return undefined
+    const { from: to, ask, urgent } = current
+    return urgent ? { to, ask, urgent } : { to, ask }
   }
 
   answer(held: ReplyTo | undefined, body: unknown): void {
@@ -402,67 +396,38 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     handle: (delivery: Delivery) => void,
     options: RawSubscribe = {},
   ): void {
-    const { queue, lane, urgent = false } = options
+    const { queue, lane, urgent } = options
     mistakes.checkOptions(this, 'subscribe', options)
-    const deliver = ({ subject, reply, caller, callerTags, noResponders, data }: Delivery) => {
-      const size = sizeOf(data)
-      if (!this.cell.mailbox.fits(size)) return this.#refuseDelivery(subject, reply, lane)
-      // Views into the connection's buffer do not outlive the delivery.
-      const kept = { subject, reply, caller, callerTags, noResponders, data: new Uint8Array(data) }
-      this.owner.router.enqueue(
-        this.cell,
-        call(() => handle(kept), this.self, urgent, size),
-      )
-    }
-    this.#record(() => {
-      this.#subscriptions.get(subject)?.close()
-      this.#subscriptions.set(
-        subject,
-        this.owner.connections.lane(lane).subscribe(subject, deliver, queue),
-      )
-    })
-  }
-
-  /** If the mailbox is full, the message is refused with an answer if one is expected. */
-  #refuseDelivery(subject: string, reply: string | undefined, lane: string | undefined): void {
-    const full = this.cell.mailbox.describeFull(this.id)
-    const lost = new Envelope(subject, undefined, '' as Pid, this.self, 0)
-    this.owner.deadLetters.add(lost, 'MAILBOX_FULL', full)
-    if (reply === undefined) return
-    const message = `${full}: try again later`
-    const refusal = JSON.stringify({ error: { code: 'MAILBOX_FULL', message } })
-    this.owner.router.publish(this.cell, reply, new TextEncoder().encode(refusal), { lane })
+    this.#record(() => this.#rawSubjects.subscribe(subject, handle, { queue, lane, urgent }))
   }
 
   unsubscribe(subject: string): void {
     mistakes.expect(this, 'string', subject, 'the subject of cx.unsubscribe')
-    this.#record(() => {
-      this.#subscriptions.get(subject)?.close()
-      this.#subscriptions.delete(subject)
-    })
+    this.#record(() => this.#raw?.unsubscribe(subject))
   }
 
   whenRefused(subject: string, then: (error: AskError) => void): void {
     mistakes.expect(this, 'function', then, 'the second argument of cx.whenRefused')
-    this.#record(() => this.#whenRefused.set(subject, then))
+    this.#record(() => this.#rawSubjects.whenRefused.set(subject, then))
   }
 
   /** Tells the actor if it wants to know. */
   brokerRefused(refusal: Refusal): void {
-    const then = this.#whenRefused.get(refusal.subject)
+    const then = this.#raw?.whenRefused.get(refusal.subject)
     if (then !== undefined) this.owner.call(this.cell, () => then(denied(refusal)))
   }
 
   whenReconnected(then: () => void): void {
     mistakes.expect(this, 'function', then, 'the argument of cx.whenReconnected')
     this.#record(() => {
-      this.#whenReconnected = then
+      this.#rawSubjects.whenReconnected = then
     })
   }
 
   /** Tells the actor if it wants to know. */
   brokerReconnected(): void {
-    if (this.#whenReconnected !== undefined) this.owner.call(this.cell, this.#whenReconnected)
+    const then = this.#raw?.whenReconnected
+    if (then !== undefined) this.owner.call(this.cell, then)
   }
 
   publish(subject: string, data: Uint8Array, options: RawPublish = {}): void {
@@ -481,13 +446,7 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
     const timeoutMs = options.timeoutMs ?? ASK_TIMEOUT_MS
     const bytes = payloadOf(data)
     const trace = this.tracing?.active
-    this.#record(() => {
-      const forget = this.owner.requests.request(subject, bytes, timeoutMs, (outcome) => {
-        this.#requests.delete(forget)
-        this.owner.callIn(trace, this.cell, () => then(outcome))
-      })
-      this.#requests.add(forget)
-    })
+    this.#record(() => this.#rawSubjects.request(subject, bytes, timeoutMs, trace, then))
   }
 
   raise(event: { readonly type: string } & Record<string, unknown>): void {

@@ -16,7 +16,13 @@ import { type DownNotice, type ExitNotice, type ExitReason, NOPROC } from './exi
 const TIES_MAX = 100_000
 const CROWDED: ExitReason = Object.freeze({ kind: 'overloaded', detail: `${TIES_MAX} links` })
 
-function linkKey(other: Pid, me: Pid): string {
+/** Identifies a link among those of one cell. Nearly all have its exact address, and need no new string. */
+function linkKey(cell: Cell, other: Pid, me: Pid): string {
+  return me === cell.self ? other : pairKey(other, me)
+}
+
+/** Identifies a link among those of all cells. */
+function pairKey(other: Pid, me: Pid): string {
   return `${other} ${me}`
 }
 
@@ -31,26 +37,34 @@ export function isControl(type: string): boolean {
 
 /** Links a child with its parent. */
 export function join(child: Cell, parent: Cell): void {
-  child.links.set(linkKey(parent.self, child.self), { other: parent.self, me: child.self })
-  parent.links.set(linkKey(child.self, parent.self), { other: child.self, me: parent.self })
+  put(child, parent.self, child.self)
+  put(parent, child.self, parent.self)
 }
 
 export function part(child: Cell, parent: Cell): void {
-  child.links.delete(linkKey(parent.self, child.self))
-  parent.links.delete(linkKey(child.self, parent.self))
+  drop(child, parent.self, child.self)
+  drop(parent, child.self, parent.self)
+}
+
+function put(cell: Cell, other: Pid, me: Pid): void {
+  cell.links.set(linkKey(cell, other, me), { other, me })
+}
+
+/** Removes a link from its cell only. Returns whether there was one. */
+export function drop(cell: Cell, other: Pid, me: Pid): boolean {
+  return cell.links.delete(linkKey(cell, other, me))
 }
 
 function add(node: Owner, cell: Cell, other: Pid, me: Pid): void {
-  const key = linkKey(other, me)
-  cell.links.set(key, { other, me })
-  if (node.router.isRemote(other)) node.peers.watched(other).links.set(key, { cell, other, me })
+  put(cell, other, me)
+  if (node.router.isRemote(other))
+    node.peers.watched(other).links.set(pairKey(other, me), { cell, other, me })
 }
 
 /** Returns whether there was such a link. */
 function remove(node: Owner, cell: Cell, other: Pid, me: Pid): boolean {
-  const key = linkKey(other, me)
-  if (!cell.links.delete(key)) return false
-  if (node.router.isRemote(other)) node.peers.watched(other).links.delete(key)
+  if (!drop(cell, other, me)) return false
+  if (node.router.isRemote(other)) node.peers.watched(other).links.delete(pairKey(other, me))
   return true
 }
 
@@ -69,7 +83,7 @@ export function request(node: Owner, envelope: Envelope, from: Cell): void {
     case UNLINK:
       if (isFamily(node, from, to)) return
       remove(node, from, to, from.self)
-      from.exits.delete(linkKey(to, from.self))
+      from.exits.delete(linkKey(from, to, from.self))
       break
     case MONITOR:
       from.monitors.set(ref, to)
@@ -157,13 +171,13 @@ function isCrowded(cell: Cell): boolean {
 
 /** A link has ended and is already removed. Its local end gets a notice. */
 export function notifyExit(node: Owner, cell: Cell, other: Pid, me: Pid, reason: ExitReason): void {
-  cell.exits.add(linkKey(other, me))
+  cell.exits.add(linkKey(cell, other, me))
   node.router.enqueue(cell, new Envelope(EXIT, { pid: other, reason }, other, me, 0))
 }
 
 /** Whether a notice about to be served is still wanted: not after `unlink` or `demonitor`. */
 export function isWanted(cell: Cell, { type, body, to }: Envelope): boolean {
-  if (type === EXIT) return cell.exits.delete(linkKey((body as ExitNotice).pid, to))
+  if (type === EXIT) return cell.exits.delete(linkKey(cell, (body as ExitNotice).pid, to))
   return cell.monitors.delete((body as DownNotice).ref)
 }
 

@@ -5,8 +5,7 @@
 
 import type { Started } from '../parts.ts'
 import { describeInvalidId, exactPid, isToken, type Pid, parsePid, releasePid } from '../pid.ts'
-import type { TimerHandle } from '../ports.ts'
-import { Cell, type Owner } from './cell.ts'
+import { Cell, type Owner, type Stop } from './cell.ts'
 import type { ChildSpec } from './context.ts'
 import { Envelope, REPLY, STOPPING } from './envelope.ts'
 import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
@@ -17,20 +16,9 @@ import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
 
-/** A stop under way. */
-interface Stop {
-  readonly reason: ExitReason
-  killTimer: TimerHandle
-  /** Called at the end. A later caller replaces an earlier one. */
-  onEnd: (() => void) | undefined
-  /** It has reported that it is ready, and its children are being stopped. */
-  descending: boolean
-}
-
 export class Registry {
   readonly #node: Owner
   readonly #cells = new Map<string, Cell>()
-  readonly #stops = new Map<Cell, Stop>()
   #serial = 0
 
   constructor(node: Owner) {
@@ -137,12 +125,12 @@ export class Registry {
       onEnd?.()
       return
     }
-    const known = this.#stops.get(cell)
+    const known = cell.stopping
     const stop = known ?? { reason, killTimer: undefined, onEnd, descending: false }
     if (onEnd !== undefined) stop.onEnd = onEnd
     if (known === undefined) {
       cell.phase = 'stopping'
-      this.#stops.set(cell, stop)
+      cell.stopping = stop
       if (!ready && cell.spec.behaviour.graceful) {
         const shutdownMs = cell.spec.shutdownMs ?? SHUTDOWN_MS
         const kill = () => this.bury(cell, KILLED)
@@ -194,12 +182,12 @@ export class Registry {
     this.#cells.delete(cell.id)
     releasePid(cell.self)
     cell.parent?.children.delete(cell)
-    const stop = this.#stops.get(cell)
-    this.#stops.delete(cell)
+    const stop = cell.stopping
+    cell.stopping = undefined
     node.ports.clock.clearTimeout(stop?.killTimer)
     while (cell.mailbox.size > 0) node.router.undeliverable(cell.mailbox.take()!)
-    const error = { code: 'ACTOR_DIED', message: `${cell.id} ended: ${describe(reason)}` }
     for (const { to, ask } of owed) {
+      const error = { code: 'ACTOR_DIED', message: `${cell.id} ended: ${describe(reason)}` }
       node.router.route(node.router.toEnvelope(REPLY, { ok: false, error }, cell.self, to, ask))
     }
     links.announceEnd(node, cell, reason)
@@ -209,10 +197,9 @@ export class Registry {
 
   /** Ends all actors immediately, without notices. */
   abandon(): void {
+    const stops = [...this.#cells.values()].flatMap((cell) => cell.stopping ?? [])
     for (const cell of this.#cells.values()) cell.release()
     this.#cells.clear()
-    const stops = [...this.#stops.values()]
-    this.#stops.clear()
     for (const stop of stops) this.#node.ports.clock.clearTimeout(stop.killTimer)
     // The stop of the whole node waits for its root.
     for (const stop of stops) stop.onEnd?.()

@@ -54,6 +54,10 @@ export class Ring<T> {
     return item
   }
 
+  clear(): void {
+    while (this.#size > 0) this.shift()
+  }
+
   #grow(): void {
     const length = this.#items.length
     const items = new Array<T | undefined>(length * 2)

@@ -56,18 +56,6 @@ export class Timers {
     this.#handles.delete(id)
   }
 
-  /** The clock for XState: its delayed events are turns of the actor, and die with it. */
-  machineClock(activeTrace: () => TraceContext | undefined) {
-    return {
-      setTimeout: (run: () => void, delayMs: number): object => {
-        const id = {}
-        this.set(id, delayMs, run, undefined, activeTrace())
-        return id
-      },
-      clearTimeout: (id: object): void => this.cancel(id),
-    }
-  }
-
   clear(): void {
     for (const handle of this.#handles.values()) this.#clock.clearTimeout(handle)
     this.#handles.clear()

@@ -12,10 +12,15 @@ export function requireOwnNode(label: string, nodeVersion: string | undefined): 
 
 /** For a node of this copy. Actors before 0.4.0 neither name their version nor check it, so their code must tell. */
 export function earlierVersion({ label, logic }: Behaviour<unknown>): Error | undefined {
-  const isEarlier = String(logic.transition).includes(' instanceof Envelope')
-  return isEarlier ? mismatch(label, earlier, version) : undefined
+  if (current.has(logic)) return undefined
+  if (String(logic.transition).includes(' instanceof Envelope'))
+    return mismatch(label, earlier, version)
+  current.add(logic)
+  return undefined
 }
 
+/** The logic whose code has been read. */
+const current = new WeakSet<object>()
 const earlier = '0.3.0 or earlier'
 
 function mismatch(label: string, ofActor: string, ofNode: string): Error {

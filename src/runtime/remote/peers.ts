@@ -431,8 +431,8 @@ export class Peers {
     const reason = { kind: 'noconnection', detail } as const
     if (isWatched(peer)) this.breaks++
     this.#reassembler.drop(peer.name)
-    for (const [key, { cell, other, me }] of peer.links) {
-      if (cell.links.delete(key)) links.notifyExit(node, cell, other, me, reason)
+    for (const { cell, other, me } of peer.links.values()) {
+      if (links.drop(cell, other, me)) links.notifyExit(node, cell, other, me, reason)
     }
     for (const { cell, ref, target } of peer.monitors.values()) {
       node.router.enqueue(

@@ -5,8 +5,8 @@
 import type { PendingAsk } from '../actor/asks.ts'
 import type { Cell, Owner } from '../actor/cell.ts'
 import type { RawPublish } from '../actor/context.ts'
-import { copy, sizeOf, sizeOfCopy } from '../actor/copy.ts'
-import { type AskError, Envelope, isOutcome, REPLY } from '../actor/envelope.ts'
+import { copy, copyOutcome, sizeOf, sizeOfCopy } from '../actor/copy.ts'
+import { type AskError, Envelope, isOutcome, type Outcome, REPLY } from '../actor/envelope.ts'
 import * as links from '../actor/links.ts'
 import type { Way } from '../parts.ts'
 import { exactPid, type Pid, parsePid, pid } from '../pid.ts'
@@ -46,8 +46,10 @@ export class Router {
     urgent: boolean | undefined = false,
   ): Envelope {
     const target = parsePid(to)
-    if (target.node === this.#node.name)
-      return new Envelope(type, copy(body), from, to, ask, undefined, false, urgent, sizeOfCopy())
+    if (target.node === this.#node.name) {
+      const own = type === REPLY ? copyOutcome(body as Outcome<unknown>) : copy(body)
+      return new Envelope(type, own, from, to, ask, undefined, false, urgent, sizeOfCopy())
+    }
     this.#node.connections.addressed(target)
     const { incarnation } = this.#node.peers.addressed(target)
     const wire = encodeEnvelope(type, from, to, ask, body, incarnation)

@@ -53,6 +53,25 @@ export function clockContract(test: Suite, make: () => ClockSubject): void {
     clock.clearTimeout(late)
   })
 
+  test('a short-lived timer that stays set fires like any other, and can be cleared at any time', async () => {
+    const { clock, pass } = make()
+    const started = clock.monotonic()
+    const fired: string[] = []
+    const set = (name: string, delayMs: number, shortLived: boolean) => {
+      const run = () => fired.push(clock.monotonic() - started < delayMs ? 'too early' : name)
+      return clock.setTimeout(run, delayMs, { shortLived })
+    }
+    set('first', 10, true)
+    set('ordinary', 10, false)
+    set('last', 100, true)
+    clock.clearTimeout(set('cleared at once', 10, true))
+    const later = set('cleared later', 100, true)
+    await Promise.resolve()
+    clock.clearTimeout(later)
+    await pass(150)
+    assert.equal(fired, ['first', 'ordinary', 'last'])
+  })
+
   test('a negative delay counts as none', async () => {
     const { clock, pass } = make()
     let fired = false

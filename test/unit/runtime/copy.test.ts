@@ -1,5 +1,5 @@
 import { decode, encode } from '../../../protocol/codec.ts'
-import { copy } from '../../../src/runtime/actor/copy.ts'
+import { copy, copyOutcome, sizeOfCopy } from '../../../src/runtime/actor/copy.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -23,6 +23,15 @@ test('a copy equals what would arrive over the wire', () => {
       const decoded = decode(encode({ value }))
       assert.ok(decoded.ok)
       assert.equal(copy({ value }), decoded.value.value)
+    }),
+  )
+})
+
+test('an answer is copied and counted like any other body', () => {
+  fc.assert(
+    fc.property(fc.option(plain, { nil: undefined }), (value) => {
+      const outcome = { ok: true, value }
+      assert.equal([copyOutcome(outcome), sizeOfCopy()], [copy(outcome), sizeOfCopy()])
     }),
   )
 })
