@@ -6,10 +6,10 @@
  * brokers, waits for a frozen broker to accept unsent data, and stops reconnecting for an hour if the clock
  * is set back by one. It also does not tell how many bytes wait to be sent. No option changes this, so the
  * client extends the class behind the library's `connect`, whose version is therefore pinned. nats-socket.ts
- * opens the socket; the library logs in, pings, reconnects, and writes and parses all messages. Framing
+ * opens the socket; the library logs in, pings, reconnects, and formats and parses all messages. Framing
  * them ourselves gains too little end to end.
  */
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import {
   type Authenticator,
   buildAuthenticator,
@@ -135,9 +135,10 @@ export class NatsClient extends ProtocolHandler {
     this.#inboxes = inboxes
     this.#timeouts = options.timeouts
     this.pendingLimit = writeBytes
-    const library = this as unknown as { prepare(): Deferred<void> }
+    const library = this as unknown as { prepare(): Deferred<void>; flushPending(): void }
     const prepare = library.prepare.bind(this)
     library.prepare = () => this.#adaptTransport(prepare())
+    library.flushPending = () => this.#write()
     // Called before each attempt. The library then waits until the wall clock has passed the last.
     this.options.reconnectDelayHandler = () => {
       for (const server of this.servers.getServers())
@@ -290,6 +291,15 @@ export class NatsClient extends ProtocolHandler {
     super.sendCommand(typeof line === 'string' ? Buffer.from(line) : line, ...payloads)
   }
 
+  /** The same for the bytes of each write, for which the library would also make two promises. */
+  #write(): void {
+    const { outbound } = this
+    if (!this.infoReceived || !this.connected || outbound.size() === 0) return
+    const bytes = Buffer.concat(outbound.buffers, outbound.size())
+    outbound.reset()
+    this.#socket?.write(bytes)
+  }
+
   /** After each login, which may have another inbox than the last one. */
   override sendSubscriptions(): void {
     for (const subscription of this.subscriptions.all()) {
@@ -337,31 +347,33 @@ export class NatsClient extends ProtocolHandler {
   #adaptTransport(loggedIn: Deferred<void>): Deferred<void> {
     const transport = this.transport as NodeTransport
     const attempt = this.#attempt as BrokerSocket
-    this.#disconnectOnParseError(transport)
     transport.connect = async (_, options) => {
       const { socket, greeting } = await attempt.open()
       this.#options.known?.admit(infoIn(greeting))
       // In TLS 1.3, a broker rejects a client's certificate only after the handshake.
       socket.on('error', loggedIn.reject).on('close', () => loggedIn.reject(hungUp(socket)))
-      Object.assign(transport, { options, socket, yields: [greeting], connected: true })
+      Object.assign(transport, { options, socket, connected: true })
       transport.setupHandlers()
+      this.#read(socket, greeting)
     }
     return loggedIn
   }
 
-  /** The library would print the error, stop reading and keep the connection. */
-  #disconnectOnParseError(transport: NodeTransport): void {
+  /**
+   * Parses bytes as they arrive. The library would pass them through several promises first. After an error it would
+   * print that, stop reading and keep the connection.
+   */
+  #read(socket: Socket, greeting: Buffer): void {
     const { parser } = this
-    const parse = parser.parse.bind(parser)
-    parser.parse = (bytes) => {
+    const parse = (bytes: Buffer) => {
       try {
-        parse(bytes)
+        if (!socket.destroyed) parser.parse(bytes)
       } catch (error) {
-        // Nothing after this can be understood.
-        parser.parse = () => {}
-        transport.socket?.destroy(error as Error)
+        socket.destroy(error as Error)
       }
     }
+    socket.removeAllListeners('data').on('data', parse)
+    parse(greeting)
   }
 
   /**

@@ -139,7 +139,7 @@ export class BrokerSocket {
 
   async #dial(): Promise<Socket> {
     const { host, port } = this.#options
-    const socket = this.#keep(connect({ host, port, noDelay: true }))
+    const socket = this.#keep(connectTo(host, port))
     await once(socket, 'connect', { signal: this.#aborter.signal }).catch((error) => {
       // With several addresses for a name, Node reports one error for each.
       throw error instanceof AggregateError ? error.errors.at(-1) : error
@@ -186,6 +186,20 @@ export class BrokerSocket {
       throw refuse('it requires a client certificate')
     return hasTls
   }
+}
+
+/** All plain sockets read into this, and copy what they have read. Node would allocate 64 KiB for each read. */
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+function connectTo(host: string, port: number): Socket {
+  const callback = (length: number): boolean => {
+    const bytes = Buffer.allocUnsafe(length)
+    readBuffer.copy(bytes, 0, 0, length)
+    socket.push(bytes)
+    return true
+  }
+  const socket = connect({ host, port, noDelay: true, onread: { buffer: readBuffer, callback } })
+  return socket
 }
 
 /** The fields of a broker's INFO line that matter before the login. */
