@@ -24,11 +24,11 @@ const readsMax = 10
 /** The value to store for `content` under `key`. */
 export function addChecksum(key: string, content: Uint8Array): Uint8Array {
   // From Node's pool, because allocating a small buffer takes longer than all the rest.
-  const { buffer, byteOffset, length } = Buffer.allocUnsafe(checksumBytes + content.length)
-  const value = new Uint8Array(buffer, byteOffset, length)
+  const value = Buffer.allocUnsafe(checksumBytes + content.length)
   value.set(content, checksumBytes)
-  viewOf(value).setInt32(0, computeChecksum(key, content))
-  return value
+  value.writeInt32BE(computeChecksum(key, content))
+  // A Buffer's `slice` would not copy.
+  return new Uint8Array(value.buffer, value.byteOffset, value.length)
 }
 
 /** The content without its checksum; undefined if the checksum does not match. */
@@ -189,7 +189,7 @@ export class ChecksummedStore implements Store {
     if (operation.type === 'delete') return operation
     const value = addChecksum(operation.key, operation.value)
     this.#put(operation.key, storedChecksum(value))
-    return { ...operation, value }
+    return { type: 'put', key: operation.key, value }
   }
 
   #put(key: string, checksum: number): void {
@@ -230,9 +230,5 @@ function computeChecksum(key: string, content: Uint8Array): number {
 }
 
 function storedChecksum(value: Uint8Array): number {
-  return viewOf(value).getInt32(0)
-}
-
-function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength)
+  return (value[0]! << 24) | (value[1]! << 16) | (value[2]! << 8) | value[3]!
 }
