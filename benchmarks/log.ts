@@ -9,7 +9,7 @@
  * Then it measures how long a replica takes to recover a log of a million small entries, from its disk and from
  * the other replicas.
  *
- *     node build/benchmarks/log.js [--quick] [--json] [--entries N] [--in-flight N]
+ *     node build/benchmarks/log.js [--quick] [--json] [--entries N] [--in-flight N] [--linger-ms N]
  */
 import { fork } from 'node:child_process'
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
@@ -36,6 +36,8 @@ const { values: flags } = parseArgs({
     entries: { type: 'string' },
     /** Only three replicas, with so many appends in flight. */
     'in-flight': { type: 'string' },
+    /** The log's option. Entities and replicated states use 20. */
+    'linger-ms': { type: 'string', default: '0' },
   },
 })
 const { quick, json } = flags
@@ -151,7 +153,8 @@ async function rawDisk({ inFlight, bytes }: Load): Promise<number> {
 }
 
 async function startReplica(url: string, name: string, all: readonly string[]) {
-  const process = fork(replicaModule, [url, name, join(root, `${all.length}-${name}`), ...all])
+  const path = join(root, `${all.length}-${name}`)
+  const process = fork(replicaModule, [url, name, path, flags['linger-ms'], ...all])
   await new Promise<void>((resolve, reject) => {
     process.once('message', () => resolve())
     process.once('exit', (code) => reject(new Error(`replica ${name} ended with ${code}`)))

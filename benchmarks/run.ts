@@ -83,6 +83,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
   'in-flight': { value: 'N', names: ['log'] },
   'interval-ms': { value: 'N', names: ['offers'] },
   jobs: { value: 'N', names: ['replay'] },
+  'linger-ms': { value: 'N', names: ['log'] },
   load: { value: 'PERCENT', names: ['replay'] },
   loads: { value: 'PERCENTS', names: ['saturation'] },
   log: { value: 'FILE', names: ['replay'] },

@@ -59,7 +59,7 @@ export class Tally<Accept extends Answer = Answer> {
   readonly #ensemble: Ensemble
   readonly #votes = new Map<string, Vote<Accept>>()
   /** The latest generations that any ACCEPT has reported. */
-  #latest: Generations = {}
+  readonly #latest: Generations = {}
 
   constructor(ensemble: Ensemble) {
     this.#ensemble = ensemble
@@ -68,8 +68,7 @@ export class Tally<Accept extends Answer = Answer> {
   /** A later answer replaces an earlier one, unless that was a decision that still holds. */
   add(node: string, vote: Vote<Accept>): void {
     if (!this.#ensemble.replicas.includes(node)) return
-    if (vote.type === 'ACCEPT')
-      this.#latest = latestGenerations([this.#latest, vote.generations ?? {}])
+    if (vote.type === 'ACCEPT') raise(this.#latest, vote.generations ?? {})
     if (!this.decided(node)) this.#votes.set(node, vote)
   }
 
@@ -91,7 +90,9 @@ export class Tally<Accept extends Answer = Answer> {
 
   /** The valid ACCEPTs. */
   get accepts(): Accept[] {
-    return [...this.#votes].flatMap(([node, vote]) => (this.#isValid(node, vote) ? [vote] : []))
+    const accepts: Accept[] = []
+    for (const [node, vote] of this.#votes) if (this.#isValid(node, vote)) accepts.push(vote)
+    return accepts
   }
 
   /** Highest promise among the REJECTs. */
@@ -136,10 +137,10 @@ export function isVoter({ status }: { readonly status: Status }): boolean {
 /** Merges several reports, with the latest value for each node. */
 export function latestGenerations(all: readonly Generations[]): Generations {
   const latest: Generations = {}
-  for (const generations of all) {
-    for (const [node, generation] of Object.entries(generations)) {
-      latest[node] = Math.max(latest[node] ?? 0, generation)
-    }
-  }
+  for (const generations of all) raise(latest, generations)
   return latest
+}
+
+function raise(latest: Generations, reported: Generations): void {
+  for (const node in reported) latest[node] = Math.max(latest[node] ?? 0, reported[node]!)
 }

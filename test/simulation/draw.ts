@@ -186,13 +186,15 @@ function drawLog(seed: string): Plan {
   // Three members stay, so that the log can always lose a disk.
   const changes = drawChanges(stream(seed, 'members'), world.masters.slice(3), time.chaosMs)
   const weather = drawWeather(stream(seed, 'weather'), time.pace)
+  // As long as the pauses of a client, so that writes wait too.
+  const lingerMs = pick(stream(seed, 'linger'), [0, 0, 0, 600])
   return {
     seed,
     ...time,
     ...world,
     first: world.masters,
     // Promises change only while several writers compete.
-    logOnly: { clients: kind === 'promises' ? 3 : pick(draw, [1, 1, 1, 2]), news },
+    logOnly: { clients: kind === 'promises' ? 3 : pick(draw, [1, 1, 1, 2]), news, lingerMs },
     leaseMs: 0,
     allocationMs: 0,
     weather: { ...weather, ...(draw.int(3) > 0 && { drop: 0, reorder: 0, flip: 0, tail: 0 }) },

@@ -215,7 +215,11 @@ export interface Plan {
   /** If members change: the first ones. The other masters wait to be added. */
   readonly first?: readonly string[]
   /** The masters' hosts run only the registers and their log, under these faults too. */
-  readonly logOnly?: { readonly clients: number; readonly news: NewsPlan }
+  readonly logOnly?: {
+    readonly clients: number
+    readonly news: NewsPlan
+    readonly lingerMs?: number
+  }
   readonly leaseMs: number
   readonly allocationMs: number
   /** Whether the masters never lend an offer, as in Mesos. */

@@ -64,8 +64,9 @@ export class Registers {
   replica(node: string, members: { replicas: string; join: boolean }): readonly ChildSpec[] {
     if (this.clients.length === 0) return []
     const settings = logOptions({ ...members, quorum: 0, log_auto_initialize: true }, node)
+    const { lingerMs = 0 } = this.#plan.logOnly ?? {}
     const children = [
-      log({ id: logId, path: '/m/state', ...settings }),
+      log({ id: logId, path: '/m/state', lingerMs, ...settings }),
       state({ node, log: logId }),
     ]
     return [supervisor('registers', children, { intensity: 1_000_000 })]

@@ -4,12 +4,13 @@
  */
 
 import { failure } from '../../../protocol/errors.ts'
-import { type Body, Chosen, WriteRequest } from '../../../protocol/log.ts'
+import { type Body, WriteRequest } from '../../../protocol/log.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { voteOf } from '../replica/catch-up.ts'
 import { randomDuration, replicaOf, timing } from '../replica/state.ts'
 import * as coordinators from './coordinator.ts'
+import * as outbox from './outbox.ts'
 import { heard } from './vote-reports.ts'
 import { notWriter, stepDown, type WriterState, whyLost, writes } from './writer-state.ts'
 
@@ -20,6 +21,9 @@ const BATCH_BYTES_MAX = 1024 * 1024
 /** Maximum number of waiting and pending appends. Further ones are refused. */
 const PENDING_MAX = 65_536
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
+/** What an entry needs in a message besides its data. */
+const ENTRY_BYTES = 64
+
 /** Queues a body, or refuses the current request. */
 export function enqueueAppend(state: WriterState, cx: Context, epoch: number, body: Body): void {
   if (!writes(state, epoch)) {
@@ -59,7 +63,7 @@ function pump(state: WriterState, cx: Context): void {
 }
 
 export function send(state: WriterState, cx: Context, batch: coordinators.Batch): void {
-  const { coordinator, args, outbox } = state
+  const { coordinator, args } = state
   invariant(coordinator.phase === 'ELECTED', 'a writer writes only while it is elected')
   const { proposal, ensemble } = coordinator
   const { tally } = batch
@@ -104,11 +108,12 @@ export function send(state: WriterState, cx: Context, batch: coordinators.Batch)
   }
   // While appends come one by one in quick succession, only the fastest quorum gets each at once. If one of those
   // replicas fails or slows down, another one answers first and takes its place.
-  const isAlone = coordinator.batches.length === 1
+  const bytes = batch.entries.reduce((sum, { body }) => sum + ENTRY_BYTES + sizeOf(body), 0)
+  const mayWait = coordinator.batches.length === 1 && outbox.hasRoom(state.outbox, bytes)
+  if (!mayWait) outbox.flush(state, cx)
   for (const node of ensemble.replicas) {
-    const mayWait = isAlone && outbox.has(node) && !state.fastest.includes(node)
-    if (mayWait) outbox.soon(node, cx, () => write(node))
-    else outbox.now(node, () => write(node))
+    if (!mayWait || node === args.node || state.fastest.includes(node)) write(node)
+    else outbox.delay(state, node, { batch, bytes, send: () => open() && write(node) })
   }
 }
 
@@ -117,13 +122,7 @@ export function send(state: WriterState, cx: Context, batch: coordinators.Batch)
  * node.
  */
 function chosen(state: WriterState, cx: Context, from: number, to: number): void {
-  const { coordinator, args } = state
-  const { proposal, first } = coordinator
-  for (const node of coordinator.ensemble.replicas) {
-    // Covers everything since the election, which makes up for lost messages.
-    const announce = () => cx.send(replicaOf(args, node), Chosen, { proposal, from: first, to })
-    state.outbox.soon(node, cx, announce)
-  }
+  outbox.announce(state, cx)
   for (let position = from; position <= to; position++) {
     const pending = state.held.get(position)
     invariant(pending, 'each position of a term is confirmed once, to the append that got it')

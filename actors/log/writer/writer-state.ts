@@ -1,10 +1,11 @@
 /** The state of a writer, and the end of its term. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { type Body, Demoted, type Lease, Release, type Votes } from '../../../protocol/log.ts'
+import { type Body, Demoted, type Lease, Release } from '../../../protocol/log.ts'
 import type { Context, Pid, ReplyTo } from '../../../src/runtime/index.ts'
 import { type LogArgs, replicaOf } from '../replica/state.ts'
 import * as coordinators from './coordinator.ts'
-import { Outbox } from './outbox.ts'
+import { flush, newOutbox, type Outbox } from './outbox.ts'
+import type { VoteReporter } from './vote-reports.ts'
 
 /** A request that waits for an append. */
 interface Pending {
@@ -12,9 +13,7 @@ interface Pending {
   readonly held: ReplyTo | undefined
 }
 
-export interface WriterState {
-  readonly args: LogArgs
-  readonly coordinator: coordinators.Coordinator
+export interface WriterState extends VoteReporter {
   /** Counts elections. Results of earlier ones are ignored. */
   term: number
   owner: Pid | undefined
@@ -35,10 +34,6 @@ export interface WriterState {
   readonly outbox: Outbox
   /** The quorum that was first to accept the latest batch. */
   fastest: readonly string[]
-  /** How far the replicas have voted, according to their answers to this writer. */
-  votes: Votes
-  /** A notification to the replicas is scheduled. */
-  telling: boolean
   /** It was removed while it held a lease, which it has not returned yet. */
   owesLease: boolean
 }
@@ -57,7 +52,7 @@ export function newWriter(args: LogArgs): WriterState {
     queue: [],
     held: new Map(),
     pendingBytes: 0,
-    outbox: new Outbox(args),
+    outbox: newOutbox(),
     fastest: [],
     votes: {},
     telling: false,
@@ -93,6 +88,7 @@ export function stepDown(
   // Releases replicas that have leased themselves to a lost election.
   if (coordinator.phase === 'ELECTING' || coordinator.phase === 'FILLING') release(state, cx)
   const epoch = coordinator.proposal
+  flush(state, cx)
   state.term++
   coordinators.resign(coordinator)
   cx.cancel('lease end')
