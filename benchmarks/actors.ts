@@ -1,14 +1,16 @@
 /**
  * Measures the actor runtime: the messages and requests of `meseta bench actors`, and starts, timers
- * and links on one node.
+ * and links on one node. Erlang/OTP takes turns with it, if it is installed (Debian: erlang-base).
  *
  * node build/benchmarks/actors.js [--quick] [--json] [--part NAME]
  */
+import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
 import type { ActorsCase } from '../src/bench/actors.ts'
+import type { CaseResult } from '../src/bench/plan.ts'
 import {
   type ChildSpec,
   type Context,
@@ -18,6 +20,7 @@ import {
   startNode,
   table,
 } from '../src/runtime/index.ts'
+import { hasErlang, openErlang } from './support/erlang.ts'
 import { measurePlan } from './support/plans.ts'
 import { median, spread } from './support/statistics.ts'
 
@@ -47,15 +50,32 @@ interface Line {
   /** Fraction of the limit; above 1 is faster. */
   readonly ratio?: number
   readonly target?: string
+  /** The result of Erlang with the same load, and Meseta's as a fraction of that. */
+  readonly erlang?: { readonly value: number; readonly ratio: number }
 }
+
+const differences = `Both sides run the same load, with one thread for each node.
+Meseta also: copies each payload, limits mailboxes, runs each turn through XState, and registers each actor by its id.
+  It gives each request a time-out, and refuses it if its receiver dies. Between nodes, it checks each body, and goes through a broker.
+Erlang also: gives each process its own heap, and can interrupt a process anywhere. Its plain processes have no gen_server.
+  Within a node, it shares a payload of more than 64 bytes, which cannot change. Its nodes are connected directly.`
 
 /** An actor that does nothing. */
 const idle = table({ label: 'idle', messages: [], init: () => null, handlers: {} })
 
 const runs = (part: string) => (flags.part ?? part) === part
-const lines = [...(await exchanges()), ...(runs('local') ? await onOneNode() : [])]
+const erlang = hasErlang() ? await openErlang(resolve(import.meta.dirname, '..', '..')) : undefined
+if (erlang === undefined)
+  process.stderr.write(
+    'Erlang is not installed (Debian: erlang-base): there is no peer to compare with\n',
+  )
+const lines = await measureAll().finally(() => erlang?.close())
 if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'actors', lines }, null, 2)}\n`)
 else print(lines)
+
+async function measureAll(): Promise<Line[]> {
+  return [...(await exchanges()), ...(runs('local') ? await onOneNode() : [])]
+}
 
 /** Starts a child under the node's root, and returns a function that stops it. */
 function host(node: Node, spec: ChildSpec): () => void {
@@ -91,9 +111,17 @@ async function onOneNode(): Promise<Line[]> {
   const turn = await startStage(node)
   try {
     return [
-      rate('start and stop of an actor', await repeated((done) => startAndStop(turn, done))),
+      rate(
+        'start and stop of an actor',
+        await repeated((done) => startAndStop(turn, done)),
+        await erlang?.lives('starts', pairs, rounds),
+      ),
       rate('timer set and cancelled', await repeated((done) => setTimers(turn, done))),
-      rate(`exits told, ${pairs} linked pairs`, await repeated((done) => breakLinks(node, done))),
+      rate(
+        `exits told, ${pairs} linked pairs`,
+        await repeated((done) => breakLinks(node, done)),
+        await erlang?.lives('exits', pairs, rounds),
+      ),
     ]
   } finally {
     await node.stop()
@@ -163,11 +191,14 @@ function breakLinks(node: Node, done: (operations: number) => void): void {
   for (const stop of stops) stop()
 }
 
-/** Messages and requests. Each is measured in turns with its limit, because the load of the machine changes. */
+/** Messages and requests. Each is measured in turns with its limit and with Erlang, because the load of the machine changes. */
 async function exchanges(): Promise<Line[]> {
   const all: ReadonlyArray<readonly [part: string, what: string, target: string, ActorsCase]> = [
-    ['local', 'local messages, one way', '1 M/s', { nodes: 1, bytes: 16 }],
-    ['local', 'local requests, 250 in flight', '', { nodes: 1, bytes: 16, in_flight: 250 }],
+    // V8 keeps up to 64 bytes on its heap, and needs the system's allocator for each larger copy.
+    ['local', 'local messages, one way, 16 B', '1 M/s', { nodes: 1, bytes: 16 }],
+    ['local', 'local messages, one way, 128 B', '', { nodes: 1, bytes: 128 }],
+    ['local', 'local requests, 250 in flight, 16 B', '', { nodes: 1, bytes: 16, in_flight: 250 }],
+    ['local', 'local requests, 1 in flight, 128 B', '', { nodes: 1, bytes: 128, in_flight: 1 }],
     ['messages', 'two nodes, one way, 128 B', '80 %', { nodes: 2, bytes: 128 }],
     ['messages', 'two nodes, one way, 1024 B', '80 %', { nodes: 2, bytes: 1024 }],
     [
@@ -186,13 +217,19 @@ async function exchanges(): Promise<Line[]> {
   const measured: Line[] = []
   for (const [part, what, target, given] of all) {
     if (!runs(part)) continue
-    const cases = Array.from({ length: turns }, () => given)
-    const { results } = await measurePlan({ benchmark: 'actors', cases, durationMs })
+    const results: CaseResult[] = []
+    const ofErlang: number[] = []
+    for (let turn = 0; turn < turns; turn++) {
+      const report = await measurePlan({ benchmark: 'actors', cases: [given], durationMs })
+      results.push(...report.results)
+      if (erlang !== undefined) ofErlang.push(await erlang.exchange(given, durationMs))
+    }
     const limits = results.flatMap(({ bare_nats }) => bare_nats ?? [])
     measured.push({
       ...rate(
         what,
         results.map(({ per_second }) => per_second),
+        ofErlang,
       ),
       target,
       ...(limits.length > 0 && {
@@ -204,26 +241,32 @@ async function exchanges(): Promise<Line[]> {
   return measured
 }
 
-function rate(what: string, rates: readonly number[]): Line {
-  return { what, value: median(rates), unit: '/s', spread: spread(rates) }
+function rate(what: string, rates: readonly number[], ofErlang: readonly number[] = []): Line {
+  const value = median(rates)
+  const line = { what, value, unit: '/s', spread: spread(rates) } as const
+  if (ofErlang.length === 0) return line
+  return { ...line, erlang: { value: median(ofErlang), ratio: value / median(ofErlang) } }
 }
 
 function print(lines: readonly Line[]): void {
   const table = new Table({
-    head: ['', 'figure', 'bare NATS', 'ratio', 'target'],
+    head: ['', 'figure', 'bare NATS', 'ratio', 'target', 'Erlang', 'ratio'],
     style: { head: [], border: [] },
-    colAligns: ['left', 'right', 'right', 'right', 'right'],
+    colAligns: ['left', 'right', 'right', 'right', 'right', 'right', 'right'],
   })
   const percent = (value: number) => `${(100 * value).toFixed(0)} %`
   const perSecond = (value: number) => `${Math.round(value).toLocaleString('en')}/s`
-  for (const { what, value, spread, limit, ratio, target } of lines) {
+  for (const { what, value, spread, limit, ratio, target, erlang } of lines) {
     table.push([
       what,
       `${perSecond(value)}${spread === undefined ? '' : ` ± ${percent(spread)}`}`,
       limit === undefined ? '' : perSecond(limit),
       ratio === undefined ? '' : percent(ratio),
       target ?? '',
+      erlang === undefined ? '' : perSecond(erlang.value),
+      erlang === undefined ? '' : percent(erlang.ratio),
     ])
   }
   process.stdout.write(`${table}\n`)
+  if (erlang !== undefined) process.stdout.write(`${differences}\n`)
 }

@@ -135,6 +135,7 @@ function installForTests() {
     'mpiexec.hydra': 'mpich',
     'dask-scheduler': 'python3-distributed',
     etcd: 'etcd-server',
+    erl: 'erlang-base',
     h2load: 'nghttp2-client',
     etcdctl: 'etcd-client',
     'linux.uml': 'user-mode-linux',

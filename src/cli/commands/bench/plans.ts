@@ -43,7 +43,7 @@ export function actorsPlan(options: Values<typeof actorsSettings>): Plan {
   const inFlight = requestsOf(options.in_flight, sizes)
   const cases = counts('--nodes', options.nodes, 2).flatMap((count): ActorsCase[] => {
     const nodes = count === 1 ? 1 : 2
-    // Within a node, a payload is passed by reference.
+    // The sizes are meant for the broker, so one node gets only the first.
     return (nodes === 1 ? sizes.slice(0, 1) : sizes).flatMap((bytes) => [
       { nodes, bytes },
       ...inFlight.map((in_flight) => ({ nodes, bytes, in_flight }) as const),
