@@ -106,6 +106,56 @@ test('a job with a long time limit does not pass a large job that waits for a sh
   await c.stop()
 })
 
+test('a job does not use reserved room if its kill_grace lasts beyond the start', async () => {
+  const c = await cluster()
+  await waitsForLaterJobs(c, largeJob(c), { time_limit: '1h' })
+  await c.job('lab/slow', 30, { time_limit: '1m', kill_grace: '1h' })
+  await c.job('lab/brisk', 30, { time_limit: '1m', kill_grace: '1m' })
+  await c.starts('brisk', atOnceMs)
+  assert.equal(c.running('slow'), [])
+  await c.stop()
+})
+
+for (const [what, fields] of [
+  ['with a time limit', { time_limit: '1h' }],
+  ['that started during its wait', {}],
+] as const) {
+  test(`a new scheduler keeps the room that a job has reserved beside jobs ${what}`, async () => {
+    const c = await cluster()
+    await waitsForLaterJobs(c, largeJob(c), fields)
+    await c.job('shop/other', endless)
+    assert.equal([c.running('third'), c.running('other')], [[], []])
+    await c.w.crash('s1')
+    await c.w.boot('s1')
+    await c.pass(60)
+    assert.equal([c.running('third'), c.running('other')], [[], []])
+    assert.is(codesOf(await c.entry('lab/large'))[0], 'HOLDS_RESOURCES')
+    await c.stop()
+  })
+}
+
+test('a job starts beside a framework of its role whose only task takes all the room, again and again', async () => {
+  const c = await cluster()
+  await c.job('lab/earlier', 1, { count: 40, cpus: 4 })
+  await c.pass(60)
+  await c.framework('serial', { cpus: 4, mem: 32, count: 1000 }, { role: 'lab', seconds: () => 8 })
+  await c.pass(2)
+  await c.job('lab/small', endless)
+  await c.starts('small', promisedMs)
+  await c.stop()
+})
+
+test("a gang that another role's guarantee keeps from ever starting is told so", async () => {
+  const c = await cluster({ agents: 2, resources: gpuHost })
+  await c.quota('shop', 'gpus:4')
+  await c.job('shop/sweep', endless, { count: 8, gpus: 1 })
+  await c.job('lab/gang', 5, { count: 2, together: true, gpus: 3 })
+  await c.pass(12)
+  const { reasons } = await c.entry('lab/gang')
+  assert.match(reasons[0].message, '(the guarantees of other roles leave only 4 gpus)')
+  await c.stop()
+})
+
 test("the room that is emptied for a job goes to that job, and not to a teammate's array", async () => {
   const c = await cluster({ resources: gpuHost })
   await c.service('vision/notebook', { mem: 2048 }, 'ann')

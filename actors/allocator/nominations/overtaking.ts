@@ -2,7 +2,8 @@
  * Finds where a demand's tasks would fit once the tasks that overtake them have ended. A task
  * overtakes a demand if all of this holds:
  * - The task started after the demand began to wait. An older task may run for ever.
- * - The task is smaller than the demand's task or gang, in a resource that is lacking.
+ * - The task is smaller than the demand's task or gang, in a resource that is lacking. If the
+ *   demand's client holds nothing, a task of another framework may have any size.
  * - The task is not an instance of a service, which does not end by itself.
  * - The task's client does not have a smaller share than the demand's client. For a demand within
  *   its role's guarantee, shares do not matter.
@@ -251,8 +252,13 @@ export class Overtaking {
       this.meetsSmallerShare ||= isPiece(bundle)
       return When.NEVER
     }
-    if (!isPiece(bundle)) return When.NEVER
-    this.meetsOthers ||= client.framework !== demand.client.framework
+    const isOfOther = client.framework !== demand.client.framework
+    // When its only task ends, a client ties with one that holds nothing. The client with fewer
+    // offers so far wins a tie, and that may be the same one every time.
+    const isTask = kind === 'task' || kind === 'job'
+    const mayWinTie = isOfOther && isTask && tree.dominantShare(demand.client.leaf) === 0
+    if (!isPiece(bundle) && !mayWinTie) return When.NEVER
+    this.meetsOthers ||= isOfOther
     return isLater ? When.OVERTAKERS : When.JOBS
   }
 

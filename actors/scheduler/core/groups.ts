@@ -42,6 +42,10 @@ export interface TaskGroup {
   /** Number of its first instances that hold a replica of its state. */
   readonly replicas?: number | undefined
   template(version: number): Template
+  /** When its wait began, on the wall clock, if its record says that it reserves room. */
+  reservedMs?(): number | undefined
+  /** Stores whether it reserves, so that the next scheduler goes on with the reservation. */
+  storeReserved?(beganMs: number | undefined): void
   /** Where its wanted instances have data, by index. */
   homes?(): ReadonlyMap<number, VolumeBinding>
   /** Ids of the agents that get this task only if no other fits. */

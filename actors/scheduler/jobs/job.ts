@@ -35,6 +35,8 @@ export interface Run {
   turn_ms?: number
   /** When it gave up its turn, because no agent could run it. */
   passed_ms?: number
+  /** Present while it reserves room: when that wait began. */
+  reserved_ms?: number
   begun_ms?: number
   ended_ms?: number
   reason?: string

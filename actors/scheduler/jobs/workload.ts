@@ -9,7 +9,7 @@ import { taskTimeLimitOf } from '../../../src/workloads/time-limit.ts'
 import { secretsIn, sentAddresses } from '../../../src/workloads/uses.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import type { Core } from '../core/state.ts'
+import { type Core, saveWorkload } from '../core/state.ts'
 import { markDirty } from '../core/tables.ts'
 import { causeOfFailure, isPreempted, type TaskRecord } from '../core/task-records.ts'
 import {
@@ -266,6 +266,13 @@ export class JobWorkload implements Workload {
       taskTimeLimit: taskTimeLimitOf(document),
       preempted: preemptionsOf(run),
       template: () => template,
+      reservedMs: () => run.reserved_ms,
+      storeReserved: (beganMs) => {
+        if ((beganMs === undefined) === (run.reserved_ms === undefined)) return
+        if (beganMs === undefined) delete run.reserved_ms
+        else run.reserved_ms = beganMs
+        saveWorkload(this.#state, this)
+      },
       agentsToAvoid({ index }) {
         const { failures = 0, agent_id } = run.elements.get(index) ?? {}
         return failures > 0 && agent_id !== undefined ? [agent_id] : []

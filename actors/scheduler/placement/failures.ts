@@ -23,6 +23,7 @@ import {
   type Amounts,
   addAmounts,
   amountsIn,
+  atLeastNothing,
   excessOf,
   type SomeAmounts,
   toAmounts,
@@ -222,7 +223,23 @@ function causeOfSmallOffers(
     )
     if (isOwed) return 'the rest is kept for the guarantees of other roles'
   }
-  return undefined
+  return shortageByGuarantees(survey, top, toAmounts(wanted, count))
+}
+
+/**
+ * Undefined unless the guarantees of other roles leave less than is wanted, so that no end of a
+ * task would help. Of 8 GPUs, a guarantee of 4 leaves too little for a gang that needs 6.
+ */
+function shortageByGuarantees(
+  survey: ClusterSurvey,
+  top: string,
+  wanted: Amounts,
+): string | undefined {
+  const left = { ...survey.total }
+  for (const [role, amounts] of survey.guarantees) if (role !== top) addAmounts(left, amounts, -1)
+  const name = excessOf(wanted, survey.total) ? undefined : excessOf(wanted, atLeastNothing(left))
+  if (name === undefined) return undefined
+  return `the guarantees of other roles leave only ${amountText(Math.max(0, left[name]), name)}`
 }
 
 /**
@@ -306,8 +323,11 @@ function hasRevocable(survey: ClusterSurvey | undefined): boolean {
 }
 
 function limitText(top: string, limits: SomeAmounts, name: keyof Amounts): string {
-  const unit = name === 'mem' || name === 'disk' ? `MB of ${name}` : name
-  return `the quota of ${top} limits it to ${limits[name]} ${unit}`
+  return `the quota of ${top} limits it to ${amountText(limits[name] ?? 0, name)}`
+}
+
+function amountText(amount: number, name: keyof Amounts): string {
+  return `${Number(amount.toFixed(3))} ${name === 'mem' || name === 'disk' ? `MB of ${name}` : name}`
 }
 
 /** The total size of the volumes that the group's next task must create, MB. */

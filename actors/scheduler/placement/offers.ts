@@ -38,7 +38,7 @@ import { Pools } from './pools.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { CLAIM_MS, OVERDUE_MS } from './queue/claims.ts'
 import { decide } from './queue/decision.ts'
-import { type Claim, type Decision, NO_DECISION } from './queue/model.ts'
+import { type Claim, type Decision, type DecisionInput, NO_DECISION } from './queue/model.ts'
 import { levelsOf } from './queue/shares.ts'
 import { getsStorage, isLimited, lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import type { PlacementState } from './state.ts'
@@ -99,6 +99,7 @@ export function launchAll(
   state.decision = decision
   state.decidedMs = cx.monotonic()
   noteLaunches(state, waiters, assignment.launches)
+  storeReservations(input, decision)
 
   const take = (offer: Offer) => {
     const own = parts.get(offer) ?? []
@@ -238,6 +239,7 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
       isLasting !== first.isLasting ||
       group.together ||
       state.restarts.length > 0 ||
+      group.reservedMs?.() !== undefined ||
       decision.entries.get(wait)?.passedMs !== undefined ||
       (mayHaveGpus(state) && !nextTemplateOf(group).gpus),
   )
@@ -347,4 +349,12 @@ function joinOffers(offers: Iterable<Offer>): Map<Offer, readonly Offer[]> {
       return [{ ...last, resources: [...all] }, parts]
     }),
   )
+}
+
+/** Without this, a new scheduler would give the room that a job has reserved to the next one that fits. */
+function storeReservations({ waiters, nowMs, monotonicMs }: DecisionInput, { entries }: Decision) {
+  for (const { group, wait } of waiters) {
+    const entry = entries.get(wait)
+    group.storeReserved?.(entry?.reserving && Math.round(nowMs - (monotonicMs - entry.sinceMs)))
+  }
 }

@@ -19,6 +19,7 @@
  * uses up its own copies of the offers.
  */
 import { type Amounts, excessOf, noAmounts } from '../../../../src/workloads/fit/amounts.ts'
+import type { TaskGroup } from '../../core/groups.ts'
 import type { Wait, Waiter } from '../waiter.ts'
 import { Accounts, onlyAgentOf } from './accounts.ts'
 import { Claims } from './claims.ts'
@@ -272,11 +273,31 @@ class Decider implements Gate {
   #lastEntry({ wait, group }: Waiter): QueueEntry {
     const { last, timeoutMs, monotonicMs } = this.#input
     const entry = last.entries.get(wait)
-    if (entry === undefined) return this.#newEntry()
+    if (entry === undefined) return this.#inheritedEntry(group) ?? this.#newEntry()
     const { reserving, sinceMs } = entry
     if (reserving === undefined || group.together || monotonicMs - reserving.madeMs < timeoutMs)
       return { ...entry, obstacle: undefined, barriers: undefined }
     return { ...this.#newEntry(), sinceMs }
+  }
+
+  /**
+   * For a job that reserved under an earlier scheduler. Such jobs go first, the longest wait ahead,
+   * and choose their agents again.
+   */
+  #inheritedEntry(group: TaskGroup): QueueEntry | undefined {
+    const { nowMs, monotonicMs, timeoutMs } = this.#input
+    const inheritedMs = group.reservedMs?.()
+    if (inheritedMs === undefined || (timeoutMs === 0 && !group.together)) return undefined
+    const reserving = {
+      awaits: 'later',
+      tasks: group.together ? group.pending.length : 1,
+      places: new Map(),
+      isBounded: false,
+      madeMs: monotonicMs,
+      chosenMs: monotonicMs,
+    } as const
+    const position = inheritedMs - nowMs
+    return { ...this.#newEntry(), inheritedMs, position, passedMs: monotonicMs, reserving }
   }
 
   /**

@@ -74,6 +74,7 @@ export class Forecaster {
   readonly #want: Want
   readonly #awaits: Awaits
   readonly #serial: number
+  readonly #inheritedMs: number
   readonly #isBounded: boolean
   readonly #isReserving: boolean
   readonly #arrays: Arrays
@@ -86,6 +87,7 @@ export class Forecaster {
     this.#want = want
     this.#awaits = options.awaits
     this.#serial = options.serial
+    this.#inheritedMs = options.inheritedMs ?? Number.POSITIVE_INFINITY
     this.#isBounded = options.isBounded
     this.#isReserving = options.isReserving
   }
@@ -252,7 +254,7 @@ export class Forecaster {
       const endMs = Number.POSITIVE_INFINITY
       return { size, topRole, endMs, likelyMs: 2 * LAST_MS, isOlderJob: false }
     }
-    const isLater = serial > this.#serial
+    const isLater = serial > this.#serial || task.launched_ms > this.#inheritedMs
     if (workload.isLasting || (!isLater && this.#awaits === 'later')) return undefined
     const endMs = workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY
     if (!isLater && this.#awaits === 'limited' && !Number.isFinite(endMs)) return undefined
@@ -293,6 +295,8 @@ interface ForecastOptions {
   readonly awaits: Awaits
   /** Tasks with a higher serial in the books are later tasks. */
   readonly serial: number
+  /** So are tasks that were launched after this time (`QueueEntry`). */
+  readonly inheritedMs?: number | undefined
   /**
    * Only time limits count, and no estimates, because the waiter has been promised a latest start.
    */

@@ -119,6 +119,11 @@ export interface QueueEntry {
    * here, the task with the serial 41 is a *later* task.
    */
   readonly serial: number
+  /**
+   * Only for a wait that began under an earlier scheduler, whose serials are gone: tasks launched
+   * after this time on the wall clock are later tasks too.
+   */
+  readonly inheritedMs?: number
   /** The waiter's position in the previous decision, from 0. Infinity in a new entry. */
   readonly position: number
   /** When a job that was behind the waiter first started a task. Absent if none has. */

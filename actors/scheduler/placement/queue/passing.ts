@@ -42,11 +42,13 @@ export function outranks(waiter: Waiter, reserver: Waiter): boolean {
 /**
  * Whether the task's time limit ends before the reserver can start, so that the task delays nothing
  * (backfill). At 12:00, with a start at 12:30, a limit of 30 minutes ends in time, and a limit of
- * 31 does not. Without a known start, no task ends in time.
+ * 31 does not. A `kill_grace` that the job sets counts too, or any job could stay as long as it likes.
+ * Without a known start, no task ends in time.
  */
 export function endsInTime({ waiter }: Want, { startMs }: ReservedRoom, nowMs: number): boolean {
-  const { timeLimit } = waiter.group
-  return timeLimit !== undefined && Number.isFinite(startMs) && nowMs + timeLimit * 1000 <= startMs
+  const { timeLimit, killGrace = 0 } = waiter.group
+  if (timeLimit === undefined || !Number.isFinite(startMs)) return false
+  return nowMs + (timeLimit + killGrace) * 1000 <= startMs
 }
 
 /**

@@ -112,6 +112,7 @@ export class Reservations {
     const forecaster = this.#forecaster(want, {
       awaits,
       serial: entry.serial,
+      inheritedMs: entry.inheritedMs,
       isBounded,
       isReserving: before !== undefined,
     })
