@@ -127,6 +127,16 @@ test("a gang that would need another role's unused guarantee reserves nothing", 
   assert.ok(starts(model, { name: 'old/small', cpus: 1 }))
 })
 
+test('of two agents that will be free at about the same time, work reserves the one that is sure to be', () => {
+  const model = new QueueModel(2, { cpus: 8 })
+  model.start({ name: 'old/first', cpus: 6, limit: 600 }, 'a0')
+  model.start({ name: 'old/second', cpus: 6, limit: 610 }, 'a1')
+  model.submit({ name: 'lab/large', cpus: 8 })
+  model.decide()
+  assert.ok(starts(model, { name: 'old/endless', cpus: 1 }, 'a0'))
+  assert.equal(placesOf(model.decide().reservations), ['lab/large on a1'])
+})
+
 test('a guarantee does not make a reservation keep its need on other agents too', () => {
   const model = new QueueModel(2, { cpus: 8 }, guaranteed.quotas)
   model.start({ name: 'old/long', cpus: 4, limit: 60 }, 'a0')

@@ -98,6 +98,9 @@ export class Forecaster {
    *
    * Example: tasks need 2 cpus, and 2 are free. Two running tasks of 1 cpu will end at 12:10 and
    * 12:20. The result is [-1, 12:20], even if `most` is 3.
+   *
+   * A task without a time limit may never end, so a wait that includes one counts double. At 12:00,
+   * the result would then be [-1, 12:40], and an agent that is sure to be free by 12:30 is better.
    */
   timesOn(account: Account, most: number): number[] {
     const free = this.#freeOn(account)
@@ -107,9 +110,11 @@ export class Forecaster {
       while (times.length < places) times.push(atMs)
     }
     note(-1)
-    for (const { size, likelyMs } of times.length < most ? this.#awaitedOn(account) : []) {
+    let isSure = true
+    for (const { size, likelyMs, endMs } of times.length < most ? this.#awaitedOn(account) : []) {
       addAmounts(free, size)
-      note(likelyMs)
+      isSure &&= Number.isFinite(endMs)
+      note(isSure ? likelyMs : 2 * likelyMs - this.#accounts.nowMs)
       if (times.length === most) break
     }
     return times
