@@ -15,47 +15,60 @@ const refusals: Readonly<Record<string, readonly [HttpRefusal, string]>> = {
 /** Requests of this type are streams of records, which may last indefinitely. */
 const streamType = 'application/recordio'
 
+interface Connection {
+  readonly socket: Socket
+  /** Number of requests whose answers are not complete. */
+  requests: number
+  /** Whether its last request is a stream. */
+  isStreaming: boolean
+}
+
 export function watchConnections(server: Server, max: number) {
   const refused = { connections: 0, headers: 0, malformed: 0, timeout: 0 }
   const counts = { open: 0, refused }
+  const byName = new Map<string, Connection>()
+  /** By the socket on which its requests arrive. */
+  const bySocket = new WeakMap<object, Connection>()
   /** Connections without a request, the longest idle first. */
-  const idle = new Map<string, Socket>()
-  const requests = new Map<string, number>()
+  const idle = new Set<Connection>()
 
   server.on('connection', (socket: Socket) => {
     const name = nameOf(socket)
+    const connection = { socket, requests: 0, isStreaming: false }
     counts.open++
-    idle.set(name, socket)
+    byName.set(name, connection)
+    idle.add(connection)
     socket.once('close', () => {
       counts.open--
-      idle.delete(name)
-      requests.delete(name)
+      byName.delete(name)
+      idle.delete(connection)
     })
     if (counts.open <= max) return
     refused.connections++
-    const [longest] = idle.values()
-    longest?.destroy()
+    const [longest] = idle
+    longest?.socket.destroy()
   })
 
-  const streaming = new WeakSet<object>()
+  const connectionOf = (socket: Socket) => {
+    const found = byName.get(nameOf(socket))
+    if (found !== undefined) bySocket.set(socket, found)
+    return found
+  }
   server.on('request', ({ headers, socket }, response) => {
-    if (headers['content-type'] === streamType) streaming.add(socket)
-    else streaming.delete(socket)
-    const name = nameOf(socket)
-    const connection = idle.get(name)
-    idle.delete(name)
-    requests.set(name, (requests.get(name) ?? 0) + 1)
-    response.once('close', () => {
-      const left = (requests.get(name) ?? 1) - 1
-      requests.set(name, left)
-      if (left === 0 && connection?.destroyed === false) idle.set(name, connection)
+    const connection = bySocket.get(socket) ?? connectionOf(socket)
+    if (connection === undefined) return
+    connection.isStreaming = headers['content-type'] === streamType
+    connection.requests++
+    idle.delete(connection)
+    response.on('close', () => {
+      if (--connection.requests === 0 && !connection.socket.destroyed) idle.add(connection)
     })
   })
 
   // A listener for this event must also answer the request.
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
     if (error.code === 'ECONNRESET' || !socket.writable) return
-    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && streaming.has(socket)) return
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && bySocket.get(socket)?.isStreaming) return
     const [why, status] = refusals[error.code ?? ''] ?? (['malformed', '400 Bad Request'] as const)
     refused[why]++
     socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)

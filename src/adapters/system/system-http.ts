@@ -9,6 +9,7 @@ import {
   type HttpTls,
 } from '../../runtime/ports.ts'
 import { loadHonoServer } from '../on-demand.cjs'
+import { withBody } from './http-bodies.ts'
 import { watchConnections } from './http-connections.ts'
 
 /**
@@ -69,9 +70,9 @@ export const systemHttp: Http = {
           const { socket } = incoming
           const serve = () =>
             handle(
-              withJoinedChunks(request, incoming as IncomingMessage),
+              withBody(request, incoming as IncomingMessage),
               socket.remoteAddress,
-              exchangeOf(socket, outgoing),
+              new Exchange(socket, outgoing),
             )
           // Node starts all pipelined requests at once. An answer gets the socket when those before it are sent.
           if (outgoing.socket) return serve()
@@ -102,32 +103,22 @@ export const systemHttp: Http = {
   },
 }
 
-/**
- * A web stream takes microseconds for each chunk, so a body in chunks of one byte would stop the
- * process for seconds.
- */
-function withJoinedChunks(request: Request, incoming: IncomingMessage): Request {
-  const isChunked = incoming.headers['transfer-encoding'] !== undefined
-  if (!isChunked || ['GET', 'HEAD', 'TRACE'].includes(request.method)) return request
-  const { url, method, headers, signal } = request
-  const body = ReadableStream.from(piecesOf(incoming))
-  return new Request(url, { method, headers, signal, body, duplex: 'half' })
-}
+/** A class, because an object literal with a getter keeps its request alive until a full garbage collection. */
+class Exchange implements HttpExchange {
+  readonly #socket: Socket
+  readonly #answer: { readonly writableFinished: boolean }
 
-/** Node's iterator joins all chunks that have arrived, but its parser wakes a waiting reader for each. */
-async function* piecesOf(incoming: IncomingMessage): AsyncGenerator<Uint8Array> {
-  for await (const piece of incoming.iterator({ destroyOnReturn: false })) {
-    yield piece
-    await new Promise(setImmediate)
+  constructor(socket: Socket, answer: { readonly writableFinished: boolean }) {
+    this.#socket = socket
+    this.#answer = answer
   }
-}
 
-function exchangeOf(socket: Socket, answer: { readonly writableFinished: boolean }): HttpExchange {
-  return {
-    get isOpen() {
-      return !socket.destroyed && !answer.writableFinished
-    },
-    cut: () => socket.destroy(),
+  get isOpen(): boolean {
+    return !this.#socket.destroyed && !this.#answer.writableFinished
+  }
+
+  cut(): void {
+    this.#socket.destroy()
   }
 }
 

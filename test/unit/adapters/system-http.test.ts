@@ -1,4 +1,5 @@
 /** Limits of an HTTP server: who is beyond them is refused and counted, and nobody else notices. */
+import { once } from 'node:events'
 import { systemHttp } from '../../../src/adapters/system/system-http.ts'
 import { exchange, parseAnswer, RawConnection, rawRequest } from '../../support/raw-http.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -33,6 +34,49 @@ test('beyond the limit, the connection that was idle for longest gives way', asy
   }
   for (const connection of [first, third]) connection.end()
   await until(() => server.connections === 0, { what: 'no connections' })
+  await server.close(0)
+})
+
+test('a connection gives way after pipelined requests too', async () => {
+  const server = await listen()
+  const pipelining = new RawConnection(server.port)
+  pipelining.send(rawRequest('POST /', 'first') + rawRequest('POST /', 'second'))
+  await pipelining.has('two answers', (received) => received.endsWith('second'))
+  const others = [new RawConnection(server.port), new RawConnection(server.port)]
+  await until(() => pipelining.closed, { what: 'the end of the idle one' })
+  for (const connection of others) connection.end()
+  await server.close(0)
+})
+
+test('a complete body can be read, also after its client has gone, but half a body cannot', async () => {
+  const bodies: string[] = []
+  let begun = 0
+  const server = await systemHttp.listen(
+    { host: '127.0.0.1', port: 0 },
+    limits,
+    async (request) => {
+      begun++
+      if (request.url.endsWith('/late')) await once(request.signal, 'abort')
+      const text = (bytes: Uint8Array) => Buffer.from(bytes.buffer).toString()
+      bodies.push(await request.bytes().then(text, () => 'refused'))
+      return new Response()
+    },
+  )
+  const rows = [
+    ['/', ' half', 'first half'],
+    ['/', '', 'refused'],
+    ['/late', ' half', 'first half'],
+    ['/late', '', 'refused'],
+  ]
+  for (const [index, [path, rest, expected]] of rows.entries()) {
+    const client = new RawConnection(server.port)
+    client.send(rawRequest(`POST ${path}`, 'first', { 'Content-Length': '10' }))
+    await until(() => begun > index, { what: 'the request' })
+    client.socket.end(rest)
+    await until(() => bodies.length > index, { what: `the body of row ${index}` })
+    assert.is(bodies[index], expected)
+    client.end()
+  }
   await server.close(0)
 })
 
