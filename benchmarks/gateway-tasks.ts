@@ -1,7 +1,7 @@
 /**
- * Measures tasks per second of one scheduler over HTTP in protobuf, and over NATS for comparison. Tasks finish at once on
- * simulated agents, and the scheduler acknowledges both of their statuses. With `--mesos`, a master of Apache Mesos takes
- * turns with it, under the same HTTP client, number of agents and allocation interval.
+ * Measures tasks per second of one scheduler over HTTP in protobuf and JSON, and over NATS for comparison. Tasks finish at
+ * once on simulated agents, and the scheduler acknowledges both of their statuses. With `--mesos`, a master of Apache Mesos
+ * takes turns with it in protobuf, under the same HTTP client, number of agents and allocation interval.
  *
  * node build/benchmarks/gateway-tasks.js [--quick] [--json] [--repeats N] [--mesos PROGRAM]
  *
@@ -48,6 +48,7 @@ interface Case {
 
 const cases: Case[] = [
   { system: 'Meseta', transport: 'protobuf', runs: [] },
+  { system: 'Meseta', transport: 'json', runs: [] },
   { system: 'Meseta', transport: 'nats', runs: [] },
 ]
 if (mesos) cases.push({ system: 'Mesos', transport: 'protobuf', runs: [] })
