@@ -11,7 +11,9 @@ interface CallWithPrincipal {
 /** Puts a principal into the call and replaces any other. Undefined: the node calls for itself. */
 export function onBehalfOf<Call extends object>(call: Call, principal: string | undefined): Call {
   const { for_principal: _, ...rest } = call as Call & CallWithPrincipal
-  return (principal === undefined ? rest : { ...rest, for_principal: principal }) as Call
+  return (
+    principal === undefined ? rest : Object.assign(rest, { for_principal: principal })
+  ) as Call
 }
 
 /** The principal that a decoded call names. */

@@ -38,7 +38,6 @@ import {
   readAccess,
 } from '../../src/security/acl/index.ts'
 import { detector } from '../detector/index.ts'
-import { auditingRefusals } from './access/audit.ts'
 import { accessOf, masterAcls, readLogins } from './access/index.ts'
 import { contextForLogin } from './access/viewers.ts'
 import { agentListener } from './agent/listener.ts'
@@ -195,11 +194,7 @@ function serve(
   cx.job(
     async (signal) => {
       const tls = await readTls(options, cx.ports.disk)
-      const listener = await cx.ports.http.listen(
-        address,
-        limitsOf(options, tls),
-        auditingRefusals(handle, context),
-      )
+      const listener = await cx.ports.http.listen(address, limitsOf(options, tls), handle)
       signal.addEventListener('abort', () => listener.close(0))
       return { listener, tls }
     },

@@ -314,7 +314,7 @@ test('a step that throws fails only its own request', async () => {
   const { world: w, node, stop } = await masterWorld()
   const probe = await w.probe(node)
   const cluster = await probe.turn((cx) => new OwnCluster(cx, 5000, cx.self))
-  const broken = cluster.turn(() => {
+  const broken = cluster.run(() => {
     throw new Error('broken')
   })
   const other = cluster.call(names.masterCall, { type: 'GET_HEALTH' })

@@ -26,7 +26,7 @@ import {
 } from '../../../src/security/http/index.ts'
 import { readJsonSetting } from '../../../src/settings/json-setting.ts'
 import type { GatewayAccess, GatewayContext } from '../context.ts'
-import { endpointOf, routeOf } from '../http/paths.ts'
+import { endpointOf, requestRoute } from '../http/paths.ts'
 import { Query } from '../http/query.ts'
 import { checked, text } from '../http/responses.ts'
 import { type TopMessage, wires } from '../v1/protobuf/index.ts'
@@ -68,7 +68,7 @@ export function accessOf(
       const ended = await access.admit(request, level, client)
       if (ended !== undefined || loginOf(request) === undefined) return ended
       // Another page could load it as a script, with a login that the browser remembers.
-      if (new Query(request).list('jsonp').length > 0)
+      if (request.url.includes('?') && new Query(request).list('jsonp').length > 0)
         return text(403, 'JSONP is not available when logins are required.')
       await readRules()
       return undefined
@@ -126,7 +126,7 @@ export async function accessLevelAt(
   request: Request,
 ): Promise<AccessLevel> {
   const level = requiredAccessLevel(request)
-  const isOfExecutor = () => endpointOf(routeOf(new URL(request.url).pathname)) === executorPath
+  const isOfExecutor = () => endpointOf(requestRoute(request)) === executorPath
   return level === 'free' && isOfExecutor() && (await executorsLogIn(context)) ? 'write' : level
 }
 
@@ -141,7 +141,7 @@ async function executorsLogIn(context: GatewayContext): Promise<boolean> {
 }
 
 export function requiredAccessLevel({ url, method, headers }: Request): AccessLevel {
-  const route = routeOf(new URL(url).pathname)
+  const route = requestRoute({ url })
   const { path } = route
   if (path === '/ui/sign-in') return 'sign-in'
   if (path === '/ui/sign-out') return 'sign-out'

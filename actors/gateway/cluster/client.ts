@@ -1,14 +1,15 @@
 /**
- * Connects HTTP requests, which are not actors, with the cluster. Each step runs as a turn of the
- * gateway's actor, so that its subscriptions and requests end with that actor. All waiting requests
+ * Connects HTTP requests, which are not actors, with the cluster. They use the context of the
+ * gateway's actor, so that their subscriptions and requests end with that actor. All waiting requests
  * are then refused. A step that throws fails only its own request.
  */
 
 import { encode } from '../../../protocol/codec.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
+import { withResolvers } from '../../../src/base/with-resolvers.ts'
 import { SchedulerCalls } from '../../../src/cluster/scheduler-calls.ts'
-import type { ChildSpec, Context, Pid } from '../../../src/runtime/index.ts'
+import type { ChildSpec, Context, Outcome, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { type Audit, type AuditEntry, auditOfNode } from '../../../src/security/audit/index.ts'
 import type { ResponseStream } from '../http/response-stream.ts'
@@ -42,7 +43,7 @@ export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster 
     get underWay() {
       return cluster.underWay
     },
-    turn: (step) => cluster.turn(step),
+    run: (step) => cluster.run(step),
     stream: (output, actorOf) => cluster.stream(output, actorOf),
     audit: (entry) => cluster.audit({ ...entry, by: principal }),
     call: (subject, call, timeoutMs) =>
@@ -63,9 +64,7 @@ export class OwnCluster {
   readonly #timeoutMs: number
   readonly #detector: Pid
   readonly #audit: Audit
-  /** The steps that wait for a turn. */
-  #steps: Array<() => void> = []
-  #wake: () => void = () => {}
+  readonly #masterCall: string
   readonly #waiting = new Set<(error: CallRefused) => void>()
   /** What ends each stream, by its actor. */
   readonly #streams = new Map<Pid, () => void>()
@@ -76,12 +75,12 @@ export class OwnCluster {
     this.#timeoutMs = timeoutMs
     this.#detector = detector
     this.#audit = auditOfNode(cx)
+    this.#masterCall = subjects(cx.cluster).masterCall
     this.clock = cx.ports.clock
     this.retries = new Retries(this.clock)
     this.scheduler = new SchedulerCalls(this.clock, cx.random, 0)
     cx.subscribe(subjects(cx.cluster).events('agent'), ({ data }) => this.agents.hear(data))
     cx.job(async (signal) => signal.addEventListener('abort', () => this.#end()))
-    this.#serve()
   }
 
   /** Number of calls that wait for an answer. */
@@ -89,33 +88,30 @@ export class OwnCluster {
     return this.#waiting.size
   }
 
-  /** Runs `step` in a turn. Rejects with CallRefused if the actor ends before `settle` is called. */
-  turn<T>(
+  /**
+   * Calls `step`, whose effects the gateway's actor carries out in its next turn. Rejects with
+   * CallRefused if the actor ends before `settle` is called.
+   */
+  run<T>(
     step: (cx: Context, settle: (value: T) => void, refuse: (error: CallRefused) => void) => void,
   ): Promise<T> {
-    return new Promise<T>((resolve, reject) => {
-      if (this.#ended) {
-        reject(ended())
-        return
-      }
-      const refuse = (error: unknown) => {
-        this.#waiting.delete(refuse)
-        reject(error)
-      }
-      const settle = (value: T) => {
-        this.#waiting.delete(refuse)
-        resolve(value)
-      }
-      this.#waiting.add(refuse)
-      this.#steps.push(() => {
-        try {
-          step(this.#cx, settle, refuse)
-        } catch (error) {
-          refuse(error)
-        }
-      })
-      this.#wake()
-    })
+    if (this.#ended) return Promise.reject(ended())
+    const { promise, resolve, reject } = withResolvers<T>()
+    const refuse = (error: unknown) => {
+      this.#waiting.delete(reject)
+      reject(error)
+    }
+    const settle = (value: T) => {
+      this.#waiting.delete(reject)
+      resolve(value)
+    }
+    this.#waiting.add(reject)
+    try {
+      step(this.#cx, settle, refuse)
+    } catch (error) {
+      refuse(error)
+    }
+    return promise
   }
 
   /**
@@ -124,7 +120,7 @@ export class OwnCluster {
    */
   async stream<T>(output: ResponseStream, actorOf: StreamActor<T>): Promise<T> {
     try {
-      return await this.turn<T>((cx, begun, refuse) => {
+      return await this.run<T>((cx, begun, refuse) => {
         this.#streams.set(cx.spawn(actorOf(cx.newId(), begun, refuse)), () => {
           output.end()
           refuse(refused('CONNECTION_CLOSED'))
@@ -144,49 +140,33 @@ export class OwnCluster {
 
   /** Records what the gateway does or refuses by itself. Masters and agents record its calls. */
   audit(entry: AuditEntry): void {
-    this.turn<void>((_, settle) => settle(this.#audit(entry))).catch(() => undefined)
+    this.run<void>((_, settle) => settle(this.#audit(entry))).catch(() => undefined)
   }
 
   /** Sends a call. Resolves with the answer; rejects with CallRefused. */
-  call(
+  async call(
     subject: string,
     call: object,
     timeoutMs = this.#timeoutMs,
   ): Promise<Record<string, unknown>> {
-    return this.turn((cx, settle, refuse) => {
-      const data = encode(call)
-      if (data.length > cx.maxPayload) {
-        refuse(refused('TOO_LARGE', { size: data.length, limit: cx.maxPayload }))
-        return
-      }
-      cx.request(subject, data, { timeoutMs }, (outcome) => {
-        if (!outcome.ok && subject === subjects(cx.cluster).masterCall)
-          redetectLeader(this.#detector, outcome.error, cx)
-        const answer = answerIn<Record<string, unknown>>(outcome)
-        if (answer.ok) settle(answer.value)
-        else refuse(answer.error)
-      })
+    // Encoded here, because the garbage collector keeps what a pending request refers to for long.
+    const data = encode(call)
+    const outcome = await this.run<Outcome<Uint8Array>>((cx, settle, refuse) => {
+      const limit = cx.maxPayload
+      if (data.length > limit) refuse(refused('TOO_LARGE', { size: data.length, limit }))
+      else cx.request(subject, data, { timeoutMs }, settle)
     })
-  }
-
-  /** One job waits for steps, and runs all waiting ones in one turn. */
-  #serve(): void {
-    const begun = () =>
-      new Promise<void>((resolve) => {
-        this.#wake = resolve
-        if (this.#steps.length > 0) resolve()
-      })
-    this.#cx.job(begun, () => {
-      const steps = this.#steps
-      this.#steps = []
-      for (const step of steps) step()
-      this.#serve()
-    })
+    if (!outcome.ok && subject === this.#masterCall && !this.#ended)
+      redetectLeader(this.#detector, outcome.error, this.#cx)
+    const answer = answerIn<Record<string, unknown>>(outcome)
+    if (!answer.ok) throw answer.error
+    return answer.value
   }
 
   #end(): void {
     this.#ended = true
-    for (const refuse of [...this.#waiting]) refuse(ended())
+    for (const reject of this.#waiting) reject(ended())
+    this.#waiting.clear()
     for (const child of this.#streams.keys()) this.onExit(child)
   }
 }

@@ -18,14 +18,19 @@ export function acceptsGzip(headers: Headers): boolean {
   })
 }
 
-/** Compresses an answer if its length is known and large enough, and nothing forbids it. */
-export async function compressed(response: Response, requested: Headers): Promise<Response> {
+/** Whether an answer's length is known and large enough, and nothing forbids compressing it. */
+export function isCompressible({ body, headers }: Response, requested: Headers): boolean {
+  return (
+    body !== null &&
+    acceptsGzip(requested) &&
+    !headers.has('content-encoding') &&
+    !/no-transform/.test(headers.get('cache-control') ?? '') &&
+    Number(headers.get('content-length') ?? 0) >= bytesMin
+  )
+}
+
+export async function compressed(response: Response): Promise<Response> {
   const { status, headers } = response
-  if (response.body === null || !acceptsGzip(requested)) return response
-  if (headers.has('content-encoding') || /no-transform/.test(headers.get('cache-control') ?? '')) {
-    return response
-  }
-  if (Number(headers.get('content-length') ?? 0) < bytesMin) return response
   const body = await compress(await response.arrayBuffer(), options)
   headers.set('content-length', String(body.length))
   markCompressed(headers)

@@ -1,11 +1,17 @@
 /** The parts that all requests share: access checks, and how an answer is sent. */
 
 import type { HttpExchange } from '../../../src/runtime/ports.ts'
+import { auditRefusal } from '../access/audit.ts'
 import { accessLevelAt } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
-import { compressed } from './compression.ts'
-import { embeddingProblem, isFromTrustedPage, originProblem } from './origin-check.ts'
-import { routeOf } from './paths.ts'
+import { compressed, isCompressible } from './compression.ts'
+import {
+  embeddingProblem,
+  isFromTrustedPage,
+  type OriginCheckOptions,
+  originProblem,
+} from './origin-check.ts'
+import { requestRoute } from './paths.ts'
 import { Query } from './query.ts'
 import { BadRequest, CallRefused, refusal, text } from './responses.ts'
 import { operatorStatus } from './status-codes.ts'
@@ -17,43 +23,68 @@ export type Handler = (
   exchange?: HttpExchange,
 ) => Promise<Response>
 
+/** Answers a request that has passed the checks. It may throw BadRequest or CallRefused. */
+export type Endpoint = (request: Request) => Response | Promise<Response>
+
 /** @param name host name that clients may use, besides those in the options */
-export function withMiddleware(answer: Handler, name: string, context: GatewayContext): Handler {
+export function withMiddleware(answer: Endpoint, name: string, context: GatewayContext): Handler {
   const { allowed_hosts, allowed_origins: origins } = context.options
   const { access } = context
   const allowed = { hosts: [name, ...allowed_hosts], origins, hasLogins: access !== undefined }
-  const guarded: Handler = async (request, client = '', exchange) => {
-    const problem = originProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
-    if (problem !== undefined) return text(403, problem)
-    if (request.method === 'OPTIONS') return new Response(null, { status: 204 })
+  return async (request, client = '', exchange) => {
+    let response = answerToBrowser(request, allowed)
     try {
-      const ended = await access?.admit(request, await accessLevelAt(context, request), client)
-      if (ended !== undefined) return ended
-      if (exchange !== undefined) access?.watch(request, exchange, context)
-      // Only Marathon's API has dry runs.
-      if (request.url.includes('?') && routeOf(new URL(request.url).pathname).path !== '/v2')
-        new Query(request).refuseDryRun()
-      return await answer(request)
+      if (response === undefined && access !== undefined) {
+        response = await access.admit(request, await accessLevelAt(context, request), client)
+        if (response === undefined && exchange !== undefined)
+          access.watch(request, exchange, context)
+      }
+      response ??= await answer(withoutDryRun(request))
     } catch (error) {
-      if (error instanceof BadRequest) return error.response
-      if (error instanceof CallRefused) return refusal(error, operatorStatus(error.code))
-      // Nobody is left to read an answer.
-      if (!request.signal.aborted) context.fault(error)
-      return text(500, 'Internal error; see the log of the gateway.')
+      response = answerToError(error, request, context)
     }
-  }
-  return async (request, client, exchange) => {
-    const response = await compressed(await guarded(request, client, exchange), request.headers)
-    response.headers.set('x-content-type-options', 'nosniff')
-    // Makes the browser withhold what the guard cannot tell from a followed link, such as an image.
-    if (!isFromTrustedPage(request.headers, allowed)) {
-      response.headers.set('cross-origin-resource-policy', 'same-origin')
-      if (allowed.hasLogins) response.headers.set('x-frame-options', 'DENY')
-    }
-    const origin = request.headers.get('origin')
-    if (origin !== null && origins.includes(origin)) addCorsHeaders(origin, response.headers)
+    if (isCompressible(response, request.headers)) response = await compressed(response)
+    addBrowserHeaders(request.headers, response.headers, allowed)
+    if (response.status === 403) auditRefusal(request, context)
     return response
   }
+}
+
+/** Refuses other websites, and answers preflights. Undefined: the request may continue. */
+function answerToBrowser(request: Request, allowed: OriginCheckOptions): Response | undefined {
+  const problem = originProblem(request.headers, allowed) ?? embeddingProblem(request, allowed)
+  if (problem !== undefined) return text(403, problem)
+  return request.method === 'OPTIONS' ? new Response(null, { status: 204 }) : undefined
+}
+
+/** Only Marathon's API has dry runs. @throws BadQuery */
+function withoutDryRun(request: Request): Request {
+  if (request.url.includes('?') && requestRoute(request).path !== '/v2')
+    new Query(request).refuseDryRun()
+  return request
+}
+
+function answerToError(error: unknown, request: Request, context: GatewayContext): Response {
+  if (error instanceof BadRequest) return error.response
+  if (error instanceof CallRefused) return refusal(error, operatorStatus(error.code))
+  // Nobody is left to read an answer.
+  if (!request.signal.aborted) context.fault(error)
+  return text(500, 'Internal error; see the log of the gateway.')
+}
+
+function addBrowserHeaders(
+  requested: Headers,
+  headers: Headers,
+  allowed: OriginCheckOptions,
+): void {
+  headers.set('x-content-type-options', 'nosniff')
+  // Makes the browser withhold what the guard cannot tell from a followed link, such as an image.
+  if (!isFromTrustedPage(requested, allowed)) {
+    headers.set('cross-origin-resource-policy', 'same-origin')
+    if (allowed.hasLogins) headers.set('x-frame-options', 'DENY')
+  }
+  const origin = requested.get('origin')
+  if (origin !== null && allowed.origins.includes(origin)) addCorsHeaders(origin, headers)
 }
 
 /**

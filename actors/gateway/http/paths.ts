@@ -56,6 +56,7 @@ export interface Route {
  * `/api/v1`. The longest known path wins. An unknown path is returned unchanged.
  */
 export function routeOf(pathname: string): Route {
+  if (knownPaths.has(pathname)) return { path: pathname, rest: '' }
   const segments = pathname.split('/').filter((segment) => segment !== '')
   // Mesos' names for the process that answers.
   if (['master', 'slave(1)'].includes(decoded(segments[0] ?? ''))) segments.shift()
@@ -64,6 +65,11 @@ export function routeOf(pathname: string): Route {
     if (knownPaths.has(path)) return { path, rest: segments.slice(length).map(decoded).join('/') }
   }
   return { path: `/${segments.join('/')}`, rest: '' }
+}
+
+/** The route of a request. Its URL is already normalised, so it needs no parser. */
+export function requestRoute({ url }: Pick<Request, 'url'>): Route {
+  return routeOf(/^[^/]*\/\/[^/]*([^?#]*)/.exec(url)?.[1] ?? '')
 }
 
 /** The path of the endpoint. Below `/agents/ID` it is the agent's own path. */

@@ -4,7 +4,6 @@ import { type TopMessage, toProtobuf, type Wire } from '../v1/protobuf/index.ts'
 import { toMesosJson } from '../v1/protobuf/json.ts'
 import { invalid } from './responses.ts'
 
-const textEncoder = new TextEncoder()
 const textDecoder = new TextDecoder()
 const lineFeed = 10
 /** Number of digits of the largest 64-bit number. */
@@ -15,7 +14,7 @@ const beyondAscii = /[^\x00-\x7f]/
 export function encodeRecord(wire: Wire, message: TopMessage, event: object): Uint8Array {
   if (wire === 'application/json') return jsonRecord(toMesosJson(message, event))
   const bytes = toProtobuf(message, event)
-  return Buffer.concat([textEncoder.encode(`${bytes.length}\n`), bytes])
+  return Buffer.concat([Buffer.from(`${bytes.length}\n`, 'latin1'), bytes])
 }
 
 /**
@@ -24,7 +23,7 @@ export function encodeRecord(wire: Wire, message: TopMessage, event: object): Ui
  */
 export function jsonRecord(text: string): Uint8Array {
   const ascii = asciiJson(text)
-  return textEncoder.encode(`${ascii.length}\n${ascii}`)
+  return Buffer.from(`${ascii.length}\n${ascii}`, 'latin1')
 }
 
 /** Characters beyond the basic plane become two escapes, as in JSON. */

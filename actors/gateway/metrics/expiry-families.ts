@@ -23,7 +23,7 @@ export function expiryFamilies(context: GatewayContext): Promise<Family[]> {
   const atMs = cluster.clock.monotonic()
   const known = readings.get(cluster)
   if (known !== undefined && atMs - known.atMs < keptMs) return known.families
-  const read = cluster.turn<Family[]>((cx, settle) =>
+  const read = cluster.run<Family[]>((cx, settle) =>
     cx.job(
       () => readFamilies(context, cx.ports),
       (outcome) => {

@@ -13,18 +13,20 @@ export type Api = 'scheduler' | 'executor' | 'operator' | 'documents' | 'metrics
 
 export class TrafficMetrics {
   /** By API and status. */
-  readonly #answers = new Map<string, { labels: { api: Api; code: string }; value: number }>()
+  readonly #answers = new Map<Api, Map<number, number>>()
   readonly #streams = new Map<ResponseStream, Api>()
   readonly #owners = new WeakMap<ResponseStream, string>()
   readonly #cut: Partial<Record<Api, number>> = { scheduler: 0, executor: 0, operator: 0 }
   readonly #listeners: HttpListener[] = []
 
   /** Counts an answer by its status, after turning a refusal by the cluster into one. */
-  async count(api: Api, work: Promise<Response>): Promise<Response> {
-    const answer = await work.catch(refusing(operatorStatus))
-    const labels = { api, code: String(answer.status) }
-    entryOf(this.#answers, `${api} ${answer.status}`, () => ({ labels, value: 0 })).value++
-    return answer
+  count(api: Api, work: Promise<Response>): Promise<Response> {
+    const counted = (answer: Response) => {
+      const byStatus = entryOf(this.#answers, api, () => new Map())
+      byStatus.set(answer.status, (byStatus.get(answer.status) ?? 0) + 1)
+      return answer
+    }
+    return work.then(counted, (error) => counted(refusing(operatorStatus)(error)))
   }
 
   /** Counts a stream until it ends. One above the limit ends the oldest of its kind, of the owner with the most. */
@@ -67,7 +69,12 @@ export class TrafficMetrics {
         name: 'meseta_http_requests_total',
         type: 'counter',
         help: 'HTTP responses of this gateway.',
-        samples: [...this.#answers.values()],
+        samples: [...this.#answers].flatMap(([api, byStatus]) =>
+          [...byStatus].map(([status, value]) => ({
+            labels: { api, code: String(status) },
+            value,
+          })),
+        ),
       },
       single(
         'gauge',

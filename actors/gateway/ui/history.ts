@@ -84,11 +84,11 @@ export class History {
     return this.#filter === undefined ? this.#events.size : this.events(eventsMax).length
   }
 
+  /** Keeps `data`, which must not be a view into a larger frame. */
   hear(data: Uint8Array, kind: string, nowMs: number): void {
     const event =
       kind === 'agent' || this.owners.hasTeams ? documentIn<ClusterEvent>(data) : undefined
-    // The buffer may be a view into a larger frame.
-    this.#events.set(this.#nextId++, { at: nowMs, data: data.slice() }, this.owners.of(event))
+    this.#events.set(this.#nextId++, { at: nowMs, data }, this.owners.of(event))
     if (event !== undefined) this.#noteAgent(event, nowMs)
   }
 

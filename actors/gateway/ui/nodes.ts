@@ -26,7 +26,7 @@ export function nodeNames(cluster: Cluster, name: string): Promise<string[]> {
 }
 
 function discover(cluster: Cluster, clusterName: string): Promise<string[]> {
-  return cluster.turn((cx, settle) => {
+  return cluster.run((cx, settle) => {
     const inbox = `_INBOX.actor.${cx.newId()}`
     const names = new Set<string>()
     cx.subscribe(inbox, ({ data, noResponders }) => {

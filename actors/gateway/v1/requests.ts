@@ -3,6 +3,7 @@
 import { callLimits, decode, formatOf } from '../../../protocol/codec.ts'
 import { dryRunProblem } from '../../../protocol/dry-run.ts'
 import type { Result } from '../../../protocol/result.ts'
+import type { RequestWithBytes } from '../../../src/base/request-with-bytes.ts'
 import { callRefusal } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { BadRequest, badRequest } from '../http/responses.ts'
@@ -17,7 +18,11 @@ export async function readCall(
   message: TopMessage,
   { options }: Pick<GatewayContext, 'options'>,
 ): Promise<RawCall> {
-  const document = await readDocument(request, message, options.body_bytes_max)
+  const bytesMax = options.body_bytes_max
+  const wire = callWire(request)
+  const body = await readBody(request, bytesMax)
+  if (body === undefined) throw tooLarge(bytesMax)
+  const document = decodeCall(wire, message, body, bytesMax)
   const denial = callRefusal(request, message, document)
   if (denial !== undefined) throw new BadRequest(denial)
   // The gateway answers or translates some calls itself, so no master would see the field.
@@ -26,17 +31,21 @@ export async function readCall(
   return document
 }
 
-async function readDocument(request: Request, message: TopMessage, bytesMax: number) {
-  if (request.method !== 'POST')
-    throw badRequest(405, `${request.method} is not allowed here: use POST.`, { allow: 'POST' })
-  const type = request.headers.get('content-type')
+/** The format of a call's body. @throws BadRequest */
+function callWire({ method, headers }: Request): Wire {
+  if (method !== 'POST')
+    throw badRequest(405, `${method} is not allowed here: use POST.`, { allow: 'POST' })
+  const type = headers.get('content-type')
   if (type === null) throw badRequest(400, `The header Content-Type is missing: send ${wires[0]}.`)
-  if (!wires.some((wire) => wire === type)) {
-    const taken = wires.join(' or ')
-    throw badRequest(415, `Content-Type must be exactly ${taken}, not ${JSON.stringify(type)}.`)
-  }
-  const body = await requireBody(request, bytesMax)
-  if (type === 'application/x-protobuf') return readable(fromProtobuf(message, body))
+  const wire = wires.find((each) => each === type)
+  if (wire !== undefined) return wire
+  const taken = wires.join(' or ')
+  throw badRequest(415, `Content-Type must be exactly ${taken}, not ${JSON.stringify(type)}.`)
+}
+
+/** @throws BadRequest */
+function decodeCall(wire: Wire, message: TopMessage, body: Uint8Array, bytesMax: number): RawCall {
+  if (wire === 'application/x-protobuf') return readable(fromProtobuf(message, body))
   if (formatOf(body) !== 'json') throw badRequest(400, 'The body must be a JSON object.')
   return readable(decode(body, { ...callLimits, bytesMax })).value as RawCall
 }
@@ -99,22 +108,26 @@ export function accepts(header: string | null, type: string): boolean {
 export async function requireBody(request: Request, bytesMax: number): Promise<Uint8Array> {
   const body = await readBody(request, bytesMax)
   if (body !== undefined) return body
-  throw badRequest(413, `The body is too large: the limit is ${bytesMax} bytes.`)
+  throw tooLarge(bytesMax)
+}
+
+function tooLarge(bytesMax: number): BadRequest {
+  return badRequest(413, `The body is too large: the limit is ${bytesMax} bytes.`)
 }
 
 /** Undefined if it exceeds `bytesMax`. Rejects if the client disconnects. */
-export async function readBody(
-  request: Request,
-  bytesMax: number,
-): Promise<Uint8Array | undefined> {
+export function readBody(request: Request, bytesMax: number): Promise<Uint8Array | undefined> {
   const length = request.headers.get('content-length')
-  if (Number(length) > bytesMax) return undefined
+  if (Number(length) > bytesMax) return Promise.resolve(undefined)
   // The server keeps a body to its declared length, and reads it whole without creating a stream.
-  if (length !== null && !request.headers.has('transfer-encoding'))
-    return Buffer.from(await request.arrayBuffer())
+  const hasLength = length !== null && !request.headers.has('transfer-encoding')
+  return hasLength ? (request as RequestWithBytes).bytes() : readChunks(request, bytesMax)
+}
+
+async function readChunks({ body }: Request, bytesMax: number): Promise<Uint8Array | undefined> {
   const chunks: Uint8Array[] = []
   let size = 0
-  for await (const chunk of request.body ?? []) {
+  for await (const chunk of body ?? []) {
     size += chunk.length
     if (size > bytesMax) return undefined
     chunks.push(chunk)

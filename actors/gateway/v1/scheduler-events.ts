@@ -9,26 +9,25 @@ import {
   masterInfo,
 } from './documents.ts'
 
-/** Removes Meseta's own fields, and adds those that it leaves to HTTP. */
+/** Adds the fields that the cluster leaves to HTTP. The encodings leave out Meseta's own. */
 export function schedulerEvent(
   event: Event,
   master: MasterAddress,
   agents: AgentAddresses,
 ): Readonly<Record<string, unknown>> {
-  const { epoch: _, stream_id: __, ...plain } = event as Event & Record<string, unknown>
   switch (event.type) {
     case 'SUBSCRIBED':
-      return mapField(plain, 'subscribed', (body) =>
+      return mapField(event, 'subscribed', (body) =>
         mapField(body, 'master_info', (info) => masterInfo(info, master)),
       )
     case 'OFFERS':
-      return mapField(plain, 'offers', (body) =>
+      return mapField(event, 'offers', (body) =>
         mapDocuments(body, 'offers', (offer) => withUrl(offer, agents)),
       )
     case 'ERROR':
-      return mapField(plain, 'error', ({ message }) => ({ message }))
+      return mapField(event, 'error', ({ message }) => ({ message }))
     default:
-      return plain
+      return event
   }
 }
 

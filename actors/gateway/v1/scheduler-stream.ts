@@ -42,7 +42,8 @@ interface State extends SchedulerStreamArgs {
   /** Events that arrived before the answer to SUBSCRIBE. */
   early: Uint8Array[]
   stream: SubscribeReply | undefined
-  silenceMs: number
+  /** Monotonic time of the last event. */
+  heardMs: number
   /** The master knows that the client listens, and no longer repeats SUBSCRIBED. */
   heard: boolean
 }
@@ -57,7 +58,7 @@ const behaviour = table<State, [], SchedulerStreamArgs>({
       offers: new OfferRecords(args.wire, args.agents),
       early: [],
       stream: undefined,
-      silenceMs: 0,
+      heardMs: 0,
       heard: false,
     }
     const { framework_id } = args.call
@@ -100,8 +101,12 @@ function onSubscribed(state: State, answer: Subscribed, cx: Context): void {
   cx.subscribe(state.subjects.events('leader'), ({ data }) => {
     if ((documentIn<ClusterEvent>(data)?.epoch ?? 0) > epoch) cx.stop()
   })
-  state.silenceMs = (subscribed.heartbeat_interval_seconds ?? 15) * 1000 * heartbeatsMissedMax
-  awaitEvents(state, cx)
+  state.heardMs = cx.monotonic()
+  stopAfterSilence(
+    state,
+    (subscribed.heartbeat_interval_seconds ?? 15) * 1000 * heartbeatsMissedMax,
+    cx,
+  )
   state.begun(stream_id)
   write(state, recordOf(state, { type, subscribed }), cx)
   for (const early of state.early) forward(state, answer, early, cx)
@@ -123,7 +128,7 @@ function forward(state: State, stream: SubscribeReply, data: Uint8Array, cx: Con
     return
   }
   state.heard = true
-  awaitEvents(state, cx)
+  state.heardMs = cx.monotonic()
   const compact = event.type === 'OFFERS' ? event.offers.compact : undefined
   if (compact === undefined) write(state, recordOf(state, event), cx)
   else {
@@ -147,8 +152,10 @@ function write(state: State, record: Uint8Array, cx: Context): void {
   cx.stop()
 }
 
-function awaitEvents(state: State, cx: Context): void {
-  cx.after('silence', state.silenceMs, () => cx.stop())
+function stopAfterSilence(state: State, silenceMs: number, cx: Context): void {
+  const leftMs = state.heardMs + silenceMs - cx.monotonic()
+  if (leftMs <= 0) cx.stop()
+  else cx.after('silence', Math.ceil(leftMs), () => stopAfterSilence(state, silenceMs, cx))
 }
 
 /**

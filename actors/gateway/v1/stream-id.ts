@@ -17,5 +17,11 @@ export function fromUuid(uuid: string): string | undefined {
   const parts = /^([\da-f]{8})-([\da-f]{4})-8000-8([\da-f]{3})-([\da-f]{12})$/i.exec(uuid)
   if (parts === null) return undefined
   const [, first, second, third, fourth] = parts
-  return `${BigInt(`0x${first}${second}`)}-${BigInt(`0x${third}${fourth}`)}`
+  return `${decimal(`0x${first}${second}`)}-${decimal(`0x${third}${fourth}`)}`
+}
+
+/** Only numbers beyond 2^53 need a BigInt, which is slow. */
+function decimal(hexadecimal: string): string {
+  const number = Number(hexadecimal)
+  return String(Number.isSafeInteger(number) ? number : BigInt(hexadecimal))
 }

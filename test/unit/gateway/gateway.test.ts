@@ -1,7 +1,7 @@
 import { acceptsGzip } from '../../../actors/gateway/http/compression.ts'
 import { jsonPieces, lazyMap } from '../../../actors/gateway/http/lazy-json.ts'
 import { embeddingProblem, originProblem } from '../../../actors/gateway/http/origin-check.ts'
-import { isKnownPath, routeOf } from '../../../actors/gateway/http/paths.ts'
+import { isKnownPath, requestRoute, routeOf } from '../../../actors/gateway/http/paths.ts'
 import { jsonRecord, readRecords } from '../../../actors/gateway/http/recordio.ts'
 import { ResponseStream } from '../../../actors/gateway/http/response-stream.ts'
 import type { BadRequest } from '../../../actors/gateway/http/responses.ts'
@@ -33,6 +33,8 @@ test('the longest known path wins, however it is written', () => {
   }
   for (const [pathname, [path, rest]] of Object.entries(rows)) {
     assert.equal(routeOf(pathname), { path, rest }, pathname)
+    for (const end of ['', '?at=/state', '#/state?'])
+      assert.equal(requestRoute({ url: `https://[::1]:5050${pathname}${end}` }), { path, rest })
   }
   assert.not.ok(isKnownPath('/api/v10'))
 })
@@ -128,7 +130,7 @@ test('the length of a record counts bytes and characters correctly', () => {
 })
 
 test('the id of a stream survives its form as a UUID', () => {
-  for (const id of ['1-1', `${2 ** 40}-${Number.MAX_SAFE_INTEGER}`]) {
+  for (const id of ['1-1', `${2 ** 40}-${Number.MAX_SAFE_INTEGER}`, `1-${2n ** 60n - 1n}`]) {
     assert.match(toUuid(id), /^[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/)
     assert.is(fromUuid(toUuid(id)), id)
   }

@@ -153,4 +153,10 @@ test('broken or incomplete messages are refused with their place', () => {
   assert.ok(problem('ffffffffffffffffffffffff'))
 })
 
+test('a document that cannot be written leaves nothing in the next', () => {
+  const broken = { type: 'UPDATE', update: { status: { limitation: { resources: 7 } } } }
+  assert.throws(() => toProtobuf('scheduler.Event', broken))
+  assert.equal([...toProtobuf('scheduler.Event', { type: 'HEARTBEAT' })], [8, 8])
+})
+
 test.run()

@@ -91,7 +91,7 @@ export class ServiceConnection {
 
   async #open(credentials: string | undefined): Promise<Session> {
     const { cluster } = this.#context
-    const session = await cluster.turn<Session | Error>((cx, settle) => {
+    const session = await cluster.run<Session | Error>((cx, settle) => {
       const id = `entity-pages-${cx.newId().slice(0, 13)}`
       cx.spawn(child({ id, behaviour: keeper, args: { credentials, settle } }))
     })
@@ -109,7 +109,7 @@ export class ServiceConnection {
     this.#session = undefined
     cluster.clock.clearTimeout(this.#idle)
     if (session === undefined || session.ended.aborted) return
-    cluster.turn<void>((cx, settle) => settle(cx.stop(session.keeper))).catch(() => undefined)
+    cluster.run<void>((cx, settle) => settle(cx.stop(session.keeper))).catch(() => undefined)
   }
 }
 

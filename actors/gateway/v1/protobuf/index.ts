@@ -53,10 +53,18 @@ export function messageTypes(): ReadonlyMap<string, MessageType> {
   return parsed
 }
 
+/** Its memory serves the next document too, unless a large one has made it grow. */
+let spareWriter: BinaryWriter | undefined
+const spareBytesMax = 64 * 1024
+
 export function toProtobuf(name: TopMessage | 'Offer' | 'AgentInfo', document: object): Uint8Array {
-  const writer = new BinaryWriter()
+  const writer = spareWriter ?? new BinaryWriter()
+  // A writer that throws keeps half a document.
+  spareWriter = undefined
   writeMessage(writer, typeOf(name), document as Document)
-  return writer.finish()
+  const bytes = writer.finish()
+  if (bytes.length <= spareBytesMax) spareWriter = writer
+  return bytes
 }
 
 /** The error is a sentence with the place. */
