@@ -124,7 +124,9 @@ export const systemClock: Clock = {
   }),
   setTimeout(run, delayMs, options) {
     if (Number.isNaN(delayMs)) throw new RangeError('the delay of a timer is not a number')
-    if (options?.shortLived && delayMs > 0) return new ShortLived(run, delayMs)
+    // A delay of another type must fail here, not later in a microtask.
+    if (options?.shortLived && Number.isFinite(delayMs) && delayMs > 0)
+      return new ShortLived(run, delayMs)
     // Timers with the same delay fire in the order in which they were set.
     ShortLived.startAll()
     return start(run, delayMs)

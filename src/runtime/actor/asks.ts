@@ -27,6 +27,7 @@ const LOCAL_TIMER = { shortLived: true }
 type Deliver = (ask: number, outcome: Outcome<never>) => void
 
 interface Pending extends PendingAsk {
+  readonly ask: number
   readonly message: Message
   readonly then: (outcome: Outcome<never>) => void
   readonly timer: TimerHandle
@@ -39,11 +40,15 @@ interface Pending extends PendingAsk {
 export class Asks {
   readonly #clock: Clock
   readonly #deliver: Deliver
-  readonly #pending = new Map<number, Pending>()
-  /** The last received request, until it is answered. Most are answered in their own turn, and never need a key. */
-  #latest: ReplyTo | undefined
-  /** The earlier ones without an answer, oldest first. */
-  readonly #held = new Map<string, ReplyTo>()
+  /**
+   * The latest request of each direction is kept outside its map. Most end before the next one begins, and V8
+   * builds a small map anew after every few deletions.
+   */
+  #lastSent: Pending | undefined
+  readonly #sent = new Map<number, Pending>()
+  #lastReceived: ReplyTo | undefined
+  /** Oldest first. */
+  readonly #received = new Map<string, ReplyTo>()
 
   constructor(clock: Clock, deliver: Deliver) {
     this.#clock = clock
@@ -51,11 +56,11 @@ export class Asks {
   }
 
   get pending(): number {
-    return this.#pending.size
+    return this.#sent.size + (this.#lastSent === undefined ? 0 : 1)
   }
 
   get unanswered(): number {
-    return this.#held.size + (this.#latest === undefined ? 0 : 1)
+    return this.#received.size + (this.#lastReceived === undefined ? 0 : 1)
   }
 
   /** Waits for the outcome of a request that is about to be sent. */
@@ -81,14 +86,15 @@ export class Asks {
       timeoutMs,
       group === undefined ? LOCAL_TIMER : undefined,
     )
-    const pending: Pending = { message, then, timer, group, ended: false, fail }
-    this.#pending.set(ask, pending)
+    const pending: Pending = { ask, message, then, timer, group, ended: false, fail }
+    if (this.#lastSent !== undefined) this.#sent.set(this.#lastSent.ask, this.#lastSent)
+    this.#lastSent = pending
     group?.add(pending)
   }
 
   /** Whether an incoming answer is expected. Returns true once for each request. */
   admit(ask: number): boolean {
-    const pending = this.#pending.get(ask)
+    const pending = this.#find(ask)
     if (pending === undefined || pending.ended) return false
     pending.ended = true
     return true
@@ -96,44 +102,51 @@ export class Asks {
 
   /** Ends a request whose outcome is being handled. Returns the turn that handles it. */
   take({ ask, body, remote }: Envelope): (() => void) | undefined {
-    const pending = this.#pending.get(ask)
+    const pending = this.#find(ask)
     if (pending === undefined) return undefined
-    this.#forget(ask, pending)
+    this.#forget(pending)
     const { message, then } = pending
     const outcome = body as Outcome<never>
     return () => then(remote ? checked(message, outcome) : outcome)
   }
 
-  #forget(ask: number, pending: Pending): void {
-    this.#pending.delete(ask)
+  #find(ask: number): Pending | undefined {
+    return this.#lastSent?.ask === ask ? this.#lastSent : this.#sent.get(ask)
+  }
+
+  #forget(pending: Pending): void {
+    if (pending === this.#lastSent) this.#lastSent = undefined
+    else this.#sent.delete(pending.ask)
     pending.group?.delete(pending)
     this.#clock.clearTimeout(pending.timer)
   }
 
   /** A request is being handled. */
   received({ from, ask }: Envelope): void {
-    if (this.#latest !== undefined) this.#held.set(keyOf(this.#latest), this.#latest)
-    if (this.#held.size >= UNANSWERED_MAX) {
-      const [oldest] = this.#held.keys()
-      this.#held.delete(oldest!)
+    if (this.#lastReceived !== undefined)
+      this.#received.set(keyOf(this.#lastReceived), this.#lastReceived)
+    if (this.#received.size >= UNANSWERED_MAX) {
+      const [oldest] = this.#received.keys()
+      this.#received.delete(oldest!)
     }
-    this.#latest = { to: from, ask }
+    this.#lastReceived = { to: from, ask }
   }
 
   /** An answer is being sent. */
   answered(request: ReplyTo): void {
-    if (this.#latest?.ask === request.ask && this.#latest.to === request.to)
-      this.#latest = undefined
-    else this.#held.delete(keyOf(request))
+    const last = this.#lastReceived
+    if (last?.to === request.to && last.ask === request.ask) this.#lastReceived = undefined
+    else this.#received.delete(keyOf(request))
   }
 
   /** Requests that will never be answered, because the actor is dead. */
   abandon(): ReplyTo[] {
-    for (const [ask, pending] of this.#pending) this.#forget(ask, pending)
-    const left = [...this.#held.values()]
-    if (this.#latest !== undefined) left.push(this.#latest)
-    this.#held.clear()
-    this.#latest = undefined
+    for (const pending of this.#sent.values()) this.#forget(pending)
+    if (this.#lastSent !== undefined) this.#forget(this.#lastSent)
+    const left = [...this.#received.values()]
+    if (this.#lastReceived !== undefined) left.push(this.#lastReceived)
+    this.#received.clear()
+    this.#lastReceived = undefined
     return left
   }
 }
