@@ -189,13 +189,11 @@ export class BrokerSocket {
 }
 
 /** All plain sockets read into this, and copy what they have read. Node would allocate 64 KiB for each read. */
-const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+const readBuffer = new Uint8Array(64 * 1024)
 
 function connectTo(host: string, port: number): Socket {
   const callback = (length: number): boolean => {
-    const bytes = Buffer.allocUnsafe(length)
-    readBuffer.copy(bytes, 0, 0, length)
-    socket.push(bytes)
+    socket.push(Buffer.from(readBuffer.subarray(0, length)))
     return true
   }
   const socket = connect({ host, port, noDelay: true, onread: { buffer: readBuffer, callback } })
