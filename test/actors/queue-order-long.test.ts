@@ -134,6 +134,27 @@ for (const [what, fields] of [
   })
 }
 
+test('a new scheduler keeps the first job ahead of an older one that reserves too', async () => {
+  const c = await cluster({ agents: 2, attributes: (index) => `rack:r${index}` })
+  const on = (rack: string) => ({ place: { on: { rack } } })
+  await c.job('shop/limited', 3000, { cpus: 3, time_limit: '1h', ...on('r1') })
+  await c.job('shop/brief', 20, { cpus: 3, ...on('r2') })
+  await c.job('shop/second', endless, { cpus: 4, ...on('r2') })
+  await c.job('lab/first', endless, { cpus: 4, ...on('r1') })
+  await c.job('shop/passing', endless, on('r2'))
+  await c.pass(30)
+  await c.job('shop/waiting', endless, on('r1'))
+  const order = async () => (await c.queue()).map((each) => [each.name, codesOf(each)[0]])
+  const reserving = ['lab/first', 'shop/second'].map((name) => [name, 'HOLDS_RESOURCES'])
+  assert.equal((await order()).slice(0, 2), reserving)
+  await c.w.crash('s1')
+  await c.w.boot('s1')
+  await c.pass(60)
+  assert.equal((await order()).slice(0, 2), reserving)
+  assert.equal(c.running('waiting'), [])
+  await c.stop()
+})
+
 test('a job starts beside a framework of its role whose only task takes all the room, again and again', async () => {
   const c = await cluster()
   await c.job('lab/earlier', 1, { count: 40, cpus: 4 })

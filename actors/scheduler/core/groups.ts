@@ -42,10 +42,10 @@ export interface TaskGroup {
   /** Number of its first instances that hold a replica of its state. */
   readonly replicas?: number | undefined
   template(version: number): Template
-  /** When its wait began, on the wall clock, if its record says that it reserves room. */
-  reservedMs?(): number | undefined
+  /** What its record says about its reservation. Undefined if it has none. */
+  reserved?(): StoredReservation | undefined
   /** Stores whether it reserves, so that the next scheduler goes on with the reservation. */
-  storeReserved?(beganMs: number | undefined): void
+  storeReserved?(reserved: StoredReservation | undefined): void
   /** Where its wanted instances have data, by index. */
   homes?(): ReadonlyMap<number, VolumeBinding>
   /** Ids of the agents that get this task only if no other fits. */
@@ -59,6 +59,13 @@ export interface TaskGroup {
   newPeers?(): (task: TaskRecord) => Record<string, string>
   /** Environment variables that tell a task who it is. */
   variables(pendingTask: PendingTask): Readonly<Record<string, string>>
+}
+
+export interface StoredReservation {
+  /** When the wait began, on the wall clock. */
+  readonly began_ms: number
+  /** Which running tasks the reservation may wait for (placement/queue/model.ts). */
+  readonly awaits: 'later' | 'limited' | 'all'
 }
 
 /** Which image of a name a task gets. */

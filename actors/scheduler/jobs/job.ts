@@ -1,6 +1,8 @@
 /** A job and its runs in memory. records.ts has their stored form. */
+
 import type { Dependency } from '../../../protocol/work/index.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { StoredReservation } from '../core/groups.ts'
 import type { Preemptions, TaskRecord } from '../core/task-records.ts'
 import type { WorkloadRecord } from '../core/workload.ts'
 import type { Elements } from './elements.ts'
@@ -35,8 +37,8 @@ export interface Run {
   turn_ms?: number
   /** When it gave up its turn, because no agent could run it. */
   passed_ms?: number
-  /** Present while it reserves room: when that wait began. */
-  reserved_ms?: number
+  /** Present while it reserves room. */
+  reserved?: StoredReservation
   begun_ms?: number
   ended_ms?: number
   reason?: string

@@ -116,7 +116,7 @@ export function retryRun(run: Run): void {
   if (run.document.together) Object.assign(run, { clearing: true, forgiven: run.failures })
   Object.assign(run, { state: 'waiting', by_hand: true, retried: run.retried + 1 })
   const past = ['turn_ms', 'passed_ms', 'begun_ms', 'ended_ms', 'resume_ms', 'reason'] as const
-  for (const field of [...past, 'requeued', 'restarted_ms', 'reserved_ms', 'failed_step'] as const)
+  for (const field of [...past, 'requeued', 'restarted_ms', 'reserved', 'failed_step'] as const)
     delete run[field]
 }
 

@@ -266,11 +266,11 @@ export class JobWorkload implements Workload {
       taskTimeLimit: taskTimeLimitOf(document),
       preempted: preemptionsOf(run),
       template: () => template,
-      reservedMs: () => run.reserved_ms,
-      storeReserved: (beganMs) => {
-        if ((beganMs === undefined) === (run.reserved_ms === undefined)) return
-        if (beganMs === undefined) delete run.reserved_ms
-        else run.reserved_ms = beganMs
+      reserved: () => run.reserved,
+      storeReserved: (reserved) => {
+        if (reserved?.awaits === run.reserved?.awaits) return
+        if (reserved === undefined) delete run.reserved
+        else run.reserved = reserved
         saveWorkload(this.#state, this)
       },
       agentsToAvoid({ index }) {

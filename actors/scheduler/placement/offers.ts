@@ -38,7 +38,13 @@ import { Pools } from './pools.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { CLAIM_MS, OVERDUE_MS } from './queue/claims.ts'
 import { decide } from './queue/decision.ts'
-import { type Claim, type Decision, type DecisionInput, NO_DECISION } from './queue/model.ts'
+import {
+  type Claim,
+  type Decision,
+  type DecisionInput,
+  NO_DECISION,
+  type QueueEntry,
+} from './queue/model.ts'
 import { levelsOf } from './queue/shares.ts'
 import { getsStorage, isLimited, lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import type { PlacementState } from './state.ts'
@@ -239,7 +245,7 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
       isLasting !== first.isLasting ||
       group.together ||
       state.restarts.length > 0 ||
-      group.reservedMs?.() !== undefined ||
+      group.reserved?.() !== undefined ||
       decision.entries.get(wait)?.passedMs !== undefined ||
       (mayHaveGpus(state) && !nextTemplateOf(group).gpus),
   )
@@ -354,7 +360,8 @@ function joinOffers(offers: Iterable<Offer>): Map<Offer, readonly Offer[]> {
 /** Without this, a new scheduler would give the room that a job has reserved to the next one that fits. */
 function storeReservations({ waiters, nowMs, monotonicMs }: DecisionInput, { entries }: Decision) {
   for (const { group, wait } of waiters) {
-    const entry = entries.get(wait)
-    group.storeReserved?.(entry?.reserving && Math.round(nowMs - (monotonicMs - entry.sinceMs)))
+    const { reserving, sinceMs, inheritedMs } = entries.get(wait) as QueueEntry
+    const began_ms = inheritedMs ?? Math.round(nowMs - (monotonicMs - sinceMs))
+    group.storeReserved?.(reserving && { began_ms, awaits: reserving.awaits })
   }
 }

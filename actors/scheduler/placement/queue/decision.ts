@@ -281,22 +281,24 @@ class Decider implements Gate {
   }
 
   /**
-   * For a job that reserved under an earlier scheduler. Such jobs go first, the longest wait ahead,
-   * and choose their agents again.
+   * For a job that reserved under an earlier scheduler. Such jobs go first, and choose their agents
+   * again. Among them, one that may await more tasks has been the first job, and so stays ahead.
+   * Otherwise the longest wait is ahead.
    */
   #inheritedEntry(group: TaskGroup): QueueEntry | undefined {
     const { nowMs, monotonicMs, timeoutMs } = this.#input
-    const inheritedMs = group.reservedMs?.()
-    if (inheritedMs === undefined || (timeoutMs === 0 && !group.together)) return undefined
+    const stored = group.reserved?.()
+    if (stored === undefined || (timeoutMs === 0 && !group.together)) return undefined
+    const { began_ms: inheritedMs, awaits } = stored
     const reserving = {
-      awaits: 'later',
+      awaits,
       tasks: group.together ? group.pending.length : 1,
       places: new Map(),
       isBounded: false,
       madeMs: monotonicMs,
       chosenMs: monotonicMs,
-    } as const
-    const position = inheritedMs - nowMs
+    }
+    const position = inheritedMs - nowMs * (awaits === 'later' ? 1 : 2)
     return { ...this.#newEntry(), inheritedMs, position, passedMs: monotonicMs, reserving }
   }
 
