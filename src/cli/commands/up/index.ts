@@ -74,7 +74,7 @@ const own = {
     'allocate as Mesos does: an offer blocks its resources until it is answered',
   ),
   secure: option.flag(
-    'use TLS, and credentials with minimal permissions for each node; requires openssl',
+    'use TLS, and credentials with minimal permissions for each node. Each start replaces all credentials; requires openssl',
   ),
   work_dir: option.text(
     'directory for all data (default: a temporary directory, removed at the end)',
