@@ -117,9 +117,8 @@ class Exchange implements HttpExchange {
     return !this.#socket.destroyed && !this.#answer.writableFinished
   }
 
-  cut(): void {
-    this.#socket.destroy()
-  }
+  /** A field, so that a program may pass it on as a callback. */
+  readonly cut = (): void => void this.#socket.destroy()
 }
 
 function serverOf(
