@@ -419,6 +419,21 @@ test('a gang keeps its reservation while an update runs a further instance on it
   await c.stop()
 })
 
+test('a gang that a service has displaced reserves nothing while that service is updated', async () => {
+  const c = await cluster({ agents: 2, attributes: (index) => `rack:r${index}` })
+  const web = { cpus: 3, place: { on: { rack: 'r1' } } }
+  await c.job('lab/short', 30, { count: 2, cpus: 4 })
+  await c.job('lab/gang', 600, { count: 2, cpus: 4, together: true })
+  await c.service('lab/web', web)
+  await c.starts('web', 40_000)
+  await c.job('lab/beside', 600)
+  await c.pass(5)
+  await c.service('lab/web', { ...web, command: 'sleep 1e6 # newer' })
+  await c.job('lab/later', endless, { count: 3 })
+  await c.starts('later', atOnceMs, 3)
+  await c.stop()
+})
+
 test('a spare gang starts in exactly the room that a guarantee leaves', async () => {
   for (const preemption of ['off', 'guarantees']) {
     const c = await cluster({ agents: 3, master: { preemption } })

@@ -306,7 +306,7 @@ interface ForecastOptions {
    * Only time limits count, and no estimates, because the waiter has been promised a latest start.
    */
   readonly isBounded: boolean
-  /** The waiter has reserved in an earlier decision. */
+  /** The waiter had a reservation in the previous decision. */
   readonly isReserving: boolean
 }
 

@@ -31,6 +31,7 @@ import { topRoleOf } from '../../core/roles.ts'
 import { type Account, placesIn, type ReservedRoom } from './account.ts'
 import type { Accounts } from './accounts.ts'
 import type { Host } from './capacity.ts'
+import { reservationOf } from './findings.ts'
 import { type Arrays, arraysOf, boundOf, type Forecast, Forecaster, freeAt } from './forecast.ts'
 import type { Awaits, Obstacle, QueueEntry, Reservation, ReservingState, Want } from './model.ts'
 import { mayPass } from './passing.ts'
@@ -101,7 +102,7 @@ export class Reservations {
    * @param waiting number of the waiter's tasks that could reserve
    */
   reserve(want: Want, entry: QueueEntry, waiting: number): ReservingState | undefined {
-    const { monotonicMs } = this.#accounts
+    const { monotonicMs, input } = this.#accounts
     const before = entry.reserving
     const awaits = widest(before?.awaits, this.#mayAwait(want, entry))
     if (!want.waiter.isLasting) this.#blockedJobs.push(want)
@@ -114,7 +115,7 @@ export class Reservations {
       serial: entry.serial,
       inheritedMs: entry.inheritedMs,
       isBounded,
-      isReserving: before !== undefined,
+      isReserving: reservationOf(input.last, want.waiter.wait) !== undefined,
     })
     const places = this.#choose(want, forecaster, tasks, before?.places, stays && !isBounded)
     const reservation = places && this.#enter(want, entry, forecaster, places)
