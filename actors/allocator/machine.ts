@@ -14,8 +14,7 @@ import { type AllocatorArgs, type AllocatorState, newState } from './state.ts'
 export const messages = [...masterToAllocator, RunAllocation] as const
 
 type Event =
-  | { readonly type: 'AWAIT_AGENTS'; readonly agents: number }
-  | { readonly type: 'AGENTS_RETURNED' }
+  { readonly type: 'AWAIT_AGENTS'; readonly agents: number } | { readonly type: 'AGENTS_RETURNED' }
 
 export const lifecycle = setup({
   types: {} as {

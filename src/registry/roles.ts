@@ -6,11 +6,7 @@ import { put, remove } from './contents.ts'
 import { changed, type Decisions, unchanged } from './decision.ts'
 
 type Operation =
-  | 'UPDATE_WEIGHTS'
-  | 'REMOVE_WEIGHTS'
-  | 'UPDATE_QUOTA'
-  | 'UPDATE_OFFER_GRANT'
-  | 'REMOVE_OFFER_GRANT'
+  'UPDATE_WEIGHTS' | 'REMOVE_WEIGHTS' | 'UPDATE_QUOTA' | 'UPDATE_OFFER_GRANT' | 'REMOVE_OFFER_GRANT'
 
 export const roles: Decisions<Operation> = {
   UPDATE_WEIGHTS({ weights }, operation) {

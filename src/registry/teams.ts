@@ -31,12 +31,7 @@ export function teamsInAcls(acls: StoredAcls | undefined): ReadonlyMap<string, r
 }
 
 type Operation =
-  | 'ADD_TEAM'
-  | 'REMOVE_TEAM'
-  | 'ADD_MEMBER'
-  | 'REMOVE_MEMBER'
-  | 'FORGET_MEMBER'
-  | 'SET_ACLS'
+  'ADD_TEAM' | 'REMOVE_TEAM' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'FORGET_MEMBER' | 'SET_ACLS'
 
 export const teams: Decisions<Operation> = {
   ADD_TEAM(contents, { name, settings }) {

@@ -18,9 +18,7 @@ const PAUSE_MS_MAX = 200
 
 /** An actor, the next member of a group, or the `singleton` with this id. `service` defaults to the caller's own. */
 export type Target =
-  | Pid
-  | { readonly group: string }
-  | { readonly singleton: string; readonly service?: string }
+  Pid | { readonly group: string } | { readonly singleton: string; readonly service?: string }
 
 export interface RequestOptions {
   /** Default 5000. It includes the wait for a group's first member, or for a singleton. */

@@ -76,10 +76,7 @@ export interface Http {
 }
 
 export type HttpErrorCode =
-  | 'ADDRESS_IN_USE'
-  | 'ADDRESS_UNAVAILABLE'
-  | 'DENIED'
-  | 'INVALID_CERTIFICATE'
+  'ADDRESS_IN_USE' | 'ADDRESS_UNAVAILABLE' | 'DENIED' | 'INVALID_CERTIFICATE'
 
 export class HttpError extends Error {
   readonly code: HttpErrorCode

@@ -62,8 +62,7 @@ interface RegistryPart<Cell> {
 }
 
 export type Started<Cell> =
-  | { readonly ok: true; readonly cell: Cell }
-  | { readonly ok: false; readonly error: unknown }
+  { readonly ok: true; readonly cell: Cell } | { readonly ok: false; readonly error: unknown }
 
 interface RouterPart<Cell> {
   wayTo(node: string): Way

@@ -2,8 +2,7 @@
 import type { Model, Operation } from './linearizability.ts'
 
 export type Input =
-  | { readonly type: 'fetch' }
-  | { readonly type: 'store' | 'expunge'; readonly from: string }
+  { readonly type: 'fetch' } | { readonly type: 'store' | 'expunge'; readonly from: string }
 
 export interface Output {
   readonly changed: boolean

@@ -96,8 +96,7 @@ export interface WaitOptions {
 
 /** What `waitFor` waits for: the path of a state, or a test of the view and the emitted events. */
 export type Condition<View = unknown, Emitted = AnyEvent, Path = string> =
-  | Path
-  | ((view: View, emitted: readonly Emitted[]) => boolean)
+  Path | ((view: View, emitted: readonly Emitted[]) => boolean)
 
 export interface Watchable<View = unknown, Emitted = AnyEvent, Path = string> {
   /**

@@ -269,11 +269,7 @@ export interface CompletedFramework {
 
 /** The change that is being written to the registry for an agent. Only one runs at a time. */
 export type Transition =
-  | 'reregistering'
-  | 'marking unreachable'
-  | 'marking gone'
-  | 'marking drained'
-  | 'removing'
+  'reregistering' | 'marking unreachable' | 'marking gone' | 'marking drained' | 'removing'
 
 /** A table that drops the least recently used entries. */
 interface Recent<Value> extends Iterable<[string, Value]> {

@@ -5,8 +5,7 @@ import type { VolumeBinding } from '../core/groups.ts'
 
 /** What has data: an instance of a service, or named storage. */
 export type Holder =
-  | { readonly service: string; readonly index: number }
-  | { readonly storage: string }
+  { readonly service: string; readonly index: number } | { readonly storage: string }
 
 export type Host = Pick<VolumeBinding, 'agent_id' | 'host'>
 

@@ -28,8 +28,7 @@ interface Stored {
 
 /** A whole file, or an archive inside the file of a project. */
 export type Source =
-  | string
-  | { readonly path: string; readonly start: number; readonly size: number }
+  string | { readonly path: string; readonly start: number; readonly size: number }
 
 export class ArchiveReader {
   readonly description: Description

@@ -36,8 +36,7 @@ export interface Step {
 
 export type VolumesRequest = ReadJob | WriteJob | CloneJob | Step
 export type VolumesAnswer =
-  | (CopiedPiece & { readonly obstacle?: string })
-  | { readonly problem: string }
+  (CopiedPiece & { readonly obstacle?: string }) | { readonly problem: string }
 
 export function treePath(staging: string, position: number): string {
   return `${staging}/${position}`

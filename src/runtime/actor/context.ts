@@ -177,8 +177,7 @@ type DeepReadonly<T> = T extends string | number | Uint8Array
     : T
 
 export type JobOutcome<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: Error }
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: Error }
 
 /** What a node needs to run an actor. Made by `table` and `statechart`. */
 export interface Behaviour<A> {

@@ -73,8 +73,7 @@ export function call(run: () => void, to: Pid, urgent = false, size = 0): Envelo
 
 /** The result of an ask. */
 export type Outcome<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: AskError }
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: AskError }
 
 /**
  * A refusal by the other side, or by the runtime: TIMEOUT, NO_ACTOR, ACTOR_DIED, DISCONNECTED,

@@ -78,8 +78,7 @@ type Tables<Value> = Value extends Uint8Array
       : never
 
 type Entry<Table, Owner> =
-  | Guard<Owner>
-  | ([Table] extends [never] ? typeof free : Classification<Table>)
+  Guard<Owner> | ([Table] extends [never] ? typeof free : Classification<Table>)
 
 export type Classification<Table> = {
   readonly [Field in keyof Required<Table>]: Entry<Tables<Table[Field]>, Table>
