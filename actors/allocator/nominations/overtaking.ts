@@ -3,7 +3,7 @@
  * overtakes a demand if all of this holds:
  * - The task started after the demand began to wait. An older task may run for ever.
  * - The task is smaller than the demand's task or gang, in a resource that is lacking. If the
- *   demand's client holds nothing, a task of another framework may have any size.
+ *   demand's client is prompt and holds nothing, a task of another framework may have any size.
  * - The task is not an instance of a service, which does not end by itself.
  * - The task's client does not have a smaller share than the demand's client. For a demand within
  *   its role's guarantee, shares do not matter.
@@ -14,6 +14,7 @@
  *
  * Terms:
  * - client: a framework in one of its roles.
+ * - slow client: a client that has let an offer go unanswered for too long. Others are prompt.
  * - demand: the waiting tasks of one kind that one client has requested.
  * - gang: tasks that are of use only if they all start together.
  * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
@@ -33,7 +34,7 @@ import { add, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { remainderOf } from '../ledger/ledger.ts'
-import type { Agent, Client } from '../model.ts'
+import { type Agent, type Client, isSlow } from '../model.ts'
 import type { Quota } from '../quotas/quota.ts'
 import type { Demand } from '../requests/demand.ts'
 import { isEligible } from '../requests/demands.ts'
@@ -254,9 +255,11 @@ export class Overtaking {
     }
     const isOfOther = client.framework !== demand.client.framework
     // When its only task ends, a client ties with one that holds nothing. The client with fewer
-    // offers so far wins a tie, and that may be the same one every time.
+    // offers so far wins a tie, and that may be the same one every time. A slow client is left to
+    // lending, because its offer of kept room would block prompt clients for up to 30 s.
     const isTask = kind === 'task' || kind === 'job'
-    const mayWinTie = isOfOther && isTask && tree.dominantShare(demand.client.leaf) === 0
+    const losesTies = tree.dominantShare(demand.client.leaf) === 0 && !isSlow(demand.client)
+    const mayWinTie = isOfOther && isTask && losesTies
     if (!isPiece(bundle) && !mayWinTie) return When.NEVER
     this.meetsOthers ||= isOfOther
     return isLater ? When.OVERTAKERS : When.JOBS
