@@ -55,7 +55,7 @@ export function nodeAnswers(name: string, nowMs: number) {
     },
     after: (_: string, __: number, then: () => void) => then(),
   }
-  const turn = (step: (context: typeof cx, settle: (value: unknown) => void) => void) =>
+  const run = (step: (context: typeof cx, settle: (value: unknown) => void) => void) =>
     new Promise((settle) => step(cx, settle))
-  return { calls, turn, report }
+  return { calls, run, report }
 }

@@ -306,7 +306,7 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
     cluster: {
       call,
       clock: ports.clock,
-      turn: node.turn,
+      run: node.run,
       scheduler: new SchedulerCalls(ports.clock, ports.random, 0),
     },
     reads: { read: ({ name }: { name: string }) => call('', { type: name }), outdated() {} },
