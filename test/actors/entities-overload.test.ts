@@ -53,9 +53,9 @@ test('a node that misses questions keeps its roles for as long as it answers req
   await e.w.stop()
 })
 
-test('a node that stays behind answers at its full rate, and forgets the requests that time out', async () => {
+/** Each turn seems to take 200 ms, so the host rests for 10 ms after it: 100 turns a second. */
+async function slowWorld() {
   const e = await entityWorld([Counter], { idleMs: 1 })
-  // Each turn seems to take 200 ms, so the host rests for 10 ms after it.
   const { clock } = e.w
   let turnAtMs = -1
   e.nodes.get('a').cell('entities').monotonic = () =>
@@ -63,6 +63,26 @@ test('a node that stays behind answers at its full rate, and forgets the request
   spend = () => {
     turnAtMs = clock.monotonic()
   }
+  return e
+}
+
+test('a burst that a node can answer in time is not overtaken by later requests', async () => {
+  const e = await slowWorld()
+  await e.w.run(e.get('first').ask(Add, {}))
+  const ask = (name: string, length: number, timeoutMs: number) =>
+    Promise.allSettled(
+      Array.from({ length }, (_, i) => e.get(name + i).ask(Add, {}, { timeoutMs })),
+    )
+  const burst = ask('burst', 400, 5_000)
+  await e.w.advance(1_000)
+  const [outcomes] = await e.w.run(Promise.all([burst, ask('later', 400, 30_000)]))
+  spend = () => {}
+  assert.is(outcomes.filter(({ status }) => status === 'fulfilled').length, 400)
+  await e.w.stop()
+})
+
+test('a node that stays behind answers at its full rate, and forgets the requests that time out', async () => {
+  const e = await slowWorld()
   let [asked, answered] = [0, 0]
   for (let round = 0; round < 100; round++) {
     for (const _ of Array(30))

@@ -221,7 +221,7 @@ export class Activation implements TurnTaker {
     if (this.#watchers?.isDeserted) this.#watchers = undefined
     this.#watchers?.flush()
     this.#requests.expire(nowMs)
-    this.#requests.timeOut(this.#inbox.takeExpired(nowMs))
+    this.#timeOutLate(nowMs)
     // The lane `late`, for requests that are about to time out, may get no time for as long as an
     // overload lasts. So an activation whose late requests have all expired leaves that lane, and
     // is dropped if it never had a turn. Otherwise such activations would fill the memory.
@@ -262,13 +262,20 @@ export class Activation implements TurnTaker {
     // On a node that is behind, work has to wait for time. The work of `lane` then goes first, and
     // late requests get only the time that other requests do not need (inbox.ts).
     if (turns.isBehind) {
-      inbox.prefer(lane, cx.monotonic())
-      this.#requests.timeOut(inbox.takeExpired(cx.monotonic()))
+      inbox.prefer(lane, cx.monotonic(), turns.isOverloaded)
+      this.#timeOutLate(cx.monotonic())
       if (lane === 'requests' && inbox.hasOnlyLate) return void this.#wait('late')
     }
     if (lane === 'late') inbox.admitLate()
     if (this.#loaded !== undefined) this.#openEntity(this.#loaded)
     this.#pump(true)
+  }
+
+  /** Ends the requests that have timed out before their turns. `nowMs` is monotonic. */
+  #timeOutLate(nowMs: number): void {
+    const expired = this.#inbox.takeExpired(nowMs)
+    if (expired.length > 0) this.#host.turns.noteTimeOut()
+    this.#requests.timeOut(expired)
   }
 
   /** Makes the instance from the loaded record, and opens a change for the first commit. */

@@ -10,6 +10,8 @@
  *   hold up 1 request.
  * - Late requests, which are about to time out, go last. Otherwise each request would get its turn
  *   just in time, and its answer too late, so that an overloaded node would serve nobody.
+ *   This begins only when a request has timed out. Until then requests keep their order, so that a
+ *   burst of 4 s with a time-out of 5 s is answered in full, whatever arrives after it.
  */
 import { ERASE } from '../../../protocol/entities.ts'
 import type { InvocationEvent } from '../define/turn.ts'
@@ -21,9 +23,9 @@ import type { Lane } from './turn-queue.ts'
 /** With this many items the inbox is full, and the entity turns further requests away. */
 const LENGTH_MAX = 10_000
 /**
- * A request is late when it has less than this time left, and also less than half of its time-out.
- * A request with a time-out of 10 s is late after 8 s. A request with a time-out of 1 s is late
- * after 0.5 s, and so is not late from the start.
+ * On an overloaded node, a request is late when it has at most this time left, and also at most
+ * half of its time-out. A request with a time-out of 10 s is late after 8 s. A request with a
+ * time-out of 1 s is late after 0.5 s, and so is not late from the start.
  */
 const ANSWER_MS = 2_000
 
@@ -103,11 +105,13 @@ export class Inbox {
    * Moves the late requests to the end, and the oldest item of `lane` to the front. Example: for
    * the lane `requests`, the order mail 1, mail 2, request 1 becomes request 1, mail 1, mail 2.
    * @param nowMs monotonic
+   * @param isOverloaded if false, only a request that has timed out is late
    */
-  prefer(lane: Lane, nowMs: number): void {
+  prefer(lane: Lane, nowMs: number, isOverloaded: boolean): void {
     if (this.#isFixed) return
+    const answerMs = isOverloaded ? ANSWER_MS : 0
     const isLate = (item: Item): item is Request =>
-      'attempt' in item && item.untilMs - nowMs < Math.min(ANSWER_MS, item.attempt.timeout_ms / 2)
+      'attempt' in item && item.untilMs - nowMs <= Math.min(answerMs, item.attempt.timeout_ms / 2)
     if (this.#items.some(isLate)) {
       this.#late.push(...this.#items.filter(isLate))
       this.#items = this.#items.filter((item) => !isLate(item))

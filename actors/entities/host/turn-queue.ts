@@ -21,6 +21,8 @@ const SLICE_MS = 10
 const REST_SHARE = 1 / 20
 /** A slice of at least 14 ms counts as long. */
 const LONG_SLICE_MS = 1.4 * SLICE_MS
+/** A node counts as overloaded for this long after a request has timed out before its turn. */
+const OVERLOAD_MS = 10_000
 
 /** The lanes that share the slices, in the order of their rotation. */
 const SHARING = ['requests', 'mail', 'timers', 'promises'] as const
@@ -68,6 +70,8 @@ export class TurnQueue {
   /** When the present slice ends, by the monotonic clock. */
   #untilMs = 0
   #isResting = false
+  /** When the overload ends unless another request times out, by the monotonic clock. */
+  #overloadEndMs = Number.NEGATIVE_INFINITY
 
   constructor(host: TurnQueueHost) {
     this.#host = host
@@ -76,6 +80,19 @@ export class TurnQueue {
   /** Whether the present slice has time left. */
   get hasTime(): boolean {
     return this.#host.cx.monotonic() < this.#untilMs
+  }
+
+  /**
+   * Whether requests have lately timed out before their turns. A node that is only behind may still
+   * answer all its requests in time.
+   */
+  get isOverloaded(): boolean {
+    return this.#host.cx.monotonic() < this.#overloadEndMs
+  }
+
+  /** Notes that a request has timed out before its turn. */
+  noteTimeOut(): void {
+    this.#overloadEndMs = this.#host.cx.monotonic() + OVERLOAD_MS
   }
 
   /** Puts a taker at the end of a lane. A taker that is in the lane already keeps its place. */
