@@ -144,14 +144,14 @@ for (const [call, args, warning] of vanishing)
     assert.match(troubles(), warning)
   })
 
-test('a line without a level is logged, and so is an error in place of the fields', async () => {
+test('a line without a level is logged, and so is an error in place of the fields, with its own', async () => {
   const { cx } = await escapedContext()
-  const error = new Error('why')
+  const error = Object.assign(new Error('why'), { code: 'ENOENT' })
   Reflect.apply(cx.log, cx, ['hello'])
   cx.log('info', 'failed', error as never)
   assert.equal(w.ports('n').log.lines.slice(-2), [
     { level: 'info', message: 'hello', fields: { actor: 'a' } },
-    { level: 'info', message: 'failed', fields: { actor: 'a', error } },
+    { level: 'info', message: 'failed', fields: { actor: 'a', error, code: 'ENOENT' } },
   ])
 })
 

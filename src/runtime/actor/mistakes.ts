@@ -93,13 +93,12 @@ export function checkSpec(by: Author, spec: ChildSpec): void {
   for (const name of specNumbers) if (spec[name] !== undefined) expectNumber(by, spec[name], name)
 }
 
-/** Writes a line whose level is unknown as `info`, and an Error in place of the fields as `error`. */
+/** Writes a line whose level is unknown as `info`, and an Error in place of the fields as `error` beside its own fields. */
 export function writeLine(by: Author, level: LogLevel, message: string, fields?: object): void {
   const { log } = by.owner.ports
   if (levels.has(level)) {
-    const isMap = typeof fields === 'object' && !(fields instanceof Error)
-    const name = fields instanceof Error ? 'error' : 'value'
-    const more = isMap || fields === undefined ? fields : { [name]: fields }
+    const own = typeof fields === 'object' || fields === undefined ? fields : { value: fields }
+    const more = fields instanceof Error ? { error: fields, ...own } : own
     log.write(level, message, { actor: by.id, ...logFieldsOf(by.owner.tracer?.active()), ...more })
     return
   }
