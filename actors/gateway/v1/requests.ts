@@ -3,7 +3,7 @@
 import { callLimits, decode, formatOf } from '../../../protocol/codec.ts'
 import { dryRunProblem } from '../../../protocol/dry-run.ts'
 import type { Result } from '../../../protocol/result.ts'
-import type { RequestWithBytes } from '../../../src/base/request-with-bytes.ts'
+import { takeBytes } from '../../../src/base/request-with-bytes.ts'
 import { callRefusal } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
 import { BadRequest, badRequest } from '../http/responses.ts'
@@ -121,7 +121,7 @@ export function readBody(request: Request, bytesMax: number): Promise<Uint8Array
   if (Number(length) > bytesMax) return Promise.resolve(undefined)
   // The server keeps a body to its declared length, and reads it whole without creating a stream.
   const hasLength = length !== null && !request.headers.has('transfer-encoding')
-  return hasLength ? (request as RequestWithBytes).bytes() : readChunks(request, bytesMax)
+  return hasLength ? takeBytes(request) : readChunks(request, bytesMax)
 }
 
 async function readChunks({ body }: Request, bytesMax: number): Promise<Uint8Array | undefined> {

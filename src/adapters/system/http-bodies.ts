@@ -1,6 +1,6 @@
 /** The bodies of requests, where the adapter's library reads them too slowly. */
 import type { IncomingMessage } from 'node:http'
-import type { RequestWithBytes } from '../../base/request-with-bytes.ts'
+import { copiedBytes, READ_BYTES } from '../../base/request-with-bytes.ts'
 
 const withoutBody = ['GET', 'HEAD', 'TRACE']
 
@@ -12,11 +12,10 @@ export function withBody(request: Request, incoming: IncomingMessage): Request {
 
 /** The library copies each body to new memory outside the heap, which takes as long as decoding a small call. */
 function withOwnBytes(request: Request, incoming: IncomingMessage): Request {
-  const { bytes } = request as RequestWithBytes
   // The library knows what is left of a body that has been read, or whose client has gone.
   const read = () =>
-    incoming.readableDidRead || incoming.destroyed ? bytes.call(request) : bytesOf(incoming)
-  return Object.defineProperty(request, 'bytes', { value: read })
+    incoming.readableDidRead || incoming.destroyed ? copiedBytes(request) : bytesOf(incoming)
+  return Object.defineProperty(request, READ_BYTES, { value: read })
 }
 
 function bytesOf(incoming: IncomingMessage): Promise<Uint8Array> {

@@ -105,16 +105,22 @@ export const systemHttp: Http = {
 
 /** A class, because an object literal with a getter keeps its request alive until a full garbage collection. */
 class Exchange implements HttpExchange {
+  /** An own property, so that a spread copies it. All exchanges share the getter. */
+  static readonly #isOpen = {
+    enumerable: true,
+    get(this: Exchange): boolean {
+      return !this.#socket.destroyed && !this.#answer.writableFinished
+    },
+  }
+
+  declare readonly isOpen: boolean
   readonly #socket: Socket
   readonly #answer: { readonly writableFinished: boolean }
 
   constructor(socket: Socket, answer: { readonly writableFinished: boolean }) {
     this.#socket = socket
     this.#answer = answer
-  }
-
-  get isOpen(): boolean {
-    return !this.#socket.destroyed && !this.#answer.writableFinished
+    Object.defineProperty(this, 'isOpen', Exchange.#isOpen)
   }
 
   /** A field, so that a program may pass it on as a callback. */

@@ -1,6 +1,8 @@
 /** Limits of an HTTP server: who is beyond them is refused and counted, and nobody else notices. */
 import { once } from 'node:events'
 import { systemHttp } from '../../../src/adapters/system/system-http.ts'
+import { takeBytes } from '../../../src/base/request-with-bytes.ts'
+import type { HttpHandler } from '../../../src/runtime/ports.ts'
 import { exchange, parseAnswer, RawConnection, rawRequest } from '../../support/raw-http.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { until } from '../../support/wait.ts'
@@ -58,7 +60,7 @@ test('a complete body can be read, also after its client has gone, but half a bo
       begun++
       if (request.url.endsWith('/late')) await once(request.signal, 'abort')
       const text = (bytes: Uint8Array) => Buffer.from(bytes.buffer).toString()
-      bodies.push(await request.bytes().then(text, () => 'refused'))
+      bodies.push(await takeBytes(request).then(text, () => 'refused'))
       return new Response()
     },
   )
@@ -78,6 +80,29 @@ test('a complete body can be read, also after its client has gone, but half a bo
     client.end()
   }
   await server.close(0)
+})
+
+async function answerOf(handle: HttpHandler): Promise<unknown> {
+  const server = await systemHttp.listen({ host: '127.0.0.1', port: 0 }, limits, handle)
+  const answer = await fetch(`http://127.0.0.1:${server.port}`, { method: 'POST', body: 'signed' })
+  return answer.json().finally(() => server.close(0))
+}
+
+test('reading the bytes of a request uses its body up, and leaves that of a clone whole', async () => {
+  const answer = await answerOf(async (request) => {
+    const clone = request.clone()
+    const { length } = await request.bytes()
+    return Response.json([length, request.bodyUsed, await clone.text()])
+  })
+  assert.equal(answer, [6, true, 'signed'])
+})
+
+test('a spread copies all members of an exchange', async () => {
+  const answer = await answerOf((_request, _client, given) => {
+    const { isOpen, cut } = { ...given }
+    return Response.json([isOpen, typeof cut])
+  })
+  assert.equal(answer, [true, 'function'])
 })
 
 test('a body in tiny chunks arrives whole, and in few pieces', async () => {
