@@ -237,7 +237,7 @@ test('a run on a busy machine says so, and is neither slower nor faster than ano
   assert.match(beside(idle, busy).warnings[0]!, /^Other programs interfered with the saved run/)
   for (const report of [beside(busy, idle), beside(idle, busy)]) {
     const { within_noise, busy_machine } = report.results[0]!.compared!
-    assert.equal([within_noise, busy_machine], [true, true])
+    assert.equal([within_noise, busy_machine], [false, true], 'a script still sees the difference')
     assert.match(
       renderReport(report, screen),
       /^1,000 agents +\S+ +\S+ +not comparable: a busy machine$/m,

@@ -30,9 +30,9 @@ export interface Comparison {
   readonly per_second: number
   /** The new rate as a multiple of that. */
   readonly ratio: number
-  /** Whether the ranges of the two measurements overlap, or other programs interfered with one. */
+  /** Whether the ranges of the two measurements overlap. */
   readonly within_noise: boolean
-  /** Only if they did. */
+  /** Only if other programs interfered with one of them. */
   readonly busy_machine?: true
 }
 
@@ -76,7 +76,7 @@ export function compare(result: Case & Measured, saved: Saved): Comparison | und
   return {
     per_second: before.per_second,
     ratio: result.per_second / before.per_second,
-    within_noise: isBusy || (now.low <= then.high && then.low <= now.high),
+    within_noise: now.low <= then.high && then.low <= now.high,
     ...(isBusy && { busy_machine: true }),
   }
 }
