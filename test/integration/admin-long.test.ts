@@ -30,10 +30,10 @@ async function state(): Promise<string | undefined> {
   return /^\S+ +agent-1 +(\S+)/m.exec(listed)?.[1]
 }
 
-test('the list of agents shows their GPUs', slow, async () => {
+test('the list of agents shows their GPUs, and no other column moves', slow, async () => {
   const listed = await done('agent', 'ls')
-  assert.match(listed, /^ID +HOST +STATE +CPUS +MEM +GPUS +AGE$/m)
-  assert.match(listed, / agent-1 +active +0\/4 +0\/1024 +0\/2 /)
+  assert.match(listed, /^ID +HOST +STATE +CPUS +MEM +AGE +GPUS$/m)
+  assert.match(listed, / agent-1 +active +0\/4 +0\/1024 +\S+ +0\/2$/m)
 })
 
 test('draining kills tasks within the grace period and survives the master', slow, async () => {

@@ -145,7 +145,6 @@ function listing({ color }: Terminal, rows: readonly Row[]): Listing<Row> {
       },
       { title: 'CPUS', value: used('cpus'), right: true },
       { title: 'MEM', value: used('mem'), right: true },
-      ...(hasGpus ? [{ title: 'GPUS', value: used('gpus'), right: true }] : []),
       { title: 'DISK', value: used('disk'), right: true, wide: true },
       { title: 'AGE', value: ({ registered_time }) => age(timeMs(registered_time)), right: true },
       {
@@ -159,6 +158,8 @@ function listing({ color }: Terminal, rows: readonly Row[]): Listing<Row> {
         wide: true,
       },
       { title: 'VERSION', value: ({ version }) => version, wide: true },
+      // Last, because scripts count the columns.
+      ...(hasGpus ? [{ title: 'GPUS', value: used('gpus'), right: true }] : []),
     ],
   }
 }
