@@ -12,7 +12,11 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 const WAIT_MS = 120_000
 const LOOK_MS = 500
 
-/** Does nothing for a service without entities. @param name exact */
+/**
+ * Does nothing for a service without entities. It writes only notes, because scripts take the last line of the
+ * output for the result of the update.
+ * @param name exact
+ */
 export async function reportUnreadable(
   client: ClusterClient,
   options: ConnectionOptions,
@@ -39,7 +43,7 @@ export async function reportUnreadable(
     for (const [label, count] of counts) {
       const entities = `${count} ${label} ${count === 1 ? 'entity' : 'entities'}`
       const amount = isComplete ? entities : `at least ${entities}`
-      terminal.out(`${advised}: the revert has left ${amount} unreadable\n`)
+      terminal.note(`${advised}: the revert has left ${amount} unreadable`)
     }
     if (!hasEnded) {
       const cause = counts.size > 0 ? ' A health check that asks one of those entities fails.' : ''
@@ -49,7 +53,7 @@ export async function reportUnreadable(
     }
     if (counts.size > 0) advise()
     else if (!hasEnded) terminal.note(`To check the entities later: ${list}`)
-    else if (isComplete) terminal.out(`${advised}: version ${version} can read all entities\n`)
+    else if (isComplete) terminal.note(`${advised}: version ${version} can read all entities`)
     else terminal.note(`The nodes have found none so far, and go on. For their result: ${list}`)
   } catch (error) {
     terminal.note(`warning: could not check the entities: ${(error as Error).message}`)
