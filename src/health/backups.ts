@@ -17,11 +17,18 @@ const clusterFailure = /^(?:CONNECTION_\w+|NO_LEADER|NO_RESPONDERS|TIMEOUT)$/
 /** What to do about the unfinished restore of a service. */
 export function unrestoredAdvice(service: ServiceState): string {
   const { name } = service
+  if (hadNoVolumes(service))
+    return `${adoptFirst(service)}It had no data before, and may run empty. If the restore no longer runs and has made this service with --as, run "meseta service rm ${name} && meseta service wipe ${name} --yes", and then that restore again. Without --as, repeat "meseta backup restore-data FILE ${name}". If you have loaded the data by hand, run "meseta backup accept ${name}".`
   const repeat = `If the restore no longer runs, repeat "meseta backup restore-data FILE ${name}"`
   const otherwise = isLost(service)
     ? `. If the host of the data may come back, wait for it: its data is newer than the backup. "meseta service info ${name}" also shows how to start empty.`
     : `, or the command with --as that made this service. To keep the data as it is, run "meseta backup accept ${name}".`
   return adoptFirst(service) + repeat + otherwise
+}
+
+/** As a copy that `--as` has made. The backup has no part under its name. */
+function hadNoVolumes({ unrestored = [] }: ServiceState): boolean {
+  return unrestored.every(({ homes }) => homes?.length === 0)
 }
 
 /** Whether it has no data to keep. It may run, but only on provisional volumes. */

@@ -21,7 +21,7 @@ import {
 } from '../resources/service-storage.ts'
 import { sizeText } from '../terminal/amounts.ts'
 import { inAllRoles } from './client.ts'
-import { homesOf, type Location, listNamedStorage } from './storage.ts'
+import { homesOf, type Location, listNamedStorage, readNamedStorage } from './storage.ts'
 
 const REQUESTS_AT_ONCE = 16
 
@@ -158,4 +158,18 @@ export async function findOrphanedVolumes(
     if (services.length === 0 && location?.volume !== each.volume) orphans.push(each)
   }
   return orphans.sort((a, b) => (a.volume < b.volume ? -1 : 1))
+}
+
+/** Those of one service that does not exist. */
+export async function orphanedVolumesOf(
+  client: ClusterClient,
+  service: string,
+): Promise<OrphanedVolume[]> {
+  const { agents } = (await glanceAt(client)(GetAgents)).get_agents
+  const name = (await readNamedStorage(client)).fullName(service)
+  const others = volumesOf(agents)
+    .flatMap(({ id }) => instanceOfVolume(id)?.split(' ')[0] ?? [])
+    .flatMap((other) => (other === name ? [] : { name: other }))
+  const all = await findOrphanedVolumes(client, agents, others)
+  return all.filter(({ storage }) => storage === undefined)
 }

@@ -238,6 +238,12 @@ test('nobody is told to keep the data that is lost', () => {
   assert.match(judge({ ...facts(), services: [provisional] }).problems[0]!.next, 'wait for it')
 })
 
+test('an unfinished copy is to be removed and made again, because no backup has its name', () => {
+  const copy = { ...reporting({}).services![0]!, unrestored: [{ index: 0, lost: 1, homes: [] }] }
+  const { next } = judge({ ...facts(), services: [copy] }).problems[0]!
+  assert.match(next, /may run empty.*with --as, run "meseta service rm shop && .*restore again/)
+})
+
 test('a volume that was left by an adoption is not called the older one', () => {
   const unused_volumes = [{ ...unused, superseded: true }]
   const services = [{ ...reporting({}).services![0]!, unused_volumes }]

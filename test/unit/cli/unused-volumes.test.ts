@@ -6,7 +6,11 @@ import { keptDataNote } from '../../../src/cli/commands/service/storage.ts'
 import { orphanNotices } from '../../../src/health/unused-volumes.ts'
 import { volumesOnAgents } from '../../../src/host/authority/lost-volumes.ts'
 import { deleteData } from '../../../src/submit/storage.ts'
-import { findOrphanedVolumes, unusedVolumeWarnings } from '../../../src/submit/unused-volumes.ts'
+import {
+  findOrphanedVolumes,
+  orphanedVolumesOf,
+  unusedVolumeWarnings,
+} from '../../../src/submit/unused-volumes.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('cli: unused volumes')
@@ -92,6 +96,16 @@ test('the volumes of a removed service are named, except the one that it gets ba
 
   client.scheduler.send = () => Promise.reject(new CommandError('DENIED', 'not for this login'))
   assert.equal(await find(), [])
+})
+
+test('a question about one removed service names only its unused volumes', async () => {
+  const client = clientWith({
+    h2: ['db-0-bbbbbbbb-data', 'web-0-bbbbbbbb-data', 'media.named-0-bbbbbbbb-data'],
+    h3: Object.keys(volumes),
+  })
+  const namedFor = async (name: string) =>
+    (await orphanedVolumesOf(client, name)).map(({ volume }) => volume)
+  assert.equal([await namedFor('db'), await namedFor('other')], [['db-0-bbbbbbbb-data'], []])
 })
 
 test('"host lost" waits for a scheduler, and names the volumes without one too', async () => {

@@ -9,11 +9,13 @@ import type {
 } from '../../../../protocol/work/index.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { causeOf } from '../../../../protocol/work/older-wording.ts'
+import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
 import { reportedProblems } from '../../../health/reported.ts'
 import { shownState } from '../../../health/service-state.ts'
-import { unusedNotices } from '../../../health/unused-volumes.ts'
+import { orphanNotices, unusedNotices } from '../../../health/unused-volumes.ts'
 import { idOf } from '../../../sandbox/task-files.ts'
 import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
 import { describeService, listInstances, roleSetting } from '../../../submit/client.ts'
@@ -21,6 +23,7 @@ import { failedChecks, renderFailedCheck } from '../../../submit/failed-checks.t
 import { resolveWorkload } from '../../../submit/names.ts'
 import { lastOutput } from '../../../submit/sandboxes.ts'
 import { nameFacts } from '../../../submit/service-names.ts'
+import { orphanedVolumesOf } from '../../../submit/unused-volumes.ts'
 import {
   type Listing,
   type OutputFormat,
@@ -45,10 +48,21 @@ export const info = clusterCommand({
   examples: [['meseta service info web', 'including the reasons why instances do not start']],
   shared: { ...roleSetting, ...outputSettings, ...watchSettings },
   async run({ options, operands, client, terminal }) {
-    const name = await resolveWorkload(client, 'service', operands[0]!)
+    const name = await resolveWorkload(client, 'service', operands[0]!).catch(async (error) => {
+      throw await withUnusedVolumes(client, operands[0]!, error)
+    })
     await printOrWatch(options, terminal, () => renderInfo(client, name, options.output, terminal))
   },
 })
+
+/** Adds the volumes that a removed service has left to the error that it does not exist. */
+async function withUnusedVolumes(client: ClusterClient, given: string, error: unknown) {
+  if (!(error instanceof CommandError) || error.code !== 'NOT_FOUND') return error
+  const orphans = await orphanedVolumesOf(client, given).catch(ignoreRefusal)
+  const lines = orphanNotices(orphans ?? []).map(({ cause, next }) => `warning: ${cause}. ${next}`)
+  const advice = [error.advice, ...lines].filter(Boolean).join('\n')
+  return new CommandError(error.code, error.message, advice, { details: error.details })
+}
 
 async function renderInfo(
   client: ClusterClient,
