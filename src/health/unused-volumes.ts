@@ -7,22 +7,26 @@ import { type Problem, problem } from './problems.ts'
 const shownMax = 5
 const supersededText =
   '. The volume in use was adopted in its place, and each may have writes that the other lacks'
+const doubtText =
+  '. The cluster was restored, so no task of it starts or restarts until you choose a volume'
+const keepText = ' "meseta backup status" has the command that keeps the one in use.'
 
 /** @param lastBackupMs the age of the last regular backup, for a service that was never restored */
 export function unusedNotices(service: ServiceState, lastBackupMs?: number): Problem[] {
-  const { name, unused_volumes = [], replicas } = service
+  const { name, unused_volumes = [], replicas, reasons = [] } = service
+  const isInDoubt = reasons.some(({ code }) => code === 'DATA_IN_DOUBT')
   const newestFirst = unused_volumes.toSorted((a, b) => (a.age_ms ?? 0) - (b.age_ms ?? 0))
   const more = newestFirst.length - shownMax
   return newestFirst.slice(0, shownMax).map((unused, at) => {
     const { volume, hostname, index, age_ms } = unused
     const written = age_ms === undefined ? 'of unknown age' : `last written ${age(0, age_ms)} ago`
-    const cause = `${name} does not use its volume ${volume} on ${hostname}, ${written}${comparison(unused, lastBackupMs)}${unused.superseded ? supersededText : ''}`
+    const cause = `${name} does not use its volume ${volume} on ${hostname}, ${written}${comparison(unused, lastBackupMs)}${unused.superseded ? supersededText : ''}${isInDoubt ? doubtText : ''}`
     const isReplica = index !== undefined && (replicas?.count ?? 0) > Math.max(1, index)
     const when = isReplica
       ? 'It is a replica of a state, so adopt it only with the other replicas of its time:'
       : 'To go on with its data, run'
     const rest = more > 0 && at === shownMax - 1 ? ` "meseta volume ls" shows ${more} more.` : ''
-    const next = `${when} "${adoptLine(name, unused)}". The volume in use then becomes unused, with all that was written to it. ${removalAdvice(volume)}${rest}`
+    const next = `${when} "${adoptLine(name, unused)}". The volume in use then becomes unused, with all that was written to it. ${removalAdvice(volume)}${isInDoubt ? keepText : ''}${rest}`
     return problem('volume-unused', name, cause, next)
   })
 }

@@ -533,4 +533,13 @@ test('a full disk is named with its contents, and the command for the largest co
   assert.not.match(next, 'images')
 })
 
+test('after a restore of the cluster, it warns that an unused volume keeps a running service from restarting', () => {
+  const given = service('DATA_IN_DOUBT', 2)
+  const services = [{ ...given.services![0]!, unused_volumes: [unused] }]
+  const [{ code, cause, next }] = judge({ ...given, services }).notices
+  assert.is(code, 'volume-unused')
+  assert.match(cause, 'no task of it starts or restarts until you choose a volume')
+  assert.match(next, '"meseta backup status"')
+})
+
 test.run()
