@@ -1,6 +1,10 @@
 /**
  * Measures how long frameworks take to answer offers, by listening on the broker. It follows one
  * offer at a time and then pauses, because reading every message would slow the benchmark down.
+ *
+ * The master takes any subscriber of a framework's events for the framework. So the sampler listens
+ * only to frameworks that have made a call since SUBSCRIBE. Otherwise the first offers could go out
+ * before a new framework listens, and it would wait for ever.
  */
 import { createHistogram } from 'node:perf_hooks'
 
@@ -21,11 +25,12 @@ const answerMs = 10_000
 const leastPauseMs = 50
 const longestPauseMs = 1000
 const names = subjects(defaultCluster)
-const allEvents = names.frameworkCalls.replace(/call$/, 'event')
 
 export class AnswerSampler {
   readonly #nats: NatsConnection
   readonly #nanoseconds = createHistogram()
+  /** The ids of the frameworks that are known to listen. */
+  readonly #listening = new Set<string>()
   #unanswered = 0
   #subscriptions: Array<{ unsubscribe(): void }> = []
   #timer: NodeJS.Timeout | undefined
@@ -54,7 +59,7 @@ export class AnswerSampler {
       const ms = Math.min(longestPauseMs, Math.max(leastPauseMs, 9 * (performance.now() - begunMs)))
       this.#after(ms, () => this.#sample())
     }
-    this.#listen(allEvents, (data, nowMs) => {
+    const hear = (data: Uint8Array, nowMs: number) => {
       const event = readEvent(data, offer ? ['RESCIND'] : ['OFFERS', 'HEARTBEAT'])
       if (event?.type === 'RESCIND' && event.rescind.offer_id.value === offer?.id) pause()
       if (offer !== undefined) return
@@ -66,8 +71,14 @@ export class AnswerSampler {
         this.#unanswered++
         this.#awaitCall()
       })
-    })
-    this.#listen(names.frameworkCalls, (data, nowMs) => {
+    }
+    for (const id of this.#listening) this.#listen(names.frameworkEvent(id), hear)
+    this.#listen(names.frameworkCalls, (data, nowMs, subject) => {
+      const id = names.parseFrameworkCall(subject)
+      if (id !== undefined && !this.#listening.has(id) && provesListening(data)) {
+        this.#listening.add(id)
+        this.#listen(names.frameworkEvent(id), hear)
+      }
       const call = offer && readCall(data, ['ACCEPT', 'DECLINE'])
       if (!offer || !call || !answersOffer(call, offer.id)) return
       this.#nanoseconds.record(Math.max(1, Math.round((nowMs - offer.ms) * 1e6)))
@@ -78,20 +89,25 @@ export class AnswerSampler {
   /** While anybody listens to its events, the master cannot notice that a framework has gone. */
   #awaitCall(): void {
     this.stop()
-    this.#listen(names.frameworkCalls, () => {
-      this.stop()
-      this.#sample()
-    })
+    this.#listening.clear()
+    this.#sample()
   }
 
-  #listen(subject: string, hear: (data: Uint8Array, nowMs: number) => void): void {
+  #listen(subject: string, hear: (data: Uint8Array, nowMs: number, subject: string) => void): void {
     if (this.#nats.isClosed()) return
     this.#subscriptions.push(
-      this.#nats.subscribe(subject, { callback: (_, { data }) => hear(data, performance.now()) }),
+      this.#nats.subscribe(subject, {
+        callback: (_, message) => hear(message.data, performance.now(), message.subject),
+      }),
     )
   }
 
   #after(ms: number, act: () => void): void {
     this.#timer = setTimeout(act, ms).unref()
   }
+}
+
+function provesListening(data: Uint8Array): boolean {
+  const call = readCall(data)
+  return call !== undefined && call.type !== 'SUBSCRIBE'
 }

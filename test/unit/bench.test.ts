@@ -61,23 +61,40 @@ test('the relay splits a stream into whole frames, whatever their payloads hold'
   for (const text of frames) assert.is(frameIn(Buffer.from(text.slice(0, -1))), undefined)
 })
 
-test('only the answer to the sampled offer counts, and a silent framework is left alone', () => {
-  const listeners = new Map<string, (error: null, message: { data: Uint8Array }) => void>()
+/** A sampler on a broker that tells who listens: `call`, or `event` for those of the framework `f`. */
+function sampled() {
+  const listeners = new Map<string, (error: null, message: object) => void>()
   const nats = {
     isClosed: () => false,
     subscribe(subject: string, { callback }: { callback: never }) {
-      const end = subject.split('.').at(-1)!
+      const end = subject.replace(/^meseta\.framework\.(\*\.(?=call)|f\.(?=event))/, '')
       listeners.set(end, callback)
       return { unsubscribe: () => listeners.delete(end) }
     },
   }
   const send = (end: string, message: object) =>
-    listeners.get(end)?.(null, { data: encode(message) })
+    listeners.get(end)?.(null, { subject: `meseta.framework.f.${end}`, data: encode(message) })
+  return { listeners, send, sampler: new AnswerSampler(nats as never) }
+}
+
+test('the sampler does not listen before a framework does, so the master sends no offer too early', () => {
+  const { listeners, send, sampler } = sampled()
+  const framework_id = { value: 'f' }
+  const framework_info = { id: framework_id, user: 'nobody', name: 'f' }
+  send('call', { type: 'SUBSCRIBE', framework_id, subscribe: { framework_info } })
+  assert.equal([...listeners.keys()], ['call'])
+  send('call', { type: 'REVIVE', framework_id })
+  assert.equal([...listeners.keys()], ['call', 'event'])
+  sampler.stop()
+})
+
+test('only the answer to the sampled offer counts, and a silent framework is left alone', () => {
+  const { listeners, send, sampler } = sampled()
   const decline = (first: number) => {
     const offer_ranges = [{ id_prefix: 'm-O', first, count: 2 }]
     send('call', { type: 'DECLINE', framework_id: { value: 'f' }, decline: { offer_ranges } })
   }
-  const sampler = new AnswerSampler(nats as never)
+  decline(0)
   for (const _ of [1, 2]) send('event', { type: 'HEARTBEAT' })
   assert.equal([...listeners.keys()], ['call'])
   decline(0)
