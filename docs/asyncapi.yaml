@@ -11482,7 +11482,7 @@ components:
               variables:
                 type: "object"
                 patternProperties:
-                  ^.*$:
+                  ^[\s\S]*$:
                     type: "string"
           repeatable:
             type: "boolean"
