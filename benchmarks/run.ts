@@ -195,7 +195,11 @@ function usable<T>(parse: () => T): T {
 async function runOne(name: string): Promise<Outcome> {
   const wantsJson = flags.json !== undefined
   const isHeld = wantsJson || flags.quick
-  const args = [join(compiled, `${name}.js`)]
+  // `--codecs` replaces single modules, and the build merges them into chunks.
+  const args =
+    'codecs' in flags
+      ? [...process.execArgv, join(root, 'benchmarks', `${name}.ts`)]
+      : [join(compiled, `${name}.js`)]
   if (flags.quick) args.push('--quick')
   if (wantsJson) args.push('--json')
   for (const [option, value] of Object.entries(flags))
