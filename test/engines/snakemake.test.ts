@@ -55,6 +55,9 @@ cluster.test('two members run one workflow at once, and each gets her own result
     )
   }
   await bad.run('mount -t tmpfs none /srv/shared')
+  // Jobs go to the fullest host, so this service draws them to the bad one.
+  await cluster.meseta(`service run idle --cpus 1 --attribute test_host:${bad.name} -- sleep 1d`)
+  await cluster.healthy('idle')
   const [ofAnn, ofBob] = [snakemake('ann'), snakemake('bob')]
   assert.equal([await totalOf('ann', ofAnn), await totalOf('bob', ofBob)], ['ann 5\n', 'bob 13\n'])
   const jobs = await cluster.json<JobState[]>('job ls')
