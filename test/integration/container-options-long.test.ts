@@ -315,7 +315,8 @@ withImages(
   async () => {
     const commands = [
       ['sh', '-c', 'echo ready; exec sleep 600'],
-      'echo ready; sleep 600; sleep 600',
+      // The child reports, because it would miss a signal that came before its start.
+      'sh -c "echo ready; exec sleep 600"; sleep 600',
     ]
     for (const command of commands) {
       const task = await start({ command, init_process: true })
