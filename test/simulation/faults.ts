@@ -182,7 +182,7 @@ function corrupt(
   const agentId = agentIdOf(host)
   const { disks } = host
   host.kill()
-  const isChanged = host.storage.flipBit(agentStore, random)
+  const isChanged = flipOnce(host, random)
   return () => {
     revive()
     if (!isChanged) return
@@ -191,6 +191,18 @@ function corrupt(
         cluster.trouble ??= new Violation('T4', `${host.name} trusts a store that was changed`)
     })
   }
+}
+
+/** How many changes the store of an agent had after its latest flipped bit. */
+const changesAtFlip = new WeakMap<SimulatedHost, number>()
+
+/** Leaves a store alone that still has a flipped bit, because a second flip of that bit would mend it. */
+function flipOnce(host: SimulatedHost, random: Random): boolean {
+  const { storage } = host
+  if (changesAtFlip.get(host) === storage.changes(agentStore)) return false
+  if (!storage.flipBit(agentStore, random)) return false
+  changesAtFlip.set(host, storage.changes(agentStore))
+  return true
 }
 
 /**
