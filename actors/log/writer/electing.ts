@@ -104,7 +104,7 @@ function complete(state: WriterState, index: number, askedMs: number, cx: Contex
       return
     }
     const until_ms = lease && endOf(lease, coordinator.promises, askedMs)
-    if (until_ms !== undefined && until_ms + timing.leaseGraceMs <= cx.monotonic()) {
+    if (until_ms !== undefined && isPastGrace(until_ms, cx)) {
       stepDown(state, cx, 'completing the log took much longer than the lease')
       return
     }
@@ -207,6 +207,11 @@ function endOf({ ms }: Lease, { accepts, quorum }: Tally<Granted>, askedMs: numb
   return askedMs + grantedMs * (1 - CLOCK_DRIFT)
 }
 
+/** Whether it is too late to extend a lease that ended at `untilMs`. */
+function isPastGrace(untilMs: number, cx: Context): boolean {
+  return untilMs + timing.leaseGraceMs <= cx.monotonic()
+}
+
 /** The end of a lease ends the term only if the lease is not extended after all. */
 function endAt(state: WriterState, untilMs: number, cx: Context): void {
   state.leasedUntilMs = untilMs
@@ -247,6 +252,8 @@ function extend(state: WriterState, cx: Context): void {
         const until_ms = endOf(lease, tally, askedMs)
         // A lease that was requested later may have been granted earlier.
         if (until_ms <= state.leasedUntilMs) return
+        // After a freeze, this answer may overtake the overdue timer that ends the term.
+        if (isPastGrace(state.leasedUntilMs, cx)) return
         endAt(state, until_ms, cx)
         cx.send(owner, LeaseExtended, { epoch: proposal, until_ms })
       }
