@@ -89,7 +89,7 @@ export async function reinstalledHost(year: Year): Promise<void> {
   })
 }
 
-/** The name under which the cluster knows a host. A clone has that of its original. */
+/** The name under which the cluster knows a host. A clone keeps its original's name. */
 async function hostnameOf(host: Host): Promise<string> {
   return (await host.run('uname -n')).trim()
 }
