@@ -19,6 +19,7 @@ import { isCommonJs } from './commonjs.ts'
 import { findPackage, isNative, type Package, packageName, packageOf } from './packages.ts'
 import { replacement } from './shared-packages.ts'
 import type { Destination } from './survey.ts'
+import { withTiedChildren } from './tied-children.ts'
 import { withTscIdioms } from './tsc-idioms.ts'
 import { warnOfSettings } from './tsconfig.ts'
 import {
@@ -130,7 +131,10 @@ export async function watchModule(
     })
   const options = buildOptions(entry, 'project', {})
   const plugins = [...options.plugins, { name: 'watch', setup }]
-  await (await esbuild().context({ ...options, plugins })).watch()
+  // A process that runs already, from the last compilation, would not be tied to this one.
+  await esbuild().stop()
+  const context = await withTiedChildren(() => esbuild().context({ ...options, plugins }))
+  await context.watch()
   return () => {
     isOver = true
     void esbuild().stop()

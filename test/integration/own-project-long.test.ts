@@ -1,8 +1,8 @@
 /** One project, from entities in its own process to a node that reloads. */
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { join, resolve } from 'node:path'
 import { openEntities } from '../../actors/entities/index.ts'
-import { meseta, Running } from '../support/meseta.ts'
+import { allGone, meseta, Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
 import { project } from '../support/project.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -112,8 +112,12 @@ test(
   },
 )
 
-test('the node does not outlive a watcher that is killed', slow, async () => {
+test('neither the node nor its compiler outlives a watcher that is killed', slow, async () => {
+  const compiler = Number(execFileSync('pgrep', ['-P', `${node.child.pid}`, '-x', 'esbuild']))
+  // Like one that waits for the watcher's answer, a frozen one does not notice the kill.
+  process.kill(compiler, 'SIGSTOP')
   node.child.kill('SIGKILL')
+  await allGone([compiler])
   assert.match((await node.ended).stderr, '"why":"parent"')
 })
 
