@@ -163,6 +163,8 @@ function clone(year: Year, original: Host): Promise<void> {
     await original.powerOn()
 
     await copy.run('meseta host leave --yes && rm -f /var/tmp/starts')
+    // As that command advises. Later events name hosts to the cluster.
+    await copy.run(`hostname ${copy.name} && hostname >/etc/hostname`)
     if (isAgent) await year.cluster.join(copy, 'agent')
     else await copy.powerOff()
   })

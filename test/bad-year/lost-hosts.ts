@@ -6,11 +6,10 @@ import { soon, type Year } from './year.ts'
 export async function lostHostReturns(year: Year): Promise<void> {
   const { cluster } = year
   const host = await year.webHost()
-  const name = await hostnameOf(host)
   await year.event({ name: 'lost, returns', host, restartsServices: true }, async () => {
     await host.cut()
     await year.endure(host)
-    await soon('the host to be given up', () => cluster.meseta(`host lost ${name} --yes`))
+    await soon('the host to be given up', () => cluster.meseta(`host lost ${host.name} --yes`))
     cluster.agents = cluster.agents.filter((each) => each !== host)
     await year.recovered()
 
@@ -28,14 +27,13 @@ export async function lostHostReturns(year: Year): Promise<void> {
 export async function interruptedRestore(year: Year): Promise<void> {
   const { cluster } = year
   const host = await year.databaseHost()
-  const name = await hostnameOf(host)
   const restore = 'backup restore-data cluster.backup --passphrase-file passphrase'
   await year.event({ name: 'interrupted restore', host, restartsServices: true }, async () => {
     await cluster.backUp()
     await year.working(['database'])
     await host.powerOff()
     const said = await soon('the host to be given up', () =>
-      cluster.meseta(`host lost ${name} --yes`),
+      cluster.meseta(`host lost ${host.name} --yes`),
     )
     if (!/gave up the volume \S+ \(instance 0 of \S*database\)/.test(said))
       year.violate(`"host lost" does not list the volume of the database: ${said}`)
@@ -71,10 +69,9 @@ async function watchDismissal(host: Host): Promise<() => Promise<unknown>> {
 export async function reinstalledHost(year: Year): Promise<void> {
   const { cluster } = year
   const host = await year.webHost()
-  const name = await hostnameOf(host)
   await year.event({ name: 'reinstalled', host, restartsServices: true }, async () => {
     await host.wipe()
-    await year.whileUnhealthy(() => soon('the masters to give up', () => isUnreachable(year, name)))
+    await year.whileUnhealthy(() => soon('the masters to give up', () => isUnreachable(year, host)))
     cluster.agents = cluster.agents.filter((each) => each !== host)
     await host.powerOn()
     await host.install()
@@ -82,18 +79,13 @@ export async function reinstalledHost(year: Year): Promise<void> {
 
     const ids = () => cluster.meseta('agent ls -o name')
     const before = await ids()
-    await cluster.meseta(`host lost ${name} --yes`)
-    if (await isUnreachable(year, name)) year.violate('the old agent is still awaited')
+    await cluster.meseta(`host lost ${host.name} --yes`)
+    if (await isUnreachable(year, host)) year.violate('the old agent is still awaited')
     await year.recovered()
     if ((await ids()) !== before) year.violate('"host lost" has harmed the new host')
   })
 }
 
-/** The name under which the cluster knows a host. A clone keeps its original's name. */
-async function hostnameOf(host: Host): Promise<string> {
-  return (await host.run('uname -n')).trim()
-}
-
-async function isUnreachable({ cluster }: Year, name: string): Promise<boolean> {
+async function isUnreachable({ cluster }: Year, { name }: Host): Promise<boolean> {
   return new RegExp(`\\b${name} +unreachable`).test(await cluster.meseta('agent ls'))
 }
