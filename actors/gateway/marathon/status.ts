@@ -1,6 +1,5 @@
 /** What Marathon reports about a running app: its tasks, their numbers, and the last failure. */
 import type { WorkTask } from '../../../protocol/work/index.ts'
-import { causeOf } from '../../../protocol/work/older-wording.ts'
 import { networkOf } from '../../../src/workloads/network.ts'
 import { idOf, type Service } from './app-definition.ts'
 import type { Dependencies } from './dependencies.ts'
@@ -125,8 +124,7 @@ function lastFailureOf(service: Service): object | undefined {
   const failure = service.failures?.at(-1)
   if (failure === undefined) return undefined
   const { hostname, reason, task_id, agent_id, ended, version, exit_code } = failure
-  const { unhealthy, failed_part } = causeOf(failure)
-  const isKilled = unhealthy && failed_part === undefined
+  const isKilled = failure.unhealthy && failure.failed_part === undefined
   return {
     lastTaskFailure: {
       appId: idOf(service),

@@ -8,7 +8,6 @@ import {
   type ServiceFailure,
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
-import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import type { EndedRow, FailureRow, ServiceHistory } from '../../../../src/ui/view-models/index.ts'
 import { differencesOf } from '../../../../src/workloads/differences.ts'
@@ -35,7 +34,7 @@ export async function serviceHistory(
   const last = current.at(-1)
   const [{ get_versions }, sandbox] = await Promise.all([
     askScheduler(GetVersions, { get_versions: { name } }, page.context),
-    last && sandboxOf({ ...last, part: causeOf(last).failed_part }, page),
+    last && sandboxOf({ ...last, part: last.failed_part }, page),
   ])
   const versions = get_versions.versions.map(
     ({ number, created, author, outcome, document }, at, all) => {
@@ -64,7 +63,7 @@ export async function serviceHistory(
 
 function failureRow(failure: ServiceFailure): FailureRow {
   return {
-    ...endedRow(failure, outputLink({ ...failure, part: causeOf(failure).failed_part })),
+    ...endedRow(failure, outputLink({ ...failure, part: failure.failed_part })),
     reason: failure.reason,
     ...defined({ exitCode: failure.exit_code }),
   }
