@@ -1,4 +1,7 @@
-/** `npm run record-release`: writes what this version offers and stores into `test/data/`, for the tests of later versions. */
+/**
+ * `npm run record-release`: adds this version's stores to `test/data/`, where all later versions open them. The list
+ * of what it offers replaces that of the previous release.
+ */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { levelStorage } from '../../src/adapters/storage/level-store.ts'
@@ -20,8 +23,16 @@ if (existsSync(stores)) {
 }
 await recordCluster()
 await recordEntities()
-writeFileSync(join(stores, '..', `released-${version}.txt`), `${(await offered()).join('\n')}\n`)
-process.stdout.write(`Recorded ${version} in test/data. Commit it.\n`)
+await recordOffered()
+process.stdout.write(`Recorded ${version} in test/. Commit it.\n`)
+
+async function recordOffered(): Promise<void> {
+  writeFileSync(join(root, 'test', 'data', 'released.txt'), `${(await offered()).join('\n')}\n`)
+  // The exceptions concern the previous list. Only the file's heading stays.
+  const accepted = join(root, 'test', 'compat-accepted.txt')
+  const [heading = ''] = readFileSync(accepted, 'utf8').split('\n\n')
+  writeFileSync(accepted, `${heading.trimEnd()}\n`)
+}
 
 async function recordCluster(): Promise<void> {
   const w = await WorkWorld.start({ agents: 1 })

@@ -1,7 +1,7 @@
 /**
  * Lists everything that programs and scripts can rely on, one item a line: entry points and their
  * exports, commands and flags, subjects, messages with their fields, and error codes. Read from the
- * sources. `npm run record-release` keeps the list of each release.
+ * sources. `npm run record-release` keeps the list of the last release.
  */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
