@@ -3,7 +3,6 @@
 import { type AgentHealth, GetAgents } from '../../protocol/operator/index.ts'
 import { agentFeatures } from '../../protocol/v1/agent.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
-import { isSwitchedOff } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { groupBy } from '../base/group-by.ts'
 import { readAgents } from '../health/facts.ts'
@@ -128,7 +127,7 @@ export function missingFeatures(agents: readonly AgentState[]) {
   )
   return [...groupBy(lacks, ({ reason }) => reason)].map(([reason, all]) => ({
     reason,
-    isOff: isSwitchedOff(all[0]!.feature),
+    isOff: all[0]!.feature.switched_off === true,
     names: [...new Set(all.map(({ feature }) => featureText(feature.name)))].join('; '),
     hosts: [...new Set(all.map(({ hostname }) => hostname))],
   }))

@@ -1,7 +1,6 @@
 /** Sends documents to the scheduler, and shows what they change. */
 import { hostname } from 'node:os'
 import { ApplyWork, type WorkChange } from '../../protocol/work/index.ts'
-import { warningsInText } from '../../protocol/work/older-wording.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { callerName } from '../cluster/unix-user.ts'
 import { type Listing, type OutputFormat, renderListing } from '../terminal/listing.ts'
@@ -95,9 +94,9 @@ async function send(
   const apply_work = { work: documents as Record<string, unknown>, ...how, author: localAuthor() }
   const { changes, warnings } = (await callScheduler(client, ApplyWork, { apply_work })).apply_work
   return changes.map((change) => {
-    const findings =
-      warnings?.filter(({ kind, name }) => kind === change.kind && name === change.name) ??
-      warningsInText(change)
+    const findings = (warnings ?? []).filter(
+      ({ kind, name }) => kind === change.kind && name === change.name,
+    )
     return findings.length === 0 ? change : { ...change, findings }
   })
 }

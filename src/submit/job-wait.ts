@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { GetRun, GetRunTasks, type RunState, type RunTask } from '../../protocol/work/index.ts'
 import { shortName } from '../../protocol/work/names.ts'
-import { findReason } from '../../protocol/work/older-wording.ts'
 import { codeOf, exitCodes, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import * as option from '../settings/option.ts'
@@ -210,7 +209,8 @@ function report(name: string, run: RunState, tasks: readonly RunTask[], terminal
   const isArray = (run.progress?.count ?? 1) > 1
   const failed = tasks.filter(({ state }) => state === 'failed')
   const isExplained =
-    run.state === 'finished' || (isArray && findReason(run, 'TASKS_FAILED') !== undefined)
+    run.state === 'finished' ||
+    (isArray && run.reasons?.some(({ code }) => code === 'TASKS_FAILED'))
   const ending = run.state === 'finished' || run.state === 'failed' ? run.state : `was ${run.state}`
   const details = [isArray && progressText(run), !isExplained && run.reason].filter(Boolean)
   terminal.note([`run ${run.number} of ${name} ${ending}`, ...details].join(': '))

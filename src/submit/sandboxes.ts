@@ -1,8 +1,7 @@
 /** The sandboxes of the tasks of services and jobs, whether or not the master remembers them. */
 import { GetAgents, GetFrameworks, ListFiles } from '../../protocol/operator/index.ts'
 import { GetScheduler } from '../../protocol/scheduler-identity.ts'
-import { GetRunTasks, type RunState } from '../../protocol/work/index.ts'
-import { causeOf } from '../../protocol/work/older-wording.ts'
+import { type FailureCause, GetRunTasks, type RunState } from '../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreCodes, ignoreRefusal } from '../cluster/refusals.ts'
@@ -103,12 +102,11 @@ export async function tasksOfRun(
 /** The last lines of both streams of the task that has failed; undefined if they cannot be read. */
 export async function lastOutput(
   client: ClusterClient,
-  task: RecordedTask & { readonly reason?: string | undefined },
+  task: RecordedTask & FailureCause,
   count: number,
 ): Promise<{ readonly stdout: string[]; readonly stderr: string[] } | undefined> {
   try {
-    const part = causeOf(task).failed_part
-    const { agentId, path } = await findSandbox(client, { ...task, part })
+    const { agentId, path } = await findSandbox(client, { ...task, part: task.failed_part })
     const read = (name: string) =>
       lastLines(followCall({ client, agentId }), `${path}/${name}`, count)
     const [stdout, stderr] = await Promise.all([read('stdout'), read('stderr')])

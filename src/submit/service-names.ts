@@ -1,7 +1,6 @@
 /** Tells users under which names a service is reached, and on which agents that does not work. */
 import { domainNameOf, hostNameOf } from '../../protocol/domains.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
-import { isSwitchedOff } from '../../protocol/work/older-wording.ts'
 import { groupBy } from '../base/group-by.ts'
 import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -48,7 +47,7 @@ function lackingAgents(agents: Agents, reasonOf: typeof lackOf): string | undefi
 export function namesWarning(document: Named, agents: Agents): string | undefined {
   if (namedPorts(document).length === 0 && !document.all_ports) return undefined
   const lacking = lackingAgents(agents, (agent) =>
-    isSwitchedOff(namesOf(agent) ?? {}) ? undefined : lackOf(agent),
+    namesOf(agent)?.switched_off ? undefined : lackOf(agent),
   )
   return lacking && `cannot be reached by name from tasks on ${lacking}`
 }

@@ -12,7 +12,7 @@ import type { ListedTask } from './task-output.ts'
 export interface ServiceTask extends ListedTask {
   readonly index: number
   readonly hasFailed?: boolean
-  readonly reason?: string | undefined
+  readonly failed_part?: string | undefined
 }
 
 /** The recent failures, oldest first, then the completed instances, and then the live ones. */

@@ -26,7 +26,6 @@ import {
   roleOfName,
   shortName,
 } from '../../protocol/work/names.ts'
-import { isUnknownCall } from '../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { poll, realTime } from '../base/time.ts'
 import { agentsOf, idOf } from '../cluster/agents.ts'
@@ -51,23 +50,20 @@ export function locationOf({ location, size }: WorkStorage): Location | undefine
   return location && { ...location, volumes: { [location.volume]: size } }
 }
 
-/** With `--role`, only that role's storage. A scheduler of an older release has none. */
+/** With `--role`, only that role's storage. */
 export async function listNamedStorage(client: ClusterClient): Promise<WorkStorage[]> {
   return (await readNamedStorage(client)).all
 }
 
 /** All that the login may see, and a function that gives the full name for a name as it was typed. */
 export async function readNamedStorage(client: ClusterClient) {
-  const answer = await callScheduler(client, GetNamedStorage, {}).catch((error: CommandError) => {
-    if (!isUnknownCall(error)) throw error
-    return undefined
-  })
+  const answer = await callScheduler(client, GetNamedStorage, {})
   const fullName = (given: string) =>
     qualifyName(
       shortName(given),
-      namespaceOf(roleOfName(given) ?? roleOf(client), (answer ?? {}) as Namespaces),
+      namespaceOf(roleOfName(given) ?? roleOf(client), answer as Namespaces),
     )
-  return { all: [...(answer?.get_named_storage.storage ?? [])], fullName }
+  return { all: [...answer.get_named_storage.storage], fullName }
 }
 
 /** A warning for each storage whose agent the master has given up. None if no master tells. */

@@ -1,9 +1,15 @@
 /** The scheduler's answer about each document that it was given. */
-import type { Finding, WorkChange } from '../../protocol/work/index.ts'
+import type { Finding, RefusalDetails, WorkChange } from '../../protocol/work/index.ts'
+import type { CommandError } from '../base/command-error.ts'
 
 export interface AnsweredChange extends WorkChange {
   /** The scheduler's warnings, with their codes and fields. */
   readonly findings?: readonly Finding[]
+}
+
+/** What the scheduler has refused in the documents of a call. */
+export function refusalsOf({ details }: CommandError): readonly Finding[] {
+  return (details as RefusalDetails | undefined)?.refusals ?? []
 }
 
 /** Leaves out warnings that the caller knows to be needless. */

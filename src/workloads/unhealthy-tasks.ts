@@ -1,6 +1,5 @@
 /** Chooses the tasks of a service whose health checks are worth a question to their agents. */
 import type { ServiceFailure, WorkTask } from '../../protocol/work/index.ts'
-import { causeOf } from '../../protocol/work/older-wording.ts'
 import type { RecordedTask } from '../sandbox/task-files.ts'
 import { healthOf } from './module.ts'
 import { partsOf } from './parts.ts'
@@ -33,8 +32,7 @@ export function suspectTasks(
       return (healthy ?? !isChecked) ? [] : [task]
     })
     .filter((tasks) => tasks.length > 0)
-  const last = failures.findLast((each) => causeOf(each).unhealthy)
-  const ended =
-    last === undefined ? [] : [{ ...last, part: causeOf(last).failed_part, killed: true }]
+  const last = failures.findLast((each) => each.unhealthy)
+  const ended = last === undefined ? [] : [{ ...last, part: last.failed_part, killed: true }]
   return [...live.slice(0, INSTANCES_MAX).flat(), ...ended]
 }

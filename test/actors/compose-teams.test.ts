@@ -13,11 +13,8 @@ import { WorkWorld } from '../support/work-world.ts'
 
 const test = suite('a Compose project of a team')
 
-/**
- * The login is ann's, of the team shop. Its project is called store.
- * @param isOlder refusals have only their text, as those of release 0.4.0
- */
-async function member(settings: object = {}, { isOlder = false } = {}) {
+/** The login is ann's, of the team shop. Its project is called store. */
+async function member(settings: object = {}) {
   const secured = { authenticate: true }
   const w = await WorkWorld.start({ agents: 1, master: secured, agent: secured })
   const admin = async (type: string, fields: object = {}) => {
@@ -38,12 +35,7 @@ async function member(settings: object = {}, { isOlder = false } = {}) {
     last = sent
     const answer = await sent
     if (answer.error)
-      throw new CommandError(
-        answer.error.code,
-        answer.error.message,
-        '',
-        isOlder ? {} : answer.error,
-      )
+      throw new CommandError(answer.error.code, answer.error.message, '', answer.error)
     return answer
   }
   const directory = temporaryDirectory('compose')
@@ -145,26 +137,25 @@ test('when the team loses root, a service with storage must name its new user', 
   await w.stop()
 })
 
-for (const isOlder of [false, true])
-  test(`a refusal has a line of the file for each lack, and one command that allows all${isOlder ? ', also from an older scheduler' : ''}`, async () => {
-    const { w, setTeam, plan } = await member({}, { isOlder })
-    const project = [
-      service('a', 'privileged: true, shm_size: 1g'),
-      service('b', 'user: root'),
-      service('c', 'network_mode: "service:b", cap_add: [NET_ADMIN]'),
-    ].join('')
-    const { message } = await plan(project).catch((error) => error)
-    assert.equal(message.replaceAll(/^\S*compose.yaml:| (which|that) .*/gm, '').split('\n'), [
-      '3: services.a.privileged: asks for privileged,',
-      '4: services.b.user: ann may not run tasks as root. Without a user, it runs as team-shop.',
-      '3: services.a.shm_size: asks for a shm_size',
-      '5: services.c.cap_add: asks for the capability NET_ADMIN,',
-      'An administrator can allow this with "meseta team set shop --users root --capabilities ALL --no-memory-limit".',
-    ])
-    await setTeam({ users: ['root'], capabilities: allCapabilities, memory_limit: false })
-    assert.equal((await plan(project)).changes, ['create', 'create'])
-    await w.stop()
-  })
+test('a refusal has a line of the file for each lack, and one command that allows all', async () => {
+  const { w, setTeam, plan } = await member()
+  const project = [
+    service('a', 'privileged: true, shm_size: 1g'),
+    service('b', 'user: root'),
+    service('c', 'network_mode: "service:b", cap_add: [NET_ADMIN]'),
+  ].join('')
+  const { message } = await plan(project).catch((error) => error)
+  assert.equal(message.replaceAll(/^\S*compose.yaml:| (which|that) .*/gm, '').split('\n'), [
+    '3: services.a.privileged: asks for privileged,',
+    '4: services.b.user: ann may not run tasks as root. Without a user, it runs as team-shop.',
+    '3: services.a.shm_size: asks for a shm_size',
+    '5: services.c.cap_add: asks for the capability NET_ADMIN,',
+    'An administrator can allow this with "meseta team set shop --users root --capabilities ALL --no-memory-limit".',
+  ])
+  await setTeam({ users: ['root'], capabilities: allCapabilities, memory_limit: false })
+  assert.equal((await plan(project)).changes, ['create', 'create'])
+  await w.stop()
+})
 
 test('the command also allows what a long refusal leaves out', async () => {
   const { w, plan } = await member()
@@ -174,22 +165,21 @@ test('the command also allows what a long refusal leaves out', async () => {
   await w.stop()
 })
 
-for (const isOlder of [false, true])
-  test(`a member learns why her folder is not live${isOlder ? ', also from an older scheduler' : ''}`, async () => {
-    const { w, client, plan, directory } = await member({}, { isOlder })
-    const { master } = client
-    client.master = async (call) => {
-      const answer = await master(call)
-      // Without an address, an agent may be on this machine.
-      for (const { agent_info } of answer.get_agents?.agents ?? []) agent_info.ip = undefined
-      return answer
-    }
-    writeFileSync(join(directory, 'app.conf'), '')
-    const { notes, dryRuns } = await plan(service('web', 'volumes: ["./app.conf:/app.conf"]'))
-    assert.match(notes, /no live folders, because your login .*app.conf\. .* mount_host_paths/)
-    assert.is(dryRuns, 2)
-    await w.stop()
-  })
+test('a member learns why her folder is not live', async () => {
+  const { w, client, plan, directory } = await member()
+  const { master } = client
+  client.master = async (call) => {
+    const answer = await master(call)
+    // Without an address, an agent may be on this machine.
+    for (const { agent_info } of answer.get_agents?.agents ?? []) agent_info.ip = undefined
+    return answer
+  }
+  writeFileSync(join(directory, 'app.conf'), '')
+  const { notes, dryRuns } = await plan(service('web', 'volumes: ["./app.conf:/app.conf"]'))
+  assert.match(notes, /no live folders, because your login .*app.conf\. .* mount_host_paths/)
+  assert.is(dryRuns, 2)
+  await w.stop()
+})
 
 test('a member names a service by its project, with or without her team', async () => {
   const { w, client, apply } = await member()

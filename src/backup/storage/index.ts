@@ -8,7 +8,6 @@ import {
   type WorkTransfer,
 } from '../../../protocol/work/index.ts'
 import { inRole } from '../../../protocol/work/names.ts'
-import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { defined } from '../../base/defined.ts'
 import { realTime, retry } from '../../base/time.ts'
@@ -231,16 +230,11 @@ async function begin(
   }
   let attempts = 0
   const mayPass = (error: unknown) => codeOf(error) === 'CONFLICT'
-  try {
-    const answer = await retry(realTime, { everyMs: 500, forMs: conflictMs, mayPass }, async () => {
-      if (++attempts > 1) await progress('waiting', 0, 0)
-      return callScheduler(client, StartTransfer, { start_transfer })
-    })
-    return answer.start_transfer.transfer
-  } catch (error) {
-    if (!isUnknownCall(error as CommandError)) throw error
-    throw new CommandError('UNSUPPORTED_CALL', 'the scheduler runs an older release', 'Upgrade it.')
-  }
+  const answer = await retry(realTime, { everyMs: 500, forMs: conflictMs, mayPass }, async () => {
+    if (++attempts > 1) await progress('waiting', 0, 0)
+    return callScheduler(client, StartTransfer, { start_transfer })
+  })
+  return answer.start_transfer.transfer
 }
 
 async function continueTransfer(

@@ -1,4 +1,3 @@
-import { causeOf } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import * as option from '../../settings/option.ts'
 import type { ListedTask } from '../../submit/task-output.ts'
@@ -30,8 +29,8 @@ export function withSinceMs<Options extends { readonly since: string }>(options:
 
 export interface IndexedTask extends ListedTask {
   readonly index: number
-  /** Why it failed. */
-  readonly reason?: string | undefined
+  /** The init task or sidecar whose end has caused its failure. */
+  readonly failed_part?: string | undefined
 }
 
 /** @throws CommandError NOT_FOUND unless one of the documents has it */
@@ -51,9 +50,9 @@ export function requirePart(
 }
 
 export function withPart(given: string) {
-  return <T extends ListedTask & Pick<IndexedTask, 'reason'>>(task: T): T => ({
+  return <T extends ListedTask & Pick<IndexedTask, 'failed_part'>>(task: T): T => ({
     ...task,
-    part: given === MAIN_PART ? undefined : given || causeOf(task).failed_part,
+    part: given === MAIN_PART ? undefined : given || task.failed_part,
   })
 }
 

@@ -17,7 +17,6 @@ import {
   StartJob,
 } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
-import { refusesHeadroom, refusesLogins } from '../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import { onStopSignals } from '../../base/signals.ts'
 import { agentsOf } from '../../cluster/agents.ts'
@@ -30,6 +29,7 @@ import { listSecrets } from '../../submit/secrets.ts'
 import { archiveOf, type FileToSend, sendFile } from '../../submit/sending.ts'
 import { followTask } from '../../submit/task-output.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { refusalsOf } from '../../workloads/changes.ts'
 import { largeFilesAdvice } from './archives.ts'
 import { addressTowards, heapsInCluster, isLoopback } from './defaults.ts'
 import { type DriverJob, driverJob, loginSecrets } from './driver-job.ts'
@@ -84,9 +84,10 @@ export async function runClusterDriver(
     forgetSignals = onStopSignals(resolve)
     terminal.onClosed(() => resolve('SIGPIPE'))
   }).finally(() => forgetSignals())
-  await applyDriver(client, name, job, terminal).catch((error: CommandError) => {
-    // The cluster was set up by hand, or its scheduler is older.
-    throw hasTaskLogin && refusesLogins(error) ? withoutLogin(missing, options) : error
+  await applyWork(client, { job: { [name]: job } }).catch((error: CommandError) => {
+    // The scheduler of a cluster that was set up by hand cannot issue logins.
+    const lacksLogin = refusalsOf(error).some(({ code }) => code === 'LOGIN_UNAVAILABLE')
+    throw hasTaskLogin && lacksLogin ? withoutLogin(missing, options) : error
   })
   const remove = () => callScheduler(client, RemoveJob, { remove_job: { name } })
   const { run } = await callScheduler(client, StartJob, { start_job: { name } }).then(
@@ -112,23 +113,6 @@ export async function runClusterDriver(
   }
   if (end !== 'SIGHUP') terminal.note(goesOn)
   return end === 'SIGPIPE' ? exitCodes.ok : 128 + constants.signals[end]
-}
-
-/** A scheduler of an earlier release refuses some fields, and the driver can do without them. */
-async function applyDriver(
-  client: ClusterClient,
-  name: string,
-  job: DriverJob['document'],
-  terminal: Terminal,
-): Promise<void> {
-  try {
-    await applyWork(client, { job: { [name]: job } })
-  } catch (error) {
-    if (!refusesHeadroom(error as CommandError)) throw error
-    const { headroom: _, inputs: __, ...rest } = job
-    await applyWork(client, { job: { [name]: rest as typeof job } })
-    terminal.note('meseta: warning: the scheduler is too old to keep room for executors')
-  }
 }
 
 /** On a server, the command reaches its broker on loopback. */

@@ -1,5 +1,5 @@
 /** Ends the membership of a server. */
-import { quorumFaultOf } from '../../../protocol/work/older-wording.ts'
+import type { QuorumFault } from '../../../protocol/log/members.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { restoreServers } from '../../health/logs.ts'
 import { dismissProxy } from '../../security/servers/proxies.ts'
@@ -45,7 +45,7 @@ export async function dismiss(
 
 /** The log's refusals advise commands for nodes that were started by hand. */
 function inTermsOfServers(error: CommandError, { name }: Server): Error {
-  const { quorum, reason } = quorumFaultOf(error) ?? {}
+  const { quorum, reason } = (error.details ?? {}) as Partial<QuorumFault>
   if (quorum === undefined) return error
   if (quorum === 'absent')
     return new CommandError(

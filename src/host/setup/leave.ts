@@ -1,7 +1,6 @@
 /** `meseta host leave`. Each step can be repeated, and the files go last. */
 import { existsSync } from 'node:fs'
 import type { NoticeAnswer } from '../../../protocol/hosts.ts'
-import { isUnknownLogin } from '../../../protocol/work/older-wording.ts'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { serverListOf } from '../../security/servers/shared-authority.ts'
@@ -55,8 +54,8 @@ export async function leave(
   if (departure === 'host' && existsSync(host.agentCredentials)) {
     const news = { event: 'left', moves, ...(agent_id !== undefined && { agent_id }) } as const
     answer = await sendNotice(host, host.agentCredentials, news).catch((error: CommandError) => {
-      // Its key was replaced, or servers of an earlier release have restored a backup that lacks it.
-      if (!isUnknownLogin(error)) explain(error)
+      // The servers do not know a login whose key was replaced.
+      if (error.details?.login !== 'unknown') explain(error)
       if (server === undefined) outcome = 'nothing'
       progress("The servers have no record of the agent's login, so it is not revoked.")
       if (agent_id !== undefined) progress(`On a server, run: meseta agent gone ${agent_id} --yes`)

@@ -5,7 +5,6 @@ import {
   type ServiceFailure,
   type ServiceState,
 } from '../../../protocol/work/index.ts'
-import { findReason } from '../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
@@ -84,7 +83,7 @@ export async function awaitService(
     watch.unhealthySinceMs = isSick ? (watch.unhealthySinceMs ?? clock.now()) : undefined
     const problem = problemOf(service, watch, clock.now())
     if (problem !== undefined) giveUp(name, problem)
-    if (findReason(service, 'AWAITS_SERVICES') !== undefined)
+    if (service.reasons?.some(({ code }) => code === 'AWAITS_SERVICES'))
       for (const other of needs.get(name) ?? [])
         if (other in documents.service) await look(name, other)
     return service

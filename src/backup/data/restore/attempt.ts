@@ -31,8 +31,7 @@ export class Attempt {
   /** Some of the data is not set aside. Known after the switch. */
   isInPlace = true
   readonly #job: Job
-  /** Undefined if the scheduler is of an older release. */
-  readonly #restore: OpenRestore | undefined
+  readonly #restore: OpenRestore
   /** Its signal also aborts when the scheduler reverts. */
   readonly #restorer: Restorer
   readonly #watch: InstanceWatch
@@ -40,10 +39,10 @@ export class Attempt {
   readonly #check: Check | undefined
   #hasWritten = false
 
-  private constructor(job: Job, restore: OpenRestore | undefined) {
+  private constructor(job: Job, restore: OpenRestore) {
     this.#job = job
     this.#restore = restore
-    this.#restorer = { ...job.restorer, signal: (restore ?? job.restorer).signal }
+    this.#restorer = { ...job.restorer, signal: restore.signal }
     this.#watch = new InstanceWatch(this.#restorer)
     this.#check = job.request.source === 'dump' ? healthOf(job.document) : undefined
   }
@@ -52,45 +51,28 @@ export class Attempt {
     const { restorer, request } = job
     const { service, note } = restorer
     const restore = await OpenRestore.start(restorer, request)
-    if (restore === undefined && request.source === 'replaced')
-      throw new CommandError(
-        'UNSUPPORTED_CALL',
-        'the scheduler runs an older release',
-        'Upgrade it.',
-      )
-    if (restore === undefined && request.empty)
-      throw new CommandError(
-        'CONFLICT',
-        'its state has lost most of its replicas, and the scheduler is too old to start a new one',
-        `Upgrade the servers first. Or scale ${service} to 0, wipe it, scale it up, and repeat this command.`,
-      )
     if (request.empty)
       note(
         `${service} has lost most replicas of its state, so its instances start empty. All files of their volume "data" become replaced data, also those beside the state`,
-      )
-    if (restore === undefined)
-      note(
-        `${service}: warning: it is restored in place, with no way back: the scheduler runs an older release`,
       )
     return new Attempt(job, restore)
   }
 
   async keepOpen(until: AbortSignal): Promise<void> {
-    await this.#restore?.keepOpen(until)
+    await this.#restore.keepOpen(until)
   }
 
   async sendFiles(): Promise<void> {
     const { signal, note } = this.#restorer
     for (const { name, index, contents } of this.#job.steps) {
       note(`restoring ${name}`)
-      const notes = await contents.send({ index, signal }, this.#job.document, this.#restore?.id)
+      const notes = await contents.send({ index, signal }, this.#job.document, this.#restore.id)
       for (const line of notes) note(`${name}: ${line}`)
     }
   }
 
   async switch(): Promise<void> {
     const { service, note } = this.#restorer
-    if (this.#restore === undefined) return
     if (isLoaded(this.#job) && !this.#job.discards) note(`setting the data of ${service} aside`)
     this.isInPlace = (await this.#restore.switch()).in_place === true
   }
@@ -132,7 +114,7 @@ export class Attempt {
     const { signal, note } = this.#restorer
     const isInDoubt = this.#check !== undefined && !server.isReady
     const before = isInDoubt ? await this.#sample({ step, server }) : undefined
-    await this.#restore?.load()
+    await this.#restore.load()
     note(`restoring ${name}`)
     const data = { ...this.#restorer, index }
     if (this.isInPlace && (await unfinishedRestore(data)) === undefined)
@@ -199,7 +181,7 @@ export class Attempt {
   }
 
   async commit(): Promise<void> {
-    await this.#restore?.commit(this.#job.discards)
+    await this.#restore.commit(this.#job.discards)
   }
 
   /**
@@ -209,7 +191,6 @@ export class Attempt {
   async revert(
     cause: unknown,
   ): Promise<{ readonly error: CommandError; readonly isReverted: boolean } | undefined> {
-    if (this.#restore === undefined) return { error: cause as CommandError, isReverted: false }
     // Its abort is the first cause of whatever has failed since.
     const { signal, service } = this.#restorer
     const first = (signal.aborted ? signal.reason : cause) as CommandError

@@ -2,7 +2,6 @@
 
 import type { Payload } from '../../../../protocol/message.ts'
 import { ContinueRestore, StartRestore, type WorkRestore } from '../../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { poll, retry, sleepUnless } from '../../../base/time.ts'
 import { callScheduler } from '../../../submit/client.ts'
@@ -32,8 +31,7 @@ export class OpenRestore {
     this.signal = AbortSignal.any([restorer.signal, this.#reverted.signal])
   }
 
-  /** Undefined if the scheduler is of an older release. */
-  static async start(restorer: Restorer, request: Request): Promise<OpenRestore | undefined> {
+  static async start(restorer: Restorer, request: Request): Promise<OpenRestore> {
     const { client, clock, service: name, signal, note } = restorer
     let conflicts = 0
     const mayPass = (error: unknown) => {
@@ -41,17 +39,12 @@ export class OpenRestore {
       if (++conflicts === 1) note(`waiting: ${(error as Error).message}`)
       return true
     }
-    try {
-      const answer = await retry(
-        clock,
-        { everyMs: HEARTBEAT_MS, forMs: CONFLICT_MS, signal, mayPass },
-        () => callScheduler(client, StartRestore, { start_restore: { name, ...request } }),
-      )
-      return new OpenRestore(restorer, answer.start_restore.restore.id)
-    } catch (error) {
-      if (isUnknownCall(error as CommandError)) return undefined
-      throw error
-    }
+    const answer = await retry(
+      clock,
+      { everyMs: HEARTBEAT_MS, forMs: CONFLICT_MS, signal, mayPass },
+      () => callScheduler(client, StartRestore, { start_restore: { name, ...request } }),
+    )
+    return new OpenRestore(restorer, answer.start_restore.restore.id)
   }
 
   /** Sends heartbeats, without which the scheduler reverts it. */

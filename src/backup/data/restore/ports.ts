@@ -44,7 +44,7 @@ export interface Contents {
   /** @throws CommandError DAMAGED */
   check(): Promise<void>
   /** For storage. Resolves with notes for the user. @param restore the id of the open one */
-  send(to: Destination, document: ServiceDocument, restore: string | undefined): Promise<string[]>
+  send(to: Destination, document: ServiceDocument, restore: string): Promise<string[]>
   /** For a dump, which goes into this task, or a state. */
   load(to: Destination, taskId: string): Promise<void>
   /** For a dump: what the backup has. */

@@ -4,11 +4,8 @@
  */
 import {
   ContinueProvisionalVolumes,
-  ForgetNamedStorage,
-  ForgetStorage,
   StartProvisionalVolumes,
 } from '../../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../../protocol/work/older-wording.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { poll, retry, sleepUnless } from '../../../base/time.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
@@ -62,7 +59,7 @@ export class ProvisionalVolumes {
       await retry(clock, { everyMs: HEARTBEAT_MS, forMs: START_MS, signal, mayPass }, () =>
         callScheduler(client, StartProvisionalVolumes, {
           start_provisional_volumes: { name, lost: ids, force },
-        }).catch((error) => (isUnknownCall(error) ? this.#forget(lost) : Promise.reject(error))),
+        }),
       )
     if (this.#ids.length > 0) void this.#keep()
   }
@@ -107,22 +104,7 @@ export class ProvisionalVolumes {
     const { client, service: name } = this.#restorer
     const answer = await callScheduler(client, ContinueProvisionalVolumes, {
       continue_provisional_volumes: { name, ...(revert && { revert }) },
-    }).catch((error) => (isUnknownCall(error) ? undefined : Promise.reject(error)))
-    return answer?.continue_provisional_volumes.reverts ?? []
-  }
-
-  /** A scheduler of an older release can only give the lost volumes up. */
-  async #forget(lost: readonly Place[]): Promise<void> {
-    const { client, service: name, note } = this.#restorer
-    for (const { storage, index = 0 } of lost)
-      if (storage === undefined)
-        await callScheduler(client, ForgetStorage, { forget_storage: { name, index } })
-      else
-        await callScheduler(client, ForgetNamedStorage, {
-          forget_named_storage: { name: storage, keep: true },
-        })
-    note(
-      `${name}: warning: it stays empty if this command fails: the scheduler runs an older release`,
-    )
+    })
+    return answer.continue_provisional_volumes.reverts
   }
 }

@@ -7,7 +7,6 @@ import {
   type RunState,
   UpdateRun,
 } from '../../../../protocol/work/index.ts'
-import { findReason } from '../../../../protocol/work/older-wording.ts'
 import { usage } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
@@ -166,7 +165,7 @@ async function lastingObstacle(client: ClusterClient, id: RunId): Promise<string
   for (let looks = 0; looks < LOOKS_MAX; looks++) {
     await pause(LOOK_MS)
     const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
-    const obstacle = findReason(run, 'FITS_NOWHERE')
+    const obstacle = run.reasons?.find(({ code }) => code === 'FITS_NOWHERE')?.message
     if (obstacle !== undefined || !isActive(run) || run.progress?.running) return obstacle
   }
   return undefined

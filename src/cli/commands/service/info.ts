@@ -8,7 +8,6 @@ import type {
   WorkTask,
 } from '../../../../protocol/work/index.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
-import { causeOf } from '../../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
@@ -184,7 +183,7 @@ function renderFailures(
   const outputs = newestFirst.flatMap(({ output, ...failure }) =>
     (['stdout', 'stderr'] as const).flatMap((stream) => {
       const lines = (output?.[stream] ?? []).map((line) => `  ${printable(line)}\n`)
-      const id = idOf({ ...failure, part: causeOf(failure).failed_part })
+      const id = idOf({ ...failure, part: failure.failed_part })
       return lines.length === 0 ? [] : `Last lines of ${stream} of ${id}:\n${lines.join('')}`
     }),
   )

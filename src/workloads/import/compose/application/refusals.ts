@@ -1,8 +1,8 @@
 /** The scheduler's refusals name fields of documents. The user wrote lines of a Compose file. */
 import type { Finding } from '../../../../../protocol/work/index.ts'
 import { qualifyName } from '../../../../../protocol/work/names.ts'
-import { refusalsOf } from '../../../../../protocol/work/older-wording.ts'
 import { CommandError } from '../../../../base/command-error.ts'
+import { refusalsOf } from '../../../changes.ts'
 import { type Converted, findingText, type Project } from '../index.ts'
 import { nameOf } from '../site.ts'
 
