@@ -42,10 +42,10 @@ async function arrayAndService(c, fields) {
   want()
 }
 
-test('for a scheduler of 0.8.0, the master keeps room for a service beside the older tasks of an array', async () => {
+test('the master keeps room for a large task against the later tasks of its own framework', async () => {
   const c = await floodedCluster({ agents: 1 })
   await arrayAndService(c, { roomPriority: 2 })
-  await c.starts('large', 22_000)
+  await c.starts('large', 42_000)
   await c.stop()
 })
 

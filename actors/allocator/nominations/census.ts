@@ -28,17 +28,12 @@ export interface Occupant {
   /** Undefined if the occupant's framework has gone since the listing. */
   readonly client: Client | undefined
   readonly bundle: Bundle
-  /** `service` and `job` are tasks of Meseta's scheduler. `task` is any other task or executor. */
-  readonly kind: 'offer' | 'lent offer' | 'service' | 'job' | 'task'
+  /** `service` is an instance of a service. `task` is any other task or executor. */
+  readonly kind: 'offer' | 'lent offer' | 'service' | 'task'
   /** Monotonic ms at which the task started, or the offer was made. */
   readonly startMs: number
   /** The estimated time until the occupant ends. */
   readonly remainingMs: number
-  /**
-   * The time between the first and the last start among the listed tasks of the same workload: 30 s
-   * for tasks that are 5, 20 and 35 s old. About 0 if they were launched as one batch.
-   */
-  readonly launchSpanMs: number
 }
 
 export type Census = ReadonlyMap<Agent, readonly Occupant[]>
@@ -51,8 +46,11 @@ export function* takeCensus(
   const keyOf = ({ framework_id, workload, offer }: ListedOccupant) =>
     `${offer} ${framework_id} ${workload}`
   const everywhere = agents.flatMap(({ occupants }) => occupants)
-  const workloads = new Map(
-    [...groupBy(everywhere, keyOf)].map(([key, peers]) => [key, summarize(peers)]),
+  const estimators = new Map(
+    [...groupBy(everywhere, keyOf)].map(([key, peers]) => [
+      key,
+      expectedRemaining(peers.map(ageMsOf)),
+    ]),
   )
   const census = new Map<Agent, Occupant[]>()
   for (const { agent, occupants: all, atMs } of agents) {
@@ -61,23 +59,19 @@ export function* takeCensus(
       client: cluster.frameworks.get(listed.framework_id)?.clients.get(listed.role),
       bundle: bundleOf(merge(listed.resources), cluster.names),
       kind: kindOf(listed),
-      startMs: atMs - 1000 * listed.seconds,
-      remainingMs: workloads.get(keyOf(listed))!.remainingMs(1000 * listed.seconds),
-      launchSpanMs: workloads.get(keyOf(listed))!.launchSpanMs,
+      startMs: atMs - ageMsOf(listed),
+      remainingMs: estimators.get(keyOf(listed))!(ageMsOf(listed)),
     }))
     census.set(agent, occupants)
   }
   return census
 }
 
-function summarize(peers: readonly ListedOccupant[]) {
-  const ages = peers.map(({ seconds }) => 1000 * seconds)
-  const spreadMs = ages.reduce((a, b) => Math.max(a, b)) - ages.reduce((a, b) => Math.min(a, b))
-  return { remainingMs: expectedRemaining(ages), launchSpanMs: spreadMs }
+function ageMsOf({ seconds }: ListedOccupant): number {
+  return 1000 * seconds
 }
 
 function kindOf({ offer, workload }: ListedOccupant): Occupant['kind'] {
   if (offer !== undefined) return offer === 'LENT' ? 'lent offer' : 'offer'
-  if (workload?.startsWith('service/')) return 'service'
-  return workload?.startsWith('job/') ? 'job' : 'task'
+  return workload?.startsWith('service/') ? 'service' : 'task'
 }

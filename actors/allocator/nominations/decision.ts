@@ -32,7 +32,7 @@ import type { Nomination } from './state.ts'
 import { mayTake, topRoleOf } from './takeover.ts'
 
 /** Whether a demand may take what a nomination keeps. */
-type TakeoverRule = (cluster: Cluster, demand: Demand, nomination: Nomination) => boolean
+type TakeoverRule = (demand: Demand, nomination: Nomination) => boolean
 
 /**
  * Whether the demand may get one more nomination. It may not
@@ -55,7 +55,7 @@ export function mayNominate(
   if (nowMs < demand.pausedUntilMs || hasPreemptionPlan(cluster, demand)) return false
   if (nowMs < demand.declinedMs + KEEP_MS) return false
   for (const other of byDemand.keys()) if (isSameRequest(demand, other)) return false
-  const others = [...all].filter((each) => !mayReplace(cluster, demand, each, takesFrom))
+  const others = [...all].filter((each) => !mayReplace(demand, each, takesFrom))
   return isWithinBound(cluster, demand, others)
 }
 
@@ -93,25 +93,16 @@ function partWanted({ tree }: Cluster, demands: readonly Demand[]): number {
 }
 
 /** The demand may take the room, and then wait there for the rest of what it needs. */
-const mayAlwaysTake: TakeoverRule = (cluster, demand, nomination) =>
-  mayTake(cluster, demand, nomination) === 'always'
+const mayAlwaysTake: TakeoverRule = (demand, nomination) => mayTake(demand, nomination) === 'always'
 
 /** The demand may take the room, at least if its tasks then start at once. */
-const mayEverTake: TakeoverRule = (cluster, demand, nomination) =>
-  mayTake(cluster, demand, nomination) !== 'never'
+const mayEverTake: TakeoverRule = (demand, nomination) => mayTake(demand, nomination) !== 'never'
 
 /**
  * Whether the demand may end this nomination of its own top-level role, to stay within the bound.
  */
-function mayReplace(
-  cluster: Cluster,
-  demand: Demand,
-  nomination: Nomination,
-  takesFrom: TakeoverRule,
-): boolean {
-  return (
-    topRoleOf(nomination.demand) === topRoleOf(demand) && takesFrom(cluster, demand, nomination)
-  )
+function mayReplace(demand: Demand, nomination: Nomination, takesFrom: TakeoverRule): boolean {
+  return topRoleOf(nomination.demand) === topRoleOf(demand) && takesFrom(demand, nomination)
 }
 
 /**
@@ -130,7 +121,7 @@ export function nominate(
   const search = { demand, overtaking, agents, nowMs }
   // A self-ordered framework keeps room against its own tasks by itself. So unless a task of
   // another framework overtakes the demand, only a takeover is of use.
-  const latest = demand.isSelfOrdered && !overtaking.meetsOthers ? When.TAKEOVER : When.JOBS
+  const latest = demand.isSelfOrdered && !overtaking.meetsOthers ? When.TAKEOVER : When.OVERTAKERS
   return [
     ...nominateUntil(When.TAKEOVER, mayEverTake, cluster, search),
     ...nominateUntil(latest, mayAlwaysTake, cluster, search),
@@ -162,7 +153,7 @@ function nominateUntil(
     .flatMap((agent) => overtaking.placesOn(agent))
     .sort((a, b) => a.waitMs - b.waitMs || a.when - b.when)
   demand.yieldsToShares = overtaking.meetsSmallerShare && places.length < overtaking.tasks
-  const yielding = () => [...all].filter((each) => takesFrom(cluster, demand, each))
+  const yielding = () => [...all].filter((each) => takesFrom(demand, each))
   const made: Nomination[] = []
   while (places.length >= overtaking.tasks && mayNominate(cluster, demand, nowMs, takesFrom)) {
     const chosen = places.splice(0, overtaking.tasks)
@@ -172,9 +163,9 @@ function nominateUntil(
     if (!overtaking.isGuaranteed && wouldExceedRivals(cluster, demand, chosen)) break
     if (when !== When.TAKEOVER && !isWithinBound(cluster, demand, [...all])) {
       for (const each of all)
-        if (mayReplace(cluster, demand, each, takesFrom)) endNomination(cluster, each, nowMs)
+        if (mayReplace(demand, each, takesFrom)) endNomination(cluster, each, nowMs)
     }
-    const nomination = newNomination(demand, overtaking.isGuaranteed, when === When.JOBS, nowMs)
+    const nomination = newNomination(demand, overtaking.isGuaranteed, nowMs)
     const tasksByAgent = new Map<Agent, number>()
     for (const { agent } of chosen) tasksByAgent.set(agent, 1 + (tasksByAgent.get(agent) ?? 0))
     addNomination(cluster, nomination, tasksByAgent, yielding())
@@ -196,7 +187,7 @@ export function isNominatable(
   const rooms = cluster.nominations.rooms.get(agent) ?? []
   return (
     isSuitable(cluster, demand, agent) &&
-    rooms.every(({ nomination }) => takesFrom(cluster, demand, nomination))
+    rooms.every(({ nomination }) => takesFrom(demand, nomination))
   )
 }
 
@@ -226,17 +217,10 @@ function wouldExceedRivals(
   )
 }
 
-function newNomination(
-  demand: Demand,
-  isGuaranteed: boolean,
-  awaitsJobs: boolean,
-  nowMs: number,
-): Nomination {
+function newNomination(demand: Demand, isGuaranteed: boolean, nowMs: number): Nomination {
   // The patience is twice the wait so far, and at least 30 s: a task that has waited 5 minutes
-  // shows that the tasks in its way are long, and gets 10 minutes. A nomination that awaits jobs is
-  // made again when it lapses, so its 30 s are only the time between two searches for a better
-  // agent.
-  const patienceMs = awaitsJobs ? LAPSE_MS : Math.max(LAPSE_MS, 2 * (nowMs - demand.servedMs))
+  // shows that the tasks in its way are long, and gets 10 minutes.
+  const patienceMs = Math.max(LAPSE_MS, 2 * (nowMs - demand.servedMs))
   const times = { madeMs: nowMs, progressMs: nowMs, offeredMs: undefined }
-  return { demand, rooms: [], isGuaranteed, awaitsJobs, patienceMs, isDisplaced: false, ...times }
+  return { demand, rooms: [], isGuaranteed, patienceMs, isDisplaced: false, ...times }
 }

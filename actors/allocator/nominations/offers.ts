@@ -179,7 +179,7 @@ function offerOf(cluster: Cluster, { nomination, agent, kept }: NominatedRoom): 
 /**
  * The client has launched tasks with these resources. A launch does not name its request, so each
  * demand of the client is compared with the launch by size:
- * - The task does not fit, as 8 CPUs in a launch of 1: the demand was overtaken.
+ * - The task does not fit, as 8 CPUs in a launch of 1: the demand's wait goes on.
  * - The task fits, and the demand has a room on offer here: that nomination has succeeded, and
  *   ends.
  * - The task fits without such a room: the demand gets resources without help, and its wait
@@ -194,10 +194,7 @@ export function noteRoomUse(
 ): void {
   const rooms = cluster.nominations.rooms.get(agent)
   for (const demand of cluster.demands.get(client)?.values() ?? []) {
-    if (!fits(demand, agent, resources)) {
-      demand.overtakenMs = Math.min(demand.overtakenMs, nowMs)
-      continue
-    }
+    if (!fits(demand, agent, resources)) continue
     const own = rooms?.find((room) => room.nomination.demand === demand && isOnOffer(room))
     if (own === undefined) {
       restartWait(demand, nowMs)

@@ -41,7 +41,6 @@ import { isEligible } from '../requests/demands.ts'
 import { ANSWER_MS } from '../tuning.ts'
 import type { Census, Occupant } from './census.ts'
 import { quotaKeptBy } from './limit.ts'
-import { awaitedJobs } from './older-scheduler.ts'
 import { lackOf, placesIn, usableFor } from './part.ts'
 import type { Nomination } from './state.ts'
 
@@ -55,9 +54,7 @@ export const When = {
   TAKEOVER: 1,
   /** When overtakers have ended. */
   OVERTAKERS: 2,
-  /** When older tasks of the framework's own jobs have ended too (older-scheduler.ts). */
-  JOBS: 3,
-  NEVER: 4,
+  NEVER: 3,
 } as const
 
 /** Room for one task. */
@@ -89,7 +86,6 @@ export class Overtaking {
   readonly #cluster: Cluster
   readonly #demand: Demand
   readonly #nowMs: number
-  readonly #isAwaitedJob: (occupant: Occupant) => boolean
   readonly #refunds: Refund[] = []
   readonly #places = new Map<Agent, Place[]>()
   /** Names of the resources of which the quotas leave too little for one nomination. */
@@ -102,7 +98,6 @@ export class Overtaking {
     this.#cluster = cluster
     this.#demand = demand
     this.#nowMs = nowMs
-    this.#isAwaitedJob = awaitedJobs(cluster, demand, census, nowMs)
     this.#limited = need.amounts
       .filter(
         ({ number, millis }) =>
@@ -202,13 +197,12 @@ export class Overtaking {
     const inTheWay = leaving
       .filter(({ when }) => when !== When.NOW)
       .sort((a, b) => a.remainingMs - b.remainingMs)
-    let when: number = When.OVERTAKERS
     const rivals = new Set<Client>()
     for (const each of inTheWay) {
       if (places.length === this.tasks) break
       free = bundleOf(add(free.resources, each.bundle.resources), names)
-      when = Math.max(when, each.when)
-      addPlaces(free, { when, waitMs: each.remainingMs, rivals: [...rivals.add(each.client!)] })
+      rivals.add(each.client!)
+      addPlaces(free, { when: When.OVERTAKERS, waitMs: each.remainingMs, rivals: [...rivals] })
     }
     this.#places.set(agent, places)
   }
@@ -247,8 +241,7 @@ export class Overtaking {
     const { tree } = this.#cluster
     const demand = this.#demand
     if (client === undefined || kind === 'service') return When.NEVER
-    const isLater = startMs >= demand.sinceMs
-    if (!isLater && !this.#isAwaitedJob(occupant)) return When.NEVER
+    if (startMs < demand.sinceMs) return When.NEVER
     if (!this.isGuaranteed && tree.isAhead(client.leaf, demand.client.leaf)) {
       this.meetsSmallerShare ||= isPiece(bundle)
       return When.NEVER
@@ -257,12 +250,11 @@ export class Overtaking {
     // When its only task ends, a client ties with one that holds nothing. The client with fewer
     // offers so far wins a tie, and that may be the same one every time. A slow client is left to
     // lending, because its offer of kept room would block prompt clients for up to 30 s.
-    const isTask = kind === 'task' || kind === 'job'
     const losesTies = tree.dominantShare(demand.client.leaf) === 0 && !isSlow(demand.client)
-    const mayWinTie = isOfOther && isTask && losesTies
+    const mayWinTie = isOfOther && kind === 'task' && losesTies
     if (!isPiece(bundle) && !mayWinTie) return When.NEVER
     this.meetsOthers ||= isOfOther
-    return isLater ? When.OVERTAKERS : When.JOBS
+    return When.OVERTAKERS
   }
 
   /**

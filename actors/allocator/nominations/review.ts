@@ -203,7 +203,7 @@ function* decide(
     for (const nomination of ended) {
       // The tasks in the way have not ended, and may never end. So only tasks that started after
       // this nomination was made count as overtakers from now on.
-      if (hasLapsed(cluster, nomination, nowMs) && !nomination.awaitsJobs)
+      if (hasLapsed(cluster, nomination, nowMs))
         demand.sinceMs = Math.max(demand.sinceMs, nomination.madeMs)
       endNomination(cluster, nomination, nowMs)
     }

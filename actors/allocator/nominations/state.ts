@@ -47,11 +47,6 @@ export interface Nomination {
   rooms: readonly NominatedRoom[]
   /** When the nomination was made, its tasks were within the guarantee of their role. */
   readonly isGuaranteed: boolean
-  /**
-   * The nomination also waits for its framework's jobs that started before the request
-   * (older-scheduler.ts).
-   */
-  readonly awaitsJobs: boolean
   readonly madeMs: number
   /** The nomination lapses if nothing comes free for this long after `progressMs`. */
   patienceMs: number

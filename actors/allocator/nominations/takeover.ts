@@ -17,9 +17,7 @@
  *   subroles.
  * - gang: tasks that are of use only if they all start together.
  */
-import type { Cluster } from '../cluster.ts'
 import type { Demand } from '../requests/demand.ts'
-import { takeoverFromOlderJobs } from './older-scheduler.ts'
 import { isWithinGuarantee } from './overtaking.ts'
 import type { Nomination, Takeover } from './state.ts'
 
@@ -68,13 +66,13 @@ export function takeoverOf(facts: TakeoverFacts): Takeover {
 }
 
 /**
- * Applies the table, and then the rules for a scheduler of 0.8.0. Nobody takes room that has been
- * offered, and a demand does not take from its own nominations.
+ * Applies the table. Nobody takes room that has been offered, and a demand does not take from its
+ * own nominations.
  */
-export function mayTake(cluster: Cluster, demand: Demand, nomination: Nomination): Takeover {
+export function mayTake(demand: Demand, nomination: Nomination): Takeover {
   const { demand: other, offeredMs } = nomination
   if (other === demand || offeredMs !== undefined) return 'never'
-  const takeover = takeoverOf({
+  return takeoverOf({
     isSameFramework: demand.client.framework === other.client.framework,
     isSameTopRole: topRoleOf(demand) === topRoleOf(other),
     isGuaranteed: isWithinGuarantee(demand),
@@ -82,7 +80,6 @@ export function mayTake(cluster: Cluster, demand: Demand, nomination: Nomination
     isService: demand.isService,
     isNominationGuaranteed: nomination.isGuaranteed,
   })
-  return takeover === 'never' ? takeoverFromOlderJobs(cluster, demand, nomination) : takeover
 }
 
 export function topRoleOf({ client }: Demand): string {

@@ -42,8 +42,6 @@ export interface Demand {
   sinceMs: number
   /** When the tasks began to wait, or one of them last started. */
   servedMs: number
-  /** When the client first launched something in which these tasks do not fit, or Infinity. */
-  overtakenMs: number
   /** The value of `Cluster.launches` when a review of nominations last looked at the demand. */
   reviewedLaunches: number
   /** When the tasks were requested, not even an empty cluster could have run them. */

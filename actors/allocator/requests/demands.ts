@@ -69,7 +69,6 @@ function newDemand(
     isSelfOrdered: false,
     sinceMs: nowMs,
     servedMs: nowMs,
-    overtakenMs: Number.POSITIVE_INFINITY,
     reviewedLaunches: launches,
     isUnsatisfiable: false,
     isNew: true,
@@ -138,7 +137,6 @@ export function forgetWithdrawn({ demands, preemption }: Cluster, nowMs: number)
 export function restartWait(demand: Demand, nowMs: number): void {
   demand.sinceMs = nowMs
   demand.servedMs = nowMs
-  demand.overtakenMs = Number.POSITIVE_INFINITY
   demand.yieldsToShares = false
 }
 
