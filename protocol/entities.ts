@@ -122,17 +122,17 @@ export const DescribeHost = message(
       Type.Object({
         label: Type.String(),
         version: Type.Integer(),
-        /** Changes with its version and with the timers of its machine. Absent up to release 0.7. */
-        code: Type.Optional(Type.String()),
-        keeps_given_up: Type.Optional(Type.Boolean()),
+        /** Changes with its version and with the timers of its machine. */
+        code: Type.String(),
+        keeps_given_up: Type.Boolean(),
       }),
     ),
-    /** Only while its instance has never been healthy: the types that it leaves to other hosts. `types` lacks them if a host asks. */
+    /** Only while its instance has never been healthy: the types that it leaves to other hosts. */
     withheld: Type.Optional(
       Type.Array(Type.Object({ label: Type.String(), version: Type.Integer() })),
     ),
     /** Its node is not a task of a service. */
-    is_by_hand: Type.Optional(Type.Boolean()),
+    is_by_hand: Type.Boolean(),
     /** The number of entities in its memory. */
     active: Count,
   }),

@@ -35,7 +35,7 @@ export const HistoryEntry = Type.Object({
   /** Only with `historyBodies`. A body that is too large leaves only its size. */
   body: Type.Optional(Type.Unknown()),
   body_bytes: Type.Optional(Type.Integer()),
-  /** A node of an earlier release has written the entity before this entry, so turns may be missing. */
+  /** The entity was written in format 8 or lower before this entry, so turns may be missing. */
   follows_gap: Type.Optional(Type.Boolean()),
 })
 export type HistoryEntry = Static<typeof HistoryEntry>
@@ -47,7 +47,7 @@ export const EntityHistory = Type.Object({
   cursor: Type.String(),
   /** Some turns before these are no longer kept. With `after`, only turns since that cursor count. */
   has_missed: Type.Boolean(),
-  /** A node of an earlier release has written the entity since the last entry. */
+  /** The entity was written in format 8 or lower since the last entry. */
   ends_with_gap: Type.Optional(Type.Boolean()),
 })
 export type EntityHistory = Static<typeof EntityHistory>

@@ -112,7 +112,7 @@ test('a state that nobody asks after its restart is purged too', async () => {
   await e.w.stop()
 })
 
-test('the log of a release without times is purged within purgeMs of the upgrade', async () => {
+test('a log of format 7, which has no times, is purged within purgeMs of the upgrade', async () => {
   const e = await shop({ purgeMs: 20_000 })
   const writer = pid('state-log-writer', 'a')
   const { epoch } = await e.w.run(e.askActor(writer, Elect, {}))

@@ -8,7 +8,6 @@ import { message } from '../../protocol/message.ts'
 import { CommitVariables, FetchVariable } from '../../protocol/state.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
-import { releasedEntities } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the history of entities')
@@ -318,32 +317,19 @@ test('it leaves with its entity, and then leaves the disk', async () => {
   }
 })
 
-test('it leaves the disk also after an erasure through a node of 0.8.0', async () => {
-  const typeOf = ({ entity, createMachine }, options = {}) =>
-    entity(createMachine({ on: { MOVE: { actions: () => {} } } }), {
-      label: 'customer',
-      ...options,
-    })
-  const e = await entityWorld([
-    typeOf({ entity, createMachine }, { history: 5, historyBodies: true }),
-  ])
-  const ids = numbers(10).map((n) => `c-${n}`)
-  for (const id of ids) await e.outcome(e.get(id).create({ email: `${id}@example.org` }))
-  const released = await releasedEntities()
-  const children = [released.entities([typeOf(released)], { replicas: ['a'] })]
-  const old = await e.w.run(released.startNode({ name: 'old', ports: e.w.ports('old'), children }))
-  await e.w.advance(10_000)
-  const found = await e.w.run(Promise.all(ids.map((id) => e.get(id).inspect())))
-  const [kept, erased] = ids.filter((_, index) => found[index].node === 'old')
-  await e.outcome(e.get(erased).remove({ erase: true }))
-  await e.outcome(e.get(erased).create())
-  await e.w.run(old.stop())
-  await e.w.advance(30 * DAY)
+test('a record that was last written in format 8 leaves a gap', async () => {
+  const e = await shop()
+  const name = '@entity/order/o'
+  const record = unpack((await e.askState(FetchVariable, { name })).value)
+  await e.askState(CommitVariables, { store: [{ name, value: pack({ ...record, format: 8 }) }] })
+  assert.is((await e.outcome(e.order.history())).ends_with_gap, true)
+  await e.send('NOTE')
+  const { entries, ends_with_gap } = await e.outcome(e.order.history())
   assert.equal(
-    [kept, erased].map((id) => isOnDisk(e.w, `${id}@example.org`)),
-    [true, false],
+    entries.map(({ follows_gap }) => follows_gap),
+    [undefined, true],
   )
-  assert.equal((await e.outcome(e.get(erased).history())).entries, [])
+  assert.is(ends_with_gap, undefined)
   await e.w.stop()
 })
 

@@ -17,7 +17,7 @@ import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 import { albumMachine } from './xstate/album.ts'
-import album from './xstate/album-0.5.0.json' with { type: 'json' }
+import album from './xstate/album-format-5.json' with { type: 'json' }
 
 const test = suite('entities that are machines')
 
@@ -537,7 +537,7 @@ test('a guard runs once for each message', async () => {
   await e.w.stop()
 })
 
-test('the children that release 0.5.0 has stored go on, also with a changed definition', async () => {
+test('children that are stored in format 5 go on, also with a changed definition', async () => {
   const [Add, List] = ['ADD', 'LIST'].map((name) => message(name, 'A step.', Type.Unknown()))
   const inputs = []
   const upload = ({ input }) => new Promise(() => inputs.push(input))

@@ -105,17 +105,17 @@ test('in a service, nothing is retimed until the scheduler says that the update 
   await e.w.stop()
 })
 
-async function storeAsRelease7(e, names?: string[]) {
+async function storeInFormat7(e, names?: string[]) {
   for (const name of names ?? (await e.variables('@entity/'))) {
     const { format, ...record } = decodeRecord((await e.askState(FetchVariable, { name })).value)
     await e.askState(CommitVariables, { store: [{ name, value: encodeStored(record) }] })
   }
 }
 
-test('an upgrade from release 0.7 fires no timer, but the next update does', async () => {
+test('an upgrade fires no timer of a record of format 7, but the next update does', async () => {
   const e = await shop(cart(1, 100))
   await e.w.advance(2 * HOUR)
-  await storeAsRelease7(e)
+  await storeInFormat7(e)
   for (const _ of [1, 2]) await e.update(cart(2, 1))
   assert.is(await e.open(), 3)
   await e.update(cart(3, 1))
@@ -126,7 +126,7 @@ test('an upgrade from release 0.7 fires no timer, but the next update does', asy
 test('an update that brings the new release and a new machine at once fires the timers', async () => {
   const e = await shop(cart(1, 100))
   await e.w.advance(2 * HOUR)
-  await storeAsRelease7(e)
+  await storeInFormat7(e)
   e.w.ports('a').host.env = () => ({ [HAS_NEW_PROGRAM]: '1' })
   await e.update(cart(1, 1))
   assert.is(await e.open(), 0)
@@ -136,10 +136,10 @@ test('an update that brings the new release and a new machine at once fires the 
 test('an update that brings the new release and keeps the machine fires none', async () => {
   const e = await shop(cart(1, 100))
   await e.w.advance(2 * HOUR)
-  await storeAsRelease7(e)
+  await storeInFormat7(e)
   await e.update(cart(1, 1))
   await e.outcome(e.get('later').create())
-  await storeAsRelease7(e, ['@entity/cart/later'])
+  await storeInFormat7(e, ['@entity/cart/later'])
   await e.askState(CommitVariables, { expunge: ['@upgraded/cart'] })
   e.w.ports('a').host.env = () => ({ [HAS_NEW_PROGRAM]: '1' })
   await e.update(cart(1, 1))

@@ -153,7 +153,7 @@ test('an entity that it has written loses no turn, and is the only one that a re
   await e.w.stop()
 })
 
-/** Asks the instance directly, as a caller of release 0.8 does for a third of the entities. */
+/** Asks the instance directly, as a caller does that takes it for the former process of its node. */
 async function askInstance(e, id: string, message: string, more = {}) {
   const attempt = {
     to: { entity: 'account', id },
@@ -174,7 +174,7 @@ async function askInstance(e, id: string, message: string, more = {}) {
   return value ?? error.code
 }
 
-test('a caller of an earlier release reaches it, and it takes only what the others cannot', async () => {
+test('an outdated caller reaches it, and it takes only what the others cannot', async () => {
   const e = await bank()
   await e.update('c')
   const { types } = await e.w.run(e.askActor(pid('entities', 'c'), DescribeHost, {}))

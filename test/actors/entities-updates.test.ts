@@ -187,7 +187,7 @@ test('nothing waits for a reminder whose message a later version has removed', a
   await e.w.stop()
 })
 
-test('nothing waits for a message of release 0.5 that does not fit, and a migration delivers it', async () => {
+test('nothing waits for a message of format 5 that does not fit, and a migration delivers it', async () => {
   const e = await entityWorld(box([Fee]))
   const value = encodeBody({ type: 'FEE', body: { euros: 1 }, from: { entity: 'box', id: 'x' } })
   const store = [{ name: mailName({ entity: 'box', id: 'y' }, 1, 'old'), value }]

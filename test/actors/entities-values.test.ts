@@ -32,7 +32,7 @@ test('an error keeps the fields that can be stored, and its message in JSON', ()
   assert.is(copy(new DOMException('late', 'TimeoutError')).name, 'TimeoutError')
 })
 
-test('a body loses its undefined fields, and has the checksum that release 0.5 stored with its key', () => {
+test('a body loses its undefined fields, and has the checksum that its key has in format 5', () => {
   const body = encodeBody({ a: undefined, b: -0, c: Object.create(null), d: new TypeError('e') })
   assert.equal(Object.keys(decodeData(body)), ['b', 'c', 'd'])
   assert.is(checksumOf({ message: 'PAY', body }), 1042499596)

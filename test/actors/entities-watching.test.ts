@@ -224,8 +224,6 @@ test('the id of an event hides only what its client has seen, whatever it follow
   assert.equal(await after(['y', 'z', 'x']), ['update z'])
   assert.equal(await after(['y']), [])
   assert.is((await open(['x'], first.last)).status, 204)
-  // As release 0.6 wrote it.
-  assert.equal(await after(['x', 'y', 'z'], `${first.last.replaceAll(/\w+_/g, '')}.`), ['update z'])
   await end()
 })
 

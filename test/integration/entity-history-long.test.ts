@@ -1,12 +1,10 @@
-/** The commands that tell what has happened to an entity, on a real broker and disk, also beside a node of release 0.8.0. */
-import { readFileSync } from 'node:fs'
+/** The commands that tell what has happened to an entity, on a real broker and disk. */
 import { join } from 'node:path'
 import * as xstate from 'xstate'
 import * as library from '../../actors/entities/index.ts'
 import * as runtime from '../../src/runtime/library.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
-import { releasedEntities } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -15,7 +13,6 @@ const test = suite('what has happened to an entity')
 const broker = natsServerFor(test)
 const slow = { timeoutMs: 300_000 }
 const folder = temporaryDirectory('wallet')
-const present = { ...xstate, ...library, ...runtime }
 const { entity, entityRef, connectEntities } = library
 const env = () => ({ MESETA_NATS_URL: broker().url, MESETA_REQUEST_TIMEOUT_MS: '60000' })
 const numbers = (length: number) => Array.from({ length }, (_, n) => n)
@@ -47,21 +44,20 @@ const Transfer = entity(
 )
 
 /** Its state never has the address, so only a history can. */
-const customerOf = ({ entity, createMachine }, options = {}) =>
-  entity(
-    createMachine({
-      initial: 'here',
-      states: { here: { on: { MOVE: 'there' } }, there: { on: { MOVE: 'here' } } },
-    }),
-    { label: 'customer', ...options },
-  )
-const Customer = customerOf(present, { history: 5, historyBodies: ['MOVE'] })
+const Customer = entity(
+  xstate.createMachine({
+    initial: 'here',
+    states: { here: { on: { MOVE: 'there' } }, there: { on: { MOVE: 'here' } } },
+  }),
+  { label: 'customer', history: 5, historyBodies: ['MOVE'] },
+)
 
-async function start(name: string, { startNode, systemPorts, natsTransport, entities }, types) {
-  const transport = natsTransport({ servers: [broker().url] })
-  const ports = systemPorts({ transport, log: { level: 'fatal' } })
-  const options = { replicas: ['new'], path: join(folder, name) }
-  const node = await startNode({ name, ports, children: [entities(types, options)] })
+async function start(name: string, types) {
+  const transport = runtime.natsTransport({ servers: [broker().url] })
+  const ports = runtime.systemPorts({ transport, log: { level: 'fatal' } })
+  const options = { replicas: [name], path: join(folder, name) }
+  const children = [library.entities(types, options)]
+  const node = await runtime.startNode({ name, ports, children })
   closers.push(() => node.stop())
   return node
 }
@@ -90,7 +86,7 @@ async function refused(line: string, expected: number, text: RegExp): Promise<vo
 }
 
 test.before(async () => {
-  await start('new', present, [Transfer, Account, Customer])
+  await start('new', [Transfer, Account, Customer])
   customers = await connect(Customer)
 }, slow)
 
@@ -181,57 +177,5 @@ test('a saved file keeps a history', slow, async () => {
   await done(`store restore ${file} --force`)
   assert.is(await done('entity history transfer t-18 -o json'), before)
 })
-
-test(
-  'a node of 0.8.0 works beside it and leaves a gap, and its erasure deletes a history',
-  slow,
-  async () => {
-    const ids = numbers(30).map((n) => `c-${n}`)
-    const move = (id: string) => customers.get(id).send({ type: 'MOVE', to: `${id}@example.org` })
-    await Promise.all(
-      ids.map((id) =>
-        customers
-          .get(id)
-          .create()
-          .then(() => move(id)),
-      ),
-    )
-    const released = await releasedEntities()
-    const old = await start('old', released, [customerOf(released)])
-    const onOld = async () => {
-      const found = await Promise.all(ids.map((id) => customers.get(id).inspect()))
-      return ids.filter((_, index) => found[index].node === 'old')
-    }
-    await until(async () => (await onOld()).length > 0, { timeoutMs: 60_000 })
-    const [kept, erased] = await onOld()
-
-    await move(kept)
-    const between = await customers.get(kept).history()
-    assert.equal([between.entries.length, between.ends_with_gap], [2, true])
-    assert.match(
-      await done(`entity get customer ${kept}`),
-      /node +old\n[\s\S]*timers +-[\s\S]*old runs an older release/,
-    )
-    assert.is(await done('entity stuck customer -o name'), '')
-
-    await customers.get(erased).remove({ erase: true })
-    await customers.get(erased).create()
-    assert.equal((await customers.get(erased).history()).entries, [])
-    const saved = join(temporaryDirectory('saved'), 'erased.state')
-    await done(`store save ${saved} --node new`)
-    assert.equal(
-      [kept, erased].map((id) => readFileSync(saved).includes(`${id}@example.org`)),
-      [true, false],
-    )
-
-    await old.stop()
-    await move(kept)
-    const { entries } = await customers.get(kept).history()
-    assert.equal(
-      entries.map(({ after, follows_gap }) => `${follows_gap ? 'gap, ' : ''}${after}`),
-      ['here', 'there', 'gap, there'],
-    )
-  },
-)
 
 test.run()

@@ -28,12 +28,6 @@ export async function release(version: string): Promise<Release> {
   }
 }
 
-/** What a program of release 0.8.0 needs to host entities: `entity`, `entities`, `startNode` and its ports, and XState. */
-export function releasedEntities() {
-  const directory = unpacked('0.8.0', 'entities.tar.gz')
-  return import(pathToFileURL(join(directory, 'dist', 'src', 'entities.js')).href)
-}
-
 function unpacked(version: string, archive: string): string {
   const directory = temporaryDirectory(`release-${version}`)
   execFileSync('tar', ['xzf', join(tests, 'data', `release-${version}`, archive), '-C', directory])

@@ -16,7 +16,9 @@ import {
   PingCaller,
   REMOVE,
 } from '../../../protocol/entities.ts'
+import { ReadHistory } from '../../../protocol/entity-history.ts'
 import type { Message } from '../../../protocol/message.ts'
+import { defined } from '../../../src/base/defined.ts'
 import {
   type Actors,
   CallError,
@@ -45,7 +47,6 @@ import type {
   MessageSetWith,
   WithHistory,
 } from './handles.ts'
-import { askForHistory } from './history.ts'
 import { Placement } from './placement.ts'
 import { TRACER } from './spans.ts'
 import { Watching, type WithCaller } from './watching.ts'
@@ -124,7 +125,8 @@ export function entitiesOf(
       create: (input, options) => ask(creationOf(type), input, options),
       send: async (event, options) => ask(...requestOf(type, event), options),
       remove: (options) => ask(options?.erase ? ERASE : REMOVE, null, options),
-      history: (options) => askForHistory(askerOf, id, options),
+      history: ({ after, timeoutMs, signal } = {}) =>
+        ask(ReadHistory, defined({ id, after }), { timeoutMs, signal }),
       watch: (options) => watching.watch({ entity: label, id }, options),
       async waitFor(condition, options) {
         const problem = conditionProblem(known, condition)

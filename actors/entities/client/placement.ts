@@ -29,7 +29,7 @@ export interface Host {
   /** The version of each type that the host serves, by label. Withheld types are not included. */
   readonly versions: ReadonlyMap<string, number>
   /** By label, a text that changes with the type's version and with the timers of its machine. */
-  readonly codes: ReadonlyMap<string, string | undefined>
+  readonly codes: ReadonlyMap<string, string>
   /**
    * The labels of the types with `keepGivenUp`, whose given-up messages must not be discarded for
    * room.
@@ -171,7 +171,7 @@ export class Placement {
 }
 
 function hostOf(pid: Pid, { service, types: all, withheld }: Reply<typeof DescribeHost>): Host {
-  // A host on trial lists its withheld types among `types` too, when a caller asks.
+  // A host on trial lists its withheld types among `types` too.
   const types = all.filter(({ label }) => !withheld?.some((each) => each.label === label))
   return {
     pid,

@@ -36,11 +36,6 @@ import type {
  * process time for other work. With 1,001 watchers, the pause between polls is 100 ms.
  */
 const SHARE_MS = 0.1
-/**
- * A node of release 0.5 answers a poll with NOT_UNDERSTOOD. The poll is repeated for this long,
- * because during an upgrade a newer node takes over within that time.
- */
-const UPGRADE_MS = 60_000
 /** The pause after a failed poll. */
 const RETRY_MS = 1_000
 /**
@@ -247,7 +242,6 @@ async function ask(
 ): Promise<PollResult> {
   const { clock } = caller
   const { readers, ended } = poll
-  const startMs = clock.monotonic()
   const restMs = last?.restMs ?? 0
   const report = (outage: CallError) => {
     if (poll.outage !== undefined) return
@@ -265,12 +259,8 @@ async function ask(
         const answer = await caller.ask(to, WATCH, cursor, { signal: ended.signal })
         return newsOf(answer, SHARE_MS * (readers.size - 1))
       } catch (error) {
-        const { code } = error as CallError
-        if (code !== 'NOT_UNDERSTOOD') {
-          if (last === undefined || !outages.has(code)) throw error
-          report(error as CallError)
-        } else if (clock.monotonic() > startMs + UPGRADE_MS)
-          throw new CallError(code, `the node of ${nameOf(to)} is too old to watch`, 'Upgrade it.')
+        if (last === undefined || !outages.has((error as CallError).code)) throw error
+        report(error as CallError)
       }
     }
   } finally {

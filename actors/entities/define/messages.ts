@@ -26,7 +26,7 @@ export interface MessageEvent {
 
 /** What the sender of a message knew about the type of its receiver. */
 export interface Stamp {
-  /** The version of the type in the sender's code. Release 0.5.0 and `meseta entity` send none. */
+  /** The version of the type in the sender's code. Absent from `meseta entity`, and in format 5. */
   readonly version?: number
   /** The last version that has changed this message, and so the lowest version that can read it. */
   readonly version_min?: number

@@ -82,8 +82,8 @@ export class AnswerBudget {
    */
   flush(): void {
     if (this.#sent.total < PING_BYTES) return
-    // Any outcome of the ping frees the bytes, or else they would count for ever: callers of
-    // release 0.5.0 refuse the ping, and other callers may have ended.
+    // Any outcome of the ping frees the bytes, or else they would count for ever for a caller
+    // that has ended.
     for (const [caller, bytes] of this.#sent.callers)
       this.#cx.ask(caller, PingCaller, {}, { timeoutMs: PING_MS }, () =>
         this.#unreceived.add(caller, -bytes),

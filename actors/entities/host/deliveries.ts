@@ -216,8 +216,8 @@ export class Deliveries {
       // If version 1 wrote a type of message that version 2 no longer declares, no update will take
       // the message. The sender's later messages would wait for ever, so they pass.
       const wasRemoved = version < receiver.version && !receiver.declared.has(type)
-      // Release 0.5 stores no version with a message, and lets later messages pass a misfit. An
-      // upgrade must not stop those later messages.
+      // A message of format 5 has no version. It was stored when later messages passed a misfit, and
+      // an upgrade must not stop those.
       const blocksNothing = wasRemoved || stored.version === undefined
       return { event, type, sender, misfit: reasonOf(error), blocksNothing }
     }

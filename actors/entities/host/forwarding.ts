@@ -8,8 +8,8 @@
  * version 2, which adds the message `REFUND`. Node 3 forwards `PAY` to node 1, and hands the answer
  * back. Node 3 also forwards `REFUND`, but node 1 does not know that message, so node 3 runs it.
  *
- * So it does not matter why a caller has chosen the node on trial: callers of releases up to 0.8
- * send that node its full share, and other callers may take it for the node's former process.
+ * So it does not matter why a caller has chosen the node on trial. For example, a caller may take
+ * it for the node's former process.
  */
 import { AskEntity } from '../../../protocol/entities.ts'
 import { failure } from '../../../protocol/errors.ts'

@@ -33,7 +33,6 @@ import {
   GroupChanged,
   joinGroup,
   type Pid,
-  parsePid,
   pid,
   table,
 } from '../../../src/runtime/index.ts'
@@ -386,18 +385,12 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       const withheld = all.flatMap(({ label, version }) =>
         trial.withholds(label) ? { label, version } : [],
       )
-      // Release 0.8 ignores `withheld`. Its hosts must keep the entities of a withheld type, so a
-      // host that asks is not told of that type. Its callers must be able to reach this node, so a
-      // caller is told of all types. All hosts have the same actor id, which identifies a host.
-      const isHostAsking = parsePid(cx.from).id === parsePid(cx.self).id
-      const versions = all
-        .filter(({ label }) => !(isHostAsking && trial.withholds(label)))
-        .map((type) => ({
-          label: type.label,
-          version: type.version,
-          code: codeOf(type),
-          keeps_given_up: type.keepGivenUp,
-        }))
+      const versions = all.map((type) => ({
+        label: type.label,
+        version: type.version,
+        code: codeOf(type),
+        keeps_given_up: type.keepGivenUp,
+      }))
       const service = placement.service ?? ''
       const is_by_hand = cx.host.env().MESETA_SERVICE === undefined
       const description = { service, types: versions, is_by_hand, active: activations.size }

@@ -47,8 +47,7 @@ export interface Inspection {
   readonly active?: readonly string[]
   /**
    * When the machine entered the `active` states. For a table, which is a type without a machine,
-   * when the snapshot last changed. Absent if an earlier release wrote the record without that
-   * time.
+   * when the snapshot last changed. May be absent for a record of format 8 or lower.
    */
   readonly since_ms?: number
   /** Why the entity cannot be loaded, or is set aside. */
@@ -63,10 +62,7 @@ export interface Inspection {
   }>
   /** The number of invocations. */
   readonly invocations: number
-  /**
-   * Each invocation, if there are any and the request has asked for them. A node of an earlier
-   * release leaves this field out.
-   */
+  /** Each invocation, if there are any and the request has asked for them. */
   readonly promises?: readonly AwaitedPromise[]
   /** The invocations that have failed, if any. */
   readonly failing_invocations?: ReadonlyArray<{
@@ -131,9 +127,8 @@ export function inspect(
 }
 
 /**
- * When the entity reached its present state. Earlier releases store only `entered`, which has a
- * time for each active state. The latest counts: of 12:00 for `open` and 12:05 for `open.paying`,
- * 12:05.
+ * When the entity reached its present state. Formats up to 8 have only `entered`, with a time for
+ * each active state. The latest counts: of 12:00 for `open` and 12:05 for `open.paying`, 12:05.
  */
 function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
   return since_ms ?? (entered && Math.max(...entered.map(([, sinceMs]) => sinceMs)))

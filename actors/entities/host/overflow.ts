@@ -117,8 +117,8 @@ export class Overflow {
   }
 
   /**
-   * Updates `givenUp` and `percent`, and returns the room. Returns undefined if no message is given
-   * up, or if a node of release 0.7, which does not tell the room, serves the replicated state.
+   * Updates `givenUp` and `percent`, and returns the room. Returns undefined if no message is
+   * given up.
    */
   async #measure(): Promise<Room | undefined> {
     const query = { prefix: GIVEN_UP_PREFIX, counts: true, measures: true }

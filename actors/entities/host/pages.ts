@@ -14,7 +14,13 @@ import {
   INSPECT,
   ListEntities,
 } from '../../../protocol/entities.ts'
-import { absenceOf, FindSent, ListHolders } from '../../../protocol/entity-history.ts'
+import {
+  absenceOf,
+  type EntityHistory,
+  FindSent,
+  ListHolders,
+  ReadHistory,
+} from '../../../protocol/entity-history.ts'
 import { ListGivenUp, ShowEntity, ShowType } from '../../../protocol/entity-pages.ts'
 import { toJson } from '../../../protocol/json.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
@@ -23,7 +29,6 @@ import { defined } from '../../../src/base/defined.ts'
 import { jsonOf } from '../../../src/base/json-of.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import { type Caller, errorOf } from '../client/caller.ts'
-import { askForHistory } from '../client/history.ts'
 import { reasonOf } from '../define/messages.ts'
 import type { Hosted } from '../define/turn.ts'
 import { decodeGivenUp, GIVEN_UP_PREFIX, parseGivenUp } from '../store/given-up.ts'
@@ -144,12 +149,10 @@ async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typ
  * Reads the entity's history. Returns undefined if the record is damaged, because such an entity
  * must still have a page, which shows the problem. Any other error fails the page.
  */
-async function historyOf({ caller }: PagesHost, { entity, id }: EntityAddress) {
-  const history = await askForHistory(
-    (id) => (message, body, options) => caller.ask({ entity, id }, message, body, options),
-    id,
-    patience,
-  ).catch((error) => (error.code === 'ENTITY_UNREADABLE' ? undefined : Promise.reject(error)))
+async function historyOf({ caller }: PagesHost, address: EntityAddress) {
+  const history: EntityHistory | undefined = await caller
+    .ask(address, ReadHistory, { id: address.id }, patience)
+    .catch((error) => (error.code === 'ENTITY_UNREADABLE' ? undefined : Promise.reject(error)))
   const entries = history?.entries.map((each) => defined({ ...each, body: lineOf(each.body) }))
   return history && { ...history, entries: entries! }
 }

@@ -135,17 +135,11 @@ export class Query {
   #countAll(paths: readonly string[]): void {
     const counts = Object.fromEntries(paths.map((path) => [path, 0]))
     let left = paths.length
-    const count = (path: string, after: string): void => {
-      const prefix = indexPrefix(this.#type.label, path)
-      this.#names({ prefix, after, limit: SCANNED_MAX, counts: true }, (page) => {
-        // A replicated state of release 0.5 cannot count, and sends the names, which are added up:
-        // 12,000 entities take pages of 5,000, 5,000 and 2,000.
-        counts[path] = page.count ?? counts[path]! + page.names.length
-        if (page.more) count(path, page.names.at(-1)!)
-        else if (--left === 0) this.#answer(counts)
+    for (const path of paths)
+      this.#names({ prefix: indexPrefix(this.#type.label, path), counts: true }, ({ count }) => {
+        counts[path] = count!
+        if (--left === 0) this.#answer(counts)
       })
-    }
-    for (const path of paths) count(path, '')
     if (paths.length === 0) this.#answer(counts)
   }
 

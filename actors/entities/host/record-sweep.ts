@@ -165,8 +165,8 @@ export class RecordSweep {
   }
 
   /**
-   * Gives `then` the machine types whose records may be retimed although an earlier release wrote
-   * them. Such records have no `format`, and are retimed only if the type's code has changed since
+   * Gives `then` the machine types whose records may be retimed although they are of format 7 or
+   * lower. Such records have no `format`, and are retimed only if the type's code has changed since
    * (retiming.ts). `then` gets undefined if the replicated state does not answer.
    */
   #findUpdated(found: readonly Found[], then: (updated?: ReadonlySet<Hosted>) => void): void {

@@ -9,7 +9,7 @@
  * a timer fires, so the former code can still read the record after a revert.
  *
  * An *upgrade* installs a new release of Meseta, and an *update* deploys new code of the user.
- * Releases up to 0.7 did not retime, so their records may miss the changes of many past updates. An
+ * Records of format 7 or lower were never retimed, and may miss the changes of many past updates. An
  * upgrade alone must not fire all those timers at once. So the variable `@upgraded/LABEL` names the
  * code of the type that first met such records, and only other code retimes them.
  *
@@ -34,7 +34,7 @@ import {
 import { isAfter } from '../xstate/fit-timers.ts'
 import { codeOf, type Rollout } from './rollout.ts'
 
-/** Stands for the unknown code that ran on the earlier release. `codeOf` never returns it. */
+/** Stands for the unknown code that wrote the old records. `codeOf` never returns it. */
 const EARLIER_CODE = 'earlier'
 /** The most records that one request reads. */
 const PAGE_LENGTH = 256
@@ -69,7 +69,7 @@ interface RetimingHost {
   readonly rollout: Rollout
 }
 
-/** Decides for each type whether the records that a release up to 0.7 wrote may be retimed. */
+/** Decides for each type whether the records of format 7 or lower may be retimed. */
 export class Upgrade {
   readonly #host: RetimingHost
   /**
@@ -82,7 +82,7 @@ export class Upgrade {
   }
 
   /**
-   * Whether the code of a type has changed since a release up to 0.7 last ran the type. The first
+   * Whether the code of a type has changed since the type last wrote format 7 or lower. The first
    * node that asks stores its verdict in `@upgraded/LABEL`. For example, a plain upgrade with the
    * code `1/abc` stores `1/abc`, and the answer is false until an update brings `1/def`.
    */
@@ -112,7 +112,7 @@ export class Upgrade {
 }
 
 /**
- * Whether this code wrote the latest of the type's records from a release up to 0.7, which are the
+ * Whether this code wrote the latest of the type's records of format 7 or lower, which are the
  * records without `format`. If so, the update has changed some other part of the program, and for
  * this type it is only an upgrade.
  */

@@ -179,8 +179,7 @@ class Search {
         cx.ask(pid, ListHolders, body, { timeoutMs: HOST_MS }, resolve),
       )
       if (!outcome.ok) {
-        const isOlder = outcome.error.code === 'NOT_UNDERSTOOD'
-        this.#gaps.add(`${node} ${isOlder ? 'runs an older release' : 'does not answer'}`)
+        this.#gaps.add(`${node} does not answer`)
         return []
       }
       const { holders, reasons, is_incomplete } = outcome.value

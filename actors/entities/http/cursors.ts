@@ -32,13 +32,10 @@ export class Cursors {
   constructor({ headers, url }: Request, targets: readonly Target[]) {
     const last = headers.get('last-event-id') ?? new URL(url).searchParams.get('lastEventId') ?? ''
     const parts = last.split('.').filter((part) => /^[\w-]{0,64}$/.test(part))
-    // A server of release 0.6 sends ids without tags, as `CURSOR.CURSOR`. The first cursor then
-    // belongs to the first target, and so on, provided that the counts match.
-    const isUntagged = parts.length === targets.length && !last.includes('_')
     this.#tags = targets.map(tagOf)
-    this.#cursors = isUntagged
-      ? parts
-      : this.#tags.map((tag) => parts.find((part) => part.startsWith(tag))?.slice(tag.length) ?? '')
+    this.#cursors = this.#tags.map(
+      (tag) => parts.find((part) => part.startsWith(tag))?.slice(tag.length) ?? '',
+    )
   }
 
   /** Whether the client has the final state of every target. */

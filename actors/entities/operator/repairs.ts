@@ -94,8 +94,7 @@ async function list(
         more = page.more
       }
     } catch (error) {
-      const { code, message } = error as Error & { code?: string }
-      gaps.push(code === 'NOT_UNDERSTOOD' ? `${node} runs an older release` : `${node}: ${message}`)
+      gaps.push(`${node}: ${(error as Error).message}`)
     }
   }
   const names = await namesIn(service.state, GIVEN_UP_PREFIX, (name) => isWanted(givenUpItem(name)))

@@ -14,8 +14,8 @@
  * The bytes hold `[value]`, or `[value, details]` if there are details. Example: in `[7, -0]`, the
  * array is value 1, the 7 is value 2, and the zero is value 3. So the details are `[[3, true]]`.
  *
- * Details are not tags because a node of release 0.5 ignores details, but would refuse a tag that
- * it does not know. traces.ts appends further items to the outer list of a stored event.
+ * Values of format 5 have no details. traces.ts appends further items to the outer list of a stored
+ * event.
  */
 import { crc32 } from 'node:zlib'
 import { decode, pack } from '../../../protocol/codec.ts'
@@ -149,7 +149,7 @@ function shrinkErrors(bytes: Uint8Array, excess: number, spared: number): Uint8A
 /**
  * A checksum that tells whether two requests with one idempotency key are the same request. The
  * order of fields does not count, so `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are the same. Details do
- * not count either, so a caller of release 0.5, which writes none, gets the same checksum.
+ * not count either, so the checksums in keys of format 5, which has none, still match.
  */
 export function checksumOf(request: { message: string; body: Uint8Array }): number {
   const sorted = (value: unknown): unknown => {

@@ -9,8 +9,8 @@
  * MessagePack. So a turn appends bytes, and need not decode and encode all earlier entries.
  *
  * A *stamp* is the time of an entry in microseconds, and rises with each entry. A *cursor* is a
- * stamp in base 36, with which a reader asks for the later entries. A *gap* is a time in which a
- * release without histories may have taken turns.
+ * stamp in base 36, with which a reader asks for the later entries. A *gap* is a time in which
+ * the record was written in format 8 or lower, which adds no entries.
  */
 import { pack, unpack } from '../../../protocol/codec.ts'
 import type { EntityHistory, HistoryEntry } from '../../../protocol/entity-history.ts'

@@ -66,8 +66,8 @@ export async function labelsIn(state: StateAccess, prefix: string): Promise<Map<
     if (name === undefined) return counts
     const [label = ''] = name.slice(prefix.length).split('/')
     const folder = { prefix: `${prefix}${label}/`, counts: true }
-    const { count, names } = await state.ask(ListVariables, folder)
-    counts.set(label, count ?? names.length)
+    const { count } = await state.ask(ListVariables, folder)
+    counts.set(label, count!)
     // `0` is the character after `/`, so `order0` sorts after every name in `order/`. No variable
     // is called `order0`, because each has a slash after its label, so the skip misses nothing.
     after = name.startsWith(folder.prefix) ? `${prefix}${label}0` : name

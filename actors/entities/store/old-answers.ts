@@ -31,7 +31,7 @@ export function copiesIn({ callers, keys, emitted }: EntityRecord): number {
  * Whether the record may hold old answers or events. A removed entity does not count, because it
  * wakes by itself to delete its record.
  *
- * Releases up to 0.7 write neither `format` nor `has_old_answers`. In their records, a single copy
+ * Records of format 7 or lower have neither `format` nor `has_old_answers`. There, a single copy
  * most likely shows the present state, so only two or more copies count as old.
  */
 export function hasOldAnswers(record: EntityRecord): boolean {

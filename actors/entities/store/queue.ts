@@ -15,8 +15,7 @@
  * its first place in each pool. An entity with 50 invocations in one pool needs one variable.
  *
  * With the `!`, pool and time have the 16 characters of a timer's time, and sort before every
- * timer. So a node of release 0.7 takes a ticket for an overdue timer: that node loads the entity,
- * and runs its invocations.
+ * timer.
  */
 import { crc32 } from 'node:zlib'
 import type { InvokeLimits } from '../define/definition.ts'
@@ -105,8 +104,8 @@ export function placesOf(
 
 /**
  * Puts the new places into the record, and replaces the entity's tickets. Unchanged tickets are
- * stored again too, because a node of release 0.7 removes tickets but keeps the field `queued`. So
- * the field does not prove that the tickets exist.
+ * stored again too, because a record that was last written in format 7 may have the field `queued`
+ * without its tickets.
  */
 export function storeQueued(
   record: EntityRecord,

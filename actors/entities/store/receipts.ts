@@ -96,7 +96,7 @@ export class Receipts {
   readonly #options: KeyOptions
   /**
    * A time before which all loaded keys were added. It stands in for `added_ms`, which the keys of
-   * releases up to 0.6 lack. Each request with a key has left a receipt too, so the latest
+   * formats up to 6 lack. Each request with a key has left a receipt too, so the latest
    * `sent_ms` of any caller, plus `CALLER_MS`, is such a time.
    */
   readonly #addedMsMax: number

@@ -7,8 +7,8 @@
  *   write.
  * - A *cursor* says what a watcher has seen last: a revision, with the checksum of its view.
  *
- * A revision alone would not do as a cursor. A restore from a backup, or a node of release 0.5, can
- * change the state without raising the stamp, and only the checksum then shows the change.
+ * A revision alone would not do as a cursor. A restore from a backup can change the state without
+ * raising the stamp, and only the checksum then shows the change.
  *
  * Views are kept only in memory. Batches are also stored in the record, because a watcher can skip
  * a view and still be up to date, but cannot get a skipped event from a later view.

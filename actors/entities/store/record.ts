@@ -21,8 +21,8 @@
  * - A *receipt* is the stored answer to a request, and a *key* is a user's idempotency key. Both
  *   make a repeated request take effect once (receipts.ts).
  *
- * Nodes of earlier releases may read and write the same records during an upgrade. They keep the
- * fields that they do not know, but do not update those fields.
+ * A node keeps the fields that it does not know, but does not update them. So a record that was last
+ * written in an earlier format may have outdated fields of a later one.
  */
 import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
@@ -47,10 +47,7 @@ const StoredHistory = Type.Object({
   length: Type.Integer(),
   /** The stamp of the newest turn that the history no longer has. */
   dropped: Type.Number(),
-  /**
-   * A release without histories has written the record since the last entry, so turns may be
-   * missing.
-   */
+  /** The record was written in format 8 or lower since the last entry, so turns may be missing. */
   has_gap: Type.Optional(Type.Boolean()),
 })
 export type StoredHistory = Static<typeof StoredHistory>
@@ -115,7 +112,7 @@ const Key = Type.Object({
    * checksum is refused.
    */
   checksum: Type.Integer(),
-  /** When the entity took the request. Absent from the keys of releases up to 0.6. */
+  /** When the entity took the request. Absent in formats up to 6. */
   added_ms: Type.Optional(Type.Number()),
   /**
    * When the key expires, by the option `keysMs` of that time. A lower `keysMs` ends the key
@@ -133,7 +130,7 @@ const FailingRun = Type.Object({
   id: Type.String(),
   failures: Type.Integer(),
   failed_ms: Type.Number(),
-  /** When the pause ends. Absent up to release 0.7. */
+  /** When the pause ends. Absent in formats up to 7. */
   again_ms: Type.Optional(Type.Number()),
   error: Type.String(),
   is_given_up: Type.Boolean(),
@@ -147,7 +144,7 @@ const Queued = Type.Object({ run: Type.String(), pool: Type.String(), place: Typ
 export type Queued = Static<typeof Queued>
 
 const EntityRecord = Type.Object({
-  /** Absent if only releases up to 0.7 have written the record. */
+  /** Absent in formats up to 7. */
   format: Type.Optional(Type.Integer()),
   /** The version of the entity's type that has written the snapshot. */
   version: Type.Integer(),
@@ -233,12 +230,7 @@ export function emptyRecord(version: number): EntityRecord {
   }
 }
 
-/**
- * A history is stored inside this timer, which has no `at_ms` and so never fires. Release 0.8 knows
- * nothing of histories. If the history were a field of the record, a node of that release would
- * keep the history when it erases the entity. But that node does delete all timers when it removes
- * an entity or ends its machine, and so deletes the history too.
- */
+/** Format 9 stores a history inside this timer, which has no `at_ms` and so never fires. */
 const HISTORY_TIMER = { id: '@history', set_ms: 0, event: new Uint8Array(), source: '', target: '' }
 const checkHistory = checker('history', StoredHistory)
 const decodeFields = decoderOf('record', EntityRecord)
@@ -258,8 +250,8 @@ export function encodeStored(stored: EntityRecord | readonly Key[]): Uint8Array 
 export function decodeRecord(bytes: Uint8Array): EntityRecord {
   const record: EntityRecord = decodeFields(bytes)
   const isOlder = (record.format ?? 0) < 9
-  // An earlier release wrote last. That release keeps `since_ms` unchanged when the state changes,
-  // so the time may be wrong. It also adds no entries to the history, which therefore has a gap.
+  // A writer of an earlier format keeps `since_ms` unchanged when the state changes, so the time may
+  // be wrong. It also adds no entries to the history, which therefore has a gap.
   if (isOlder) delete record.since_ms
   const index = record.timers.findIndex((timer) => 'history' in timer)
   if (index < 0) return record
@@ -283,8 +275,8 @@ function decoderOf<Schema extends TSchema>(name: string, schema: Schema) {
 }
 
 /**
- * The planned timers, if the record has not changed since they were planned. A node of release 0.7
- * keeps `planned` when it writes, but raises the stamp. So a plan with the stamp 500 is void in a
+ * The planned timers, if the record has not changed since they were planned. A writer of format 7
+ * keeps `planned`, but raises the stamp. So a plan with the stamp 500 is void in a
  * record with the stamp 900.
  */
 export function plannedOf({ planned, stamp }: EntityRecord): Timer[] | undefined {

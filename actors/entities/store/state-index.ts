@@ -79,7 +79,7 @@ export function updateIndex(instance: Instance, change: Change): void {
 
 /**
  * Whether the record must be written again although no turn has changed it. That happens if the
- * entity was stored with other options or states, or by a release without an index. For example,
+ * entity was stored with other options or states, or in format 5, which has no index. For example,
  * after `keepFinishedMs` is lowered from 30 days to 1 day, the stored time to wake is too late. An
  * entity with a `problem` cannot be written, and so never counts.
  */

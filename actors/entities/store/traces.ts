@@ -4,9 +4,8 @@
  *
  * A stored message or timer has its context inside its encoded *event*. data.ts encodes an event as
  * the MessagePack list `[value]` or `[value, details]`. With a context, the list is `[value,
- * details, context, number of added bytes]`. Release 0.8 reads only the first two items, and moves
- * the bytes unchanged, so the context survives a node of that release. The number at the end lets
- * this file find the context without decoding the value.
+ * details, context, number of added bytes]`. The number at the end lets this file find the context
+ * without decoding the value.
  *
  * An *invocation*, which is a promise or callback that a machine has started, has no stored event.
  * Its context is in the field `run_traces` of the entity's record.

@@ -186,11 +186,9 @@ export function requireInvokes(tree: Tree, { stopped }: StoredTree): void {
   )
 }
 
-// A child without a session was stored by release 0.5. Only its key hints at whether it was invoked.
-
 /**
- * Whether a child may come from an `invoke`, and not from `spawn`. A child without a `session` was
- * stored by release 0.5, which does not store `invoked`. Such a child may be either.
+ * Whether a child may come from an `invoke`, and not from `spawn`. A child without a `session` is
+ * of format 5, which lacks `invoked`. Such a child may be either.
  */
 function mayBeInvoked({ session, invoked }: StoredChild): boolean {
   return invoked !== undefined || session === undefined
@@ -206,7 +204,7 @@ function mayMove(key: string, { src, session, invoked }: StoredChild): boolean {
 }
 
 /**
- * Whether a child comes from an `invoke`. For a child of release 0.5, the evidence is inline logic,
+ * Whether a child comes from an `invoke`. For a child of format 5, the evidence is inline logic,
  * or a key such as `0.order.paying` that names this machine or one of its states.
  */
 function wasInvoked(machine: AnyStateMachine, key: string, child: StoredChild): boolean {

@@ -12,10 +12,7 @@ import type { Actor, Event, Snapshot, System } from './internals.ts'
 /** The `id` and the `sessionId` of the entity's own machine. */
 export const ROOT = 'entity'
 
-/**
- * XState's own persisted form of a reference, with the session added. Release 0.5 stored no
- * session.
- */
+/** XState's own persisted form of a reference, with the session added. Format 5 has no session. */
 export interface StoredReference {
   readonly xstate$$type: 1
   readonly id: string

@@ -71,7 +71,7 @@ export function restoreTree(definition: Definition, turn: Turn): Tree {
  * @param holder the actor that has stored the value
  */
 export function withActors<T>(tree: Tree, holder: Actor, value: T): T {
-  // A reference from release 0.5 has no session. Its id is then the key of a child of the holder.
+  // A reference of format 5 has no session. Its id is then the key of a child of the holder.
   const find = ({ session, id }: StoredReference) =>
     tree.find(session!) ?? holder.getSnapshot().children?.[id]
   return replaced(value, isStoredReference, find)
@@ -94,7 +94,7 @@ function restoreChildren(tree: Tree, parent: Actor, stored: StoredSnapshot): voi
 function restoreChild(tree: Tree, parent: Actor, id: string, stored: StoredChild): Child {
   const { src, snapshot, syncSnapshot } = stored
   // Custom logic may persist any value, such as a number, and then the status is stored beside that
-  // value. Release 0.5 stores no such status, so a child without any status counts as active.
+  // value. Format 5 has no such status, so a child without any status counts as active.
   const status = stored.status ?? snapshot?.status
   const isActive = !['done', 'error', 'stopped'].includes(status)
   const isCustomForm = stored.status !== undefined || status === undefined

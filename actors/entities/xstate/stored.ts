@@ -3,9 +3,9 @@
  * *members*. save.ts writes this form after a *turn*, one run of the entity's code, and restore.ts
  * reads it. An author's `migrate`, which converts the state of an older version, sees it too.
  *
- * The form is XState's persisted snapshot with more fields. Nodes of release 0.5 read it, and write
- * it back without the added fields. So every added field is optional. `order`, and a child's
- * `status` and `id`, are also left out wherever restore.ts can do without them.
+ * The form is XState's persisted snapshot with more fields. Format 5 lacks them, so every added
+ * field is optional. `order`, and a child's `status` and `id`, are also left out wherever restore.ts
+ * can do without them.
  *
  * A parent *lists* a child under a *key* in `snapshot.children`. A child's *session* is an id that
  * is unique in the entity, and the same in every turn.

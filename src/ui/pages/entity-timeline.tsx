@@ -5,7 +5,7 @@ import { now } from '../live.ts'
 import type { EntityView } from '../view-models/index.ts'
 import { EntityLink } from './entity-waits.tsx'
 
-const GAP = 'A node of an earlier release may have taken turns here.'
+const GAP = 'Turns may be missing here.'
 
 interface TimelineProps {
   readonly service: string

@@ -1,4 +1,4 @@
-/** A machine with children of every origin. album-0.5.0.json is its record after `ADD` of two files, from release 0.5.0. */
+/** A machine with children of every origin. album-format-5.json is its record after `ADD` of two files, in format 5. */
 import { assign, createMachine, fromPromise, sendTo, setup } from 'xstate'
 
 export function albumMachine(upload, id?: string) {

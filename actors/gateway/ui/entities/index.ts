@@ -103,10 +103,5 @@ function refusalView(error: unknown): MissingView {
     throw error
   const cause = error.message.replace(/\.?$/, '.')
   if (error.code === 'NOT_FOUND') return missing('Not found', cause)
-  if (error.code === 'NOT_UNDERSTOOD')
-    return missing(
-      'The service runs an older release',
-      'Upgrade its hosts and restart it, or use "meseta entity".',
-    )
   return missing('The entities cannot be shown', `This page keeps trying. The cause: ${cause}`)
 }

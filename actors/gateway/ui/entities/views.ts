@@ -57,7 +57,7 @@ export async function readEntities(
   { path, query }: PageLocation,
   isByHand = false,
 ): Promise<EntitiesView | EntityView> {
-  const isOwn = (host: Host) => host.service === service && (!isByHand || host.is_by_hand === true)
+  const isOwn = (host: Host) => host.service === service && (!isByHand || host.is_by_hand)
   const { hosts, silent } = await hostsOf(reach, isOwn)
   const types = typesOn(hosts)
   if (types[0] === undefined && isByHand)
@@ -91,10 +91,7 @@ export async function readEntities(
 
   if (id !== undefined) {
     const from = { entity: type, id }
-    const unknown = ({ code }: CallError) => ({
-      sent: [],
-      gaps: [code === 'NOT_UNDERSTOOD' ? 'a node runs an older release' : 'a node does not answer'],
-    })
+    const unknown = () => ({ sent: [], gaps: ['a node does not answer'] })
     const [entity, sent] = await Promise.all([
       ask(reach, pid, ShowEntity, from),
       ask(reach, pid, FindSent, { from, search_ms: SEARCH_MS }).catch(unknown),
