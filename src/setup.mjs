@@ -27,7 +27,6 @@ import {
   say,
 } from './packages/installers.mjs'
 
-const NODE_MIN = [20, 19]
 const TRAEFIK = 'traefik==3.7.1'
 const root = resolve(import.meta.dirname, '..')
 const isCi = process.env.CI === 'true'
@@ -44,11 +43,10 @@ if (!process.argv.includes('--only-dependencies')) {
   if (isForTests) installForTests()
 }
 
+/** These are the versions in which `require` can load an ES module. */
 function checkNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  const [needMajor = 0, needMinor = 0] = NODE_MIN
-  if (major > needMajor || (major === needMajor && minor >= needMinor)) return
-  fail(`Meseta needs Node ${NODE_MIN.join('.')} or later, this is ${process.versions.node}.`)
+  if (!process.features.require_module)
+    fail(`Meseta needs Node 20.19, or 22.12 or later. This is ${process.versions.node}.`)
 }
 
 /** Comes before all else, so that nobody waits for a build that is of no use. */

@@ -141,7 +141,7 @@ function debian(directory) {
     `Architecture: ${architecture}`,
     'Maintainer: The Meseta maintainers <meseta@localhost>',
     'Depends: libc6 (>= 2.28), libstdc++6',
-    'Recommends: nats-server (>= 2.9), openssl, crun, tini, skopeo, zstd, xz-utils, bzip2, containernetworking-plugins, iptables, iproute2, nftables, conntrack',
+    'Recommends: nats-server (>= 2.9), crun, tini, skopeo, zstd, xz-utils, bzip2, containernetworking-plugins, iptables, iproute2, nftables, conntrack',
     'Section: admin',
     'Priority: optional',
     `Description: ${description}`,

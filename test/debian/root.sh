@@ -6,7 +6,7 @@ root=$1
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
 packages=(
   user-mode-linux systemd-sysv udev kmod dbus systemd-resolved libnss-resolve procps busybox-static
-  nats-server openssl crun tini skopeo zstd xz-utils bzip2 containernetworking-plugins iptables iproute2 nftables conntrack
+  nats-server crun tini skopeo zstd xz-utils bzip2 containernetworking-plugins iptables iproute2 nftables conntrack
 )
 rm -rf --one-file-system "$root.part"
 unshare --mount mmdebstrap --quiet --mode=root --variant=minbase --dpkgopt=force-unsafe-io \

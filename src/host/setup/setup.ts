@@ -153,7 +153,6 @@ export async function checkServerNeeds(
   const { machine, programs } = host.ports
   const missing = [
     ...(programs.findBroker() === undefined ? ['nats-server'] : []),
-    ...(machine.isInstalled('openssl') ? [] : ['openssl']),
     ...(machine.isInstalled('setpriv') ? [] : ['util-linux']),
   ]
   if (missing.length > 0)

@@ -1,44 +1,23 @@
 /**
- * Certificates for brokers, created by the program `openssl`, because Node's own library can only
- * read them. They have the extensions that RFC 5280 requires, which strict clients check. A renewal
- * keeps the name and the key, so old and new certificates of brokers and authority work together.
+ * The certificates of an authority and its brokers, as files. A renewal keeps the name and the key,
+ * so old and new certificates of brokers and authority work together.
  */
-import { execFileSync } from 'node:child_process'
 import {
   createHash,
+  createPrivateKey,
+  generateKeyPairSync,
   type KeyObject,
   sign as signData,
   verify as verifyData,
   X509Certificate,
 } from 'node:crypto'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { isIP } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { rewrite, syncToDisk } from '../../adapters/storage/whole-file.ts'
+import { existsSync, readFileSync } from 'node:fs'
+import { isIP, isIPv6, SocketAddress } from 'node:net'
+import { rewrite } from '../../adapters/storage/whole-file.ts'
+import { authorityCertificate, brokerCertificate, type Signer } from './x509.ts'
 
-const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
-/** The authority's certificate is part of all credentials, so it has to last. */
-const days = { broker: 3650, authority: 10_950 }
-const dayMs = 86_400_000
-/** RFC 5280 allows no longer name. */
-const commonNameMax = 64
 /** How long before it expires a certificate is renewed. */
-const renewMs = 60 * dayMs
-
-const ofAuthority = [
-  'basicConstraints = critical, CA:TRUE',
-  'keyUsage = critical, keyCertSign, cRLSign',
-  'subjectKeyIdentifier = hash',
-]
-const ofBroker = [
-  'basicConstraints = critical, CA:FALSE',
-  'keyUsage = critical, digitalSignature',
-  // Brokers also present it when they connect to each other.
-  'extendedKeyUsage = serverAuth, clientAuth',
-  'subjectKeyIdentifier = hash',
-  'authorityKeyIdentifier = keyid',
-]
+const renewMs = 60 * 86_400_000
 
 /** Absolute paths for an authority or a broker: its certificate, which is public, and its key. */
 export interface CertificateFiles {
@@ -91,13 +70,12 @@ function publicKeyOf(certificate: string): KeyObject {
 }
 
 export function makeAuthority({ certificate, key }: CertificateFiles, name: string): void {
-  const request = requestWithNewKey(name, key)
-  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
+  rewrite(certificate, authorityCertificate(name, writeNewKey(key)))
 }
 
-export function renewAuthority({ certificate, key }: CertificateFiles): void {
-  const request = openssl(['x509', '-x509toreq', '-in', certificate, '-signkey', key])
-  rewrite(certificate, sign(request, ['-selfsign', '-keyfile', key], days.authority, ofAuthority))
+export function renewAuthority(files: CertificateFiles): void {
+  const { certificate, key } = signerOf(files)
+  rewrite(files.certificate, authorityCertificate(certificate, key))
 }
 
 /**
@@ -110,19 +88,19 @@ export function makeCertificate(
   hosts: readonly string[],
 ): void {
   const former = read(files)
-  const names = new Set([
-    ...hosts.map((host) => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`),
-    ...(former?.subjectAltName?.replaceAll('IP Address:', 'IP:').match(/\b(?:DNS|IP):[^,]+/g) ??
-      []),
-  ])
-  const [name = ''] = hosts
-  const request =
+  const formerHosts = former?.subjectAltName?.match(/(?<=\b(?:DNS|IP Address):)[^,]+/g) ?? []
+  // Node prints an IPv6 address in full, so the two lists may spell it differently.
+  const names = new Set([...hosts, ...formerHosts].map(canonical))
+  const signer = signerOf(authority)
+  const key =
     former === undefined || !existsSync(files.key)
-      ? requestWithNewKey(name, files.key)
-      : openssl(['req', '-new', ...subject(name), '-key', files.key])
-  const signer = ['-cert', authority.certificate, '-keyfile', authority.key]
-  const extensions = [...ofBroker, `subjectAltName = ${[...names].join(', ')}`]
-  rewrite(files.certificate, sign(request, signer, days.broker, extensions))
+      ? writeNewKey(files.key)
+      : createPrivateKey(readFileSync(files.key))
+  rewrite(files.certificate, brokerCertificate([...names], key, signer))
+}
+
+function canonical(host: string): string {
+  return isIPv6(host) ? new SocketAddress({ address: host, family: 'ipv6' }).address : host
 }
 
 /** Whether there is a certificate for this host that needs no renewal. */
@@ -146,7 +124,7 @@ export function renewalReason(files: CertificateFiles, now: Date): string | unde
   const found = read(files)
   if (found === undefined) return undefined
   const [start, end] = [new Date(found.validFrom), new Date(found.validTo)]
-  // It was made while the clock was ahead. `sign` dates certificates by this clock, not by `now`.
+  // It was made while the clock was ahead. Certificates are dated by this clock, not by `now`.
   if (start.getTime() > Date.now()) return `is not valid before ${start.toISOString().slice(0, 10)}`
   if (end.getTime() <= now.getTime() + renewMs)
     return `is valid only until ${end.toISOString().slice(0, 10)}`
@@ -175,63 +153,23 @@ function read({ certificate }: CertificateFiles): X509Certificate | undefined {
 }
 
 /** The key is on the disk before its certificate, which would be useless without it. */
-function requestWithNewKey(name: string, key: string): string {
-  const request = openssl(['req', '-new', ...subject(name), ...newKey, '-keyout', key])
-  syncToDisk(key)
-  return request
-}
-
-function subject(name: string): string[] {
-  return ['-subj', `/CN=${name.slice(0, commonNameMax)}`]
-}
-
-/**
- * A certificate that is valid since yesterday, because the clocks of other hosts may be behind.
- * Before OpenSSL 3.4, only `ca` can set that date.
- */
-function sign(
-  request: string,
-  signer: readonly string[],
-  validDays: number,
-  extensions: readonly string[],
-): string {
-  const start = new Date(Date.now() - dayMs).toISOString().replaceAll(/^20|[-:T]|\.\d+/g, '')
-  const terms = ['-startdate', start, '-days', String(validDays), '-extensions', 'extensions']
-  const plain = ['-batch', '-notext', '-preserveDN', '-md', 'sha256', '-outdir', '.']
-  return openssl(['ca', '-in', 'request', ...signer, ...terms, ...plain], {
-    request,
-    serial: `${crypto.randomUUID().replaceAll('-', '')}\n`,
-    database: '',
-    settings: `${settings}[extensions]\n${extensions.join('\n')}\n`,
+function writeNewKey(path: string): KeyObject {
+  const { privateKey } = generateKeyPairSync('ec', {
+    namedCurve: 'prime256v1',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   })
+  rewrite(path, privateKey, 0o600)
+  return createPrivateKey(privateKey)
 }
 
-/** Used in place of the host's configuration, which may add or lack extensions. */
-const settings = `[req]
-distinguished_name = name
-[name]
-[ca]
-default_ca = authority
-[authority]
-database = database
-serial = serial
-policy = policy
-[policy]
-commonName = supplied
-`
-
-/**
- * Runs the program in a temporary directory with these files, and returns its output.
- * @throws Error with the program's message; its `code` is ENOENT if the program is missing
- */
-function openssl(args: readonly string[], files: Readonly<Record<string, string>> = {}): string {
-  const cwd = mkdtempSync(join(tmpdir(), 'meseta-certificate-'))
-  try {
-    for (const [name, text] of Object.entries({ settings, ...files }))
-      writeFileSync(join(cwd, name), text)
-    const env = { ...process.env, OPENSSL_CONF: join(cwd, 'settings') }
-    return execFileSync('openssl', args, { cwd, env, stdio: 'pipe', encoding: 'utf8' })
-  } finally {
-    rmSync(cwd, { recursive: true, force: true })
-  }
+/** @throws Error if the key is not that of the certificate, because no client would accept what it signs */
+function signerOf(files: CertificateFiles): Signer {
+  const certificate = new X509Certificate(readFileSync(files.certificate))
+  const key = createPrivateKey(readFileSync(files.key))
+  if (!certificate.checkPrivateKey(key))
+    throw new Error(
+      `${files.key} is not the key of ${files.certificate}; restore both from a backup`,
+    )
+  return { certificate, key }
 }

@@ -2,7 +2,6 @@ import { CommandError, exitCodes } from '../../../base/command-error.ts'
 import { checkLine, directorySetting, placeOf } from '../../../host/authority/place.ts'
 import { reloadLine } from '../../../host/authority/revoking.ts'
 import { showFinding } from '../../../host/doctor/finding.ts'
-import { withOpenssl } from '../../../security/broker/openssl.ts'
 import { confirmed, outputSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import { command, noun } from '../../options/command.ts'
@@ -41,13 +40,12 @@ const status = command({
 const renew = command({
   name: 'renew',
   summary: 'Renew the certificates of the authority and the brokers.',
-  about:
-    'The keys stay the same, so all credentials stay valid and the cluster keeps running. Needs the program openssl.',
+  about: 'The keys stay the same, so all credentials stay valid and the cluster keeps running.',
   examples: [['meseta security renew', 'when "meseta doctor" says that it is due']],
   own: directorySetting,
   async run({ options, terminal }) {
     const place = placeOf(options.dir, terminal)
-    await withOpenssl(() => place.change((each) => each.renew(new Date())))
+    await place.change((each) => each.renew(new Date()))
     const authority = place.open()
     terminal.out(`${authority.certificatePath}\n`)
     if (place.isShared)

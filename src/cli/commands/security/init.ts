@@ -12,7 +12,6 @@ import {
 } from '../../../host/authority/place.ts'
 import { Authority, type NewAuthority } from '../../../security/broker/authority.ts'
 import type { Broker } from '../../../security/broker/brokers.ts'
-import { withOpenssl } from '../../../security/broker/openssl.ts'
 import { reservedClusterNames } from '../../../security/broker/roles.ts'
 import * as option from '../../../settings/option.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
@@ -28,7 +27,7 @@ export const initCommand = command({
   about:
     'Clients then need credentials, and the brokers speak TLS. Each broker gets a directory with its nats.conf. ' +
     'Typed once more, it renews certificates of brokers that end within two months, and with --yes it takes other ' +
-    'masters or brokers; existing credentials stay valid, and so do the options that you leave out. Needs the program openssl.',
+    'masters or brokers; existing credentials stay valid, and so do the options that you leave out.',
   examples: [
     ['meseta security init --masters m1,m2,m3 --agents a1,a2', 'a cluster on this machine'],
     [
@@ -105,11 +104,10 @@ export const initCommand = command({
       ...agents.map((name) => ({ role: 'agent', name }) as const),
       { role: 'admin', name: 'admin' } as const,
     ]
-    const { authority, notes } = await withOpenssl(async () =>
+    const { authority, notes } =
       present === undefined
         ? { authority: Authority.create(directory, given, users, new Date()), notes: [] }
-        : { authority: present, notes: reshape(present, given, options) },
-    )
+        : { authority: present, notes: reshape(present, given, options) }
     for (const user of users)
       if (authority.find(user.name) === undefined) authority.issue(user, new Date())
     if (former === undefined || isDeepStrictEqual(former, { masters, brokers })) {

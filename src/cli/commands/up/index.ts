@@ -25,7 +25,6 @@ import { pathWithOwnNode } from '../../../host/up/own-node.ts'
 import { type SecuredBrokers, startSecured } from '../../../host/up/secure.ts'
 import { agentNames, masterNames, resourcesOf } from '../../../host/up/shares.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
-import { withOpenssl } from '../../../security/broker/openssl.ts'
 import * as option from '../../../settings/option.ts'
 import { resolveSettings, type Sources, section, type Values } from '../../../settings/settings.ts'
 import {
@@ -74,7 +73,7 @@ const own = {
     'allocate as Mesos does: an offer blocks its resources until it is answered',
   ),
   secure: option.flag(
-    'use TLS, and credentials with minimal permissions for each node. Each start replaces all credentials; requires openssl',
+    'use TLS, and credentials with minimal permissions for each node. Each start replaces all credentials',
   ),
   work_dir: option.text(
     'directory for all data (default: a temporary directory, removed at the end)',
@@ -210,17 +209,15 @@ async function secure(
     throw usage('--secure: starts its own brokers and cannot be combined with --nats')
   // Masters inherit it.
   process.env.MESETA_MASTER_AUTHENTICATE = 'true'
-  return withOpenssl(() =>
-    startSecured({
-      cluster,
-      directory,
-      count,
-      port,
-      masters: masterNames(masters),
-      agents: agentNames(agents),
-      onChange: (line) => terminal.out(`${line}\n`),
-    }),
-  )
+  return startSecured({
+    cluster,
+    directory,
+    count,
+    port,
+    masters: masterNames(masters),
+    agents: agentNames(agents),
+    onChange: (line) => terminal.out(`${line}\n`),
+  })
 }
 
 /** The cluster finds its brokers there. */

@@ -2,7 +2,6 @@
 
 import { directorySetting, placeOf } from '../../../../host/authority/place.ts'
 import { launchSettings } from '../../../../host/setup/launch.ts'
-import { withOpenssl } from '../../../../security/broker/openssl.ts'
 import { yesSetting } from '../../../../settings/shared-settings.ts'
 import { command } from '../../../options/command.ts'
 import { warnOfIgnored } from '../../../options/ignored-flags.ts'
@@ -27,10 +26,7 @@ export const replaceKeysCommand = command({
     const { host } = place
     if (host === undefined)
       warnOfIgnored({ sources, terminal }, ['--timeout'], 'because this host is not a server')
-    await withOpenssl(async () =>
-      host === undefined
-        ? replaceInDirectory(place, options, terminal)
-        : replaceOnServer(host, place.open(), options, terminal),
-    )
+    if (host === undefined) await replaceInDirectory(place, options, terminal)
+    else await replaceOnServer(host, place.open(), options, terminal)
   },
 })
