@@ -4,10 +4,11 @@
  */
 import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
 import type { Mount, Ports } from '../../src/runtime/index.ts'
+import { mountsOf } from './host/mounting.ts'
 import { realPath } from './links.ts'
 import type { ContainerPaths } from './paths.ts'
 import { runAgain } from './programs.ts'
-import { readFirst, readText } from './record.ts'
+import { readFirst } from './record.ts'
 
 /**
  * Mounts again what the task has lost. Root follows the paths of the sources, so the task must not control them.
@@ -21,11 +22,11 @@ export async function restoreCovers(
 ): Promise<void> {
   const first = covers.length === 0 ? undefined : await readFirst(run, ports)
   if (first === undefined) return
-  const mounted = await readText(`/proc/${first.pid}/mountinfo`, ports)
+  const mounted = await mountsOf(first.pid, ports)
   for (const { source, target } of covers) {
     const place = await realPath(target, ports.disk)
     // The mount is on a link itself if that led nowhere.
-    const isMounted = [place, target].some((each) => mounted.includes(` ${each} `))
+    const isMounted = mounted.some(({ point }) => point === place || point === target)
     if (isMounted || (await ports.disk.stat(target)) === undefined) continue
     await runAgain(program, lateMountCommand(first.pid, source, target), { run, ports })
   }

@@ -3,6 +3,7 @@
 import { basename, dirname, resolve } from 'node:path'
 import type { NameTable } from '../../protocol/names.ts'
 import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
+import { parseMountinfo } from '../../src/base/mountinfo.ts'
 import { poll } from '../../src/base/time.ts'
 import {
   documentOf,
@@ -128,9 +129,10 @@ export class NamesHost {
       // A task that is just starting is still in the host's namespace.
       const namespace = pid && (await disk.readlink(`/proc/${pid}/ns/mnt`).catch(() => own))
       if (mounts === undefined || !namespace || namespace === own) continue
-      const present = await textOf(`/proc/${pid}/mountinfo`, disk)
+      const present = parseMountinfo(await textOf(`/proc/${pid}/mountinfo`, disk))
       for (const { source, target } of mounts) {
-        if (present.includes(`/${basename(dirname(source))}/${basename(source)} `)) continue
+        const end = `/${basename(dirname(source))}/${basename(source)}`
+        if (present.some(({ root }) => root.endsWith(end))) continue
         const options = { ...lateMountCommand(Number(pid), source, target), detached: false }
         await (await processes.spawn(options)).exited
       }

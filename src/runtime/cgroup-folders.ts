@@ -3,6 +3,7 @@
  * /proc/self/cgroup.
  */
 import { join, relative } from 'node:path'
+import { parseMountinfo } from '../base/mountinfo.ts'
 
 /** By controller; '' is the single tree of version 2. */
 export function ownCgroups(mountinfo: string, cgroup: string): ReadonlyMap<string, string> {
@@ -12,11 +13,8 @@ export function ownCgroups(mountinfo: string, cgroup: string): ReadonlyMap<strin
     for (const name of controllers?.split(',') ?? []) if (path !== undefined) own.set(name, path)
   }
   const found = new Map<string, string>()
-  for (const line of mountinfo.split('\n')) {
-    const [before = '', after = ''] = line.split(' - ')
-    const [, , , root = '', point = ''] = before.split(' ').map(unescapeOctal)
-    const [type, , options = ''] = after.split(' ')
-    const names = type === 'cgroup2' ? [''] : type === 'cgroup' ? options.split(',') : []
+  for (const { root, point, type, superOptions } of parseMountinfo(mountinfo)) {
+    const names = type === 'cgroup2' ? [''] : type === 'cgroup' ? superOptions : []
     for (const name of names) {
       const path = own.get(name)
       if (path === undefined || found.has(name)) continue
@@ -29,11 +27,4 @@ export function ownCgroups(mountinfo: string, cgroup: string): ReadonlyMap<strin
     }
   }
   return found
-}
-
-/** As described in proc(5), spaces and similar characters are written as three octal digits. */
-export function unescapeOctal(text: string): string {
-  return text.replace(/\\([0-7]{3})/g, (_, digits: string) =>
-    String.fromCharCode(Number.parseInt(digits, 8)),
-  )
 }

@@ -1,8 +1,10 @@
 /** The containers that run when the agent starts, and the closed directories that they must pass. */
+
 import { posix } from 'node:path'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
+import { parseMountinfo } from '../../../src/base/mountinfo.ts'
 import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import {
   type Disk,
@@ -129,8 +131,11 @@ async function occupantOf(
   const known = { run, volumes, first }
   if (hasImage(container))
     return { ...known, ids: undefined, passers: ['everybody'], passes: [], hasMounts: true }
-  const mounts = await readUtf8OrEmpty(`/proc/${first.pid}/mountinfo`, ports.disk)
-  const isCovered = (path: string) => mounts.includes(`/${mountName(path)} rw,nosuid,nodev,noexec`)
+  const mounts = parseMountinfo(await readUtf8OrEmpty(`/proc/${first.pid}/mountinfo`, ports.disk))
+  const covers = mounts.filter(({ options }) => options.join().startsWith('rw,nosuid,nodev,noexec'))
+  // The start of a path may differ there, because of links.
+  const isCovered = (path: string) =>
+    covers.some(({ point }) => posix.basename(point) === posix.basename(path))
   const passes = [...above, ...volumes.map((path) => posix.dirname(path))].filter(
     (path) => !isCovered(path),
   )
@@ -142,12 +147,6 @@ async function occupantOf(
   // It was started with the right to become anybody.
   if (hasMounts || support.missing.mounts !== undefined) return { ...own, passers: ['everybody'] }
   return { ...own, passers: groupsOfRoot(command, await processesOf([first], ports)) }
-}
-
-/** The end of a path as /proc/PID/mountinfo writes it. Its start may differ, because of links. */
-function mountName(path: string): string {
-  const escaped = (char: string) => `\\${char.charCodeAt(0).toString(8).padStart(3, '0')}`
-  return posix.basename(path).replace(/[ \t\n\\]/g, escaped)
 }
 
 /**

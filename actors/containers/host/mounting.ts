@@ -1,4 +1,5 @@
 /** Whether an agent can mount something for a single task, and which programs its host has. */
+import { type MountEntry, parseMountinfo } from '../../../src/base/mountinfo.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { readText } from '../record.ts'
 
@@ -28,6 +29,14 @@ export async function hasProgram(
   return found.some((each) => each !== undefined)
 }
 
+/** The mounts that a process sees; none if it has ended. */
+export async function mountsOf(
+  pid: number | 'self',
+  ports: Pick<Ports, 'disk'>,
+): Promise<MountEntry[]> {
+  return parseMountinfo(await readText(`/proc/${pid}/mountinfo`, ports))
+}
+
 export async function isMountPoint(path: string, ports: Ports): Promise<boolean> {
-  return (await readText('/proc/self/mountinfo', ports)).includes(` ${path} `)
+  return (await mountsOf('self', ports)).some(({ point }) => point === path)
 }

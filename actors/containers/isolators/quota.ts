@@ -7,6 +7,7 @@
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { claimExclusive, claimedBy, releaseClaims } from '../host/claims.ts'
+import { mountsOf } from '../host/mounting.ts'
 import type { Quotas } from '../host/support.ts'
 import type { Isolator } from '../isolator.ts'
 import { imageChanges } from '../paths.ts'
@@ -18,7 +19,6 @@ import {
   runAgain,
   runProgram,
 } from '../programs.ts'
-import { readText } from '../record.ts'
 import { limitMbOf } from './disk.ts'
 
 interface QuotaConfig extends Quotas {
@@ -106,17 +106,13 @@ export async function findQuotas(
   const [, first, last] = /^\s*\[?\s*(\d+)\s*-\s*(\d+)\s*\]?\s*$/.exec(range) ?? []
   if (first === undefined || Number(first) < 1 || Number(last) < Number(first))
     return err(`xfs_project_range: '${range}' must be a range of numbers, as in 5000-10000`)
-  const mounts = (await readText('/proc/self/mountinfo', ports)).split('\n').flatMap((line) => {
-    const [, place, kind, options] = /^(?:\S+ ){4}(\S+) .* - (\S+) \S+ (\S+)$/.exec(line) ?? []
-    return place === undefined ? [] : [{ place, kind, options: options?.split(',') ?? [] }]
-  })
-  const around = mounts.filter(({ place }) =>
-    `${directory}/`.startsWith(place.replace(/\/?$/, '/')),
+  const around = (await mountsOf('self', ports)).filter(({ point }) =>
+    `${directory}/`.startsWith(point.replace(/\/?$/, '/')),
   )
   // Of several mounts at one mount point, only the last is visible.
-  const found = around.sort((a, b) => a.place.length - b.place.length).at(-1)
-  if (found?.kind !== 'xfs' || !found.options.some((each) => /^(prjquota|pquota)$/.test(each)))
+  const found = around.sort((a, b) => a.point.length - b.point.length).at(-1)
+  if (found?.type !== 'xfs' || !found.superOptions.some((each) => /^(prjquota|pquota)$/.test(each)))
     return err('disk/xfs needs a work directory on XFS that is mounted with the option prjquota')
   const claims = `${directory}/projects`
-  return ok({ place: found.place, first: Number(first), last: Number(last), claims })
+  return ok({ place: found.point, first: Number(first), last: Number(last), claims })
 }

@@ -1,8 +1,9 @@
 /** How the host has mounted the sources of volumes, and what lies below them. */
 import { posix } from 'node:path'
+import type { MountEntry } from '../../../src/base/mountinfo.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
+import { mountsOf } from '../host/mounting.ts'
 import { isWithin, realPath } from '../links.ts'
-import { readText } from '../record.ts'
 
 interface Submount {
   /** Relative to the source of its volume. */
@@ -20,10 +21,10 @@ export async function restrictionsOf(
 ): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>()
   if (paths.length === 0) return found
-  const all = parseMounts(await readText('/proc/self/mountinfo', { disk }))
+  const all = await mountsOf('self', { disk })
   for (const path of paths) {
     const real = await realPath(path, disk)
-    const above = all.filter((each) => isWithin(real, each.place) && !isCovered(each, all))
+    const above = all.filter((each) => isWithin(real, each.point) && !isCovered(each, all))
     const top = above.findLast(
       ({ id }) => !above.some((each) => each.parent === id && each.id !== id),
     )
@@ -34,41 +35,28 @@ export async function restrictionsOf(
 
 /** The file systems that are mounted below a path, each before those inside it. */
 export async function submountsOf(source: string, disk: Disk): Promise<Submount[]> {
-  const all = parseMounts(await readText('/proc/self/mountinfo', { disk }))
+  const all = await mountsOf('self', { disk })
   const top = await realPath(source, disk)
-  const below = all.filter(({ place }) => isBelow(place, top))
-  const isReplaced = ({ id, place }: HostMount) =>
-    below.some((each) => each.parent === id && each.place === place)
+  const below = all.filter(({ point }) => isBelow(point, top))
+  const isReplaced = ({ id, point }: MountEntry) =>
+    below.some((each) => each.parent === id && each.point === point)
   return (
     below
       // These two kinds hold no files.
-      .filter(({ kind }) => kind !== 'nsfs' && kind !== 'autofs')
+      .filter(({ type }) => type !== 'nsfs' && type !== 'autofs')
       .filter((each) => !isCovered(each, all) && !isReplaced(each))
-      .map(({ place, options }) => ({
-        path: posix.relative(top, place),
+      .map(({ point, options }) => ({
+        path: posix.relative(top, point),
         flags: options.filter((each) => RESTRICTION.test(each)),
       }))
       .sort((a, b) => a.path.length - b.path.length)
   )
 }
 
-type HostMount = ReturnType<typeof parseMounts>[number]
-
-function parseMounts(mountinfo: string) {
-  const lines = mountinfo.matchAll(/^(\d+) (\d+) \S+ \S+ ([^ ]+) (\S+).*? - (\S+)/gm)
-  return Array.from(lines, ([, id, parent, place = '', options = '', kind]) => ({
-    id,
-    parent,
-    kind,
-    place: place.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8))),
-    options: options.split(','),
-  }))
-}
-
 /** Whether a mount on a directory above it hides it. */
-function isCovered({ id, parent, place }: HostMount, all: readonly HostMount[]): boolean {
+function isCovered({ id, parent, point }: MountEntry, all: readonly MountEntry[]): boolean {
   const siblings = all.filter((each) => each.parent === parent && each.id !== parent)
-  if (siblings.some((each) => isBelow(place, each.place))) return true
+  if (siblings.some((each) => isBelow(point, each.point))) return true
   const above = all.find((each) => each.id === parent && each.id !== id)
   return above !== undefined && isCovered(above, all)
 }

@@ -6,7 +6,7 @@ import { execFile, spawnSync } from 'node:child_process'
 import { existsSync, promises as fs, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { unescapeOctal } from '../../runtime/cgroup-folders.ts'
+import { parseMountinfo } from '../../base/mountinfo.ts'
 
 const script = '[ "$(id -u)" = 0 ] || [ -L "$1" ] || chmod -Rf u+rwX -- "$1"; rm -rf -- "$1"'
 
@@ -55,6 +55,5 @@ export function mountPoints(): string[] {
       spawnSync('mount', { encoding: 'utf8', env: { PATH: '/sbin:/bin' } }).stdout ?? ''
     return [...listed.matchAll(/ on (.*?)(?: type \S+)? \([^(\n]*$/gm)].map(([, path = '']) => path)
   }
-  const lines = readFileSync('/proc/self/mountinfo', 'utf8').trim().split('\n')
-  return lines.map((line) => unescapeOctal(line.split(' ')[4] ?? ''))
+  return parseMountinfo(readFileSync('/proc/self/mountinfo', 'utf8')).map(({ point }) => point)
 }

@@ -11,7 +11,7 @@ import { withArchive } from '../../backup/archive.ts'
 import { decodeHeader, type Header } from '../../backup/file.ts'
 import type { SaveEvent } from '../../backup/progress.ts'
 import { codeOf } from '../../base/command-error.ts'
-import { unescapeOctal } from '../../runtime/cgroup-folders.ts'
+import { parseMountinfo } from '../../base/mountinfo.ts'
 import { ownCommand } from '../processes/command-lines.ts'
 
 /** Device numbers are not a part of it, because a reboot changes them. */
@@ -98,15 +98,9 @@ async function fileSystemOf(path: string): Promise<FileSystem> {
   if (handle === undefined) return fileSystemOf(dirname(path))
   try {
     const [, id] = /^mnt_id:\s*(\d+)$/m.exec(await readProc(`fdinfo/${handle.fd}`)) ?? []
-    // The fields are in proc_pid_mountinfo(5).
-    const line = new RegExp(`^${id} \\S+ \\S+ \\S+ ([^ ]+) .*? - (\\S+) ([^ ]*)`, 'm')
-    const [, point, type = '', source = ''] = line.exec(await readProc('mountinfo')) ?? []
-    if (point === undefined) return unlisted
-    return {
-      mount_point: unescapeOctal(point),
-      type,
-      source: await withUuid(unescapeOctal(source)),
-    }
+    const mount = parseMountinfo(await readProc('mountinfo')).find((each) => each.id === id)
+    if (mount === undefined) return unlisted
+    return { mount_point: mount.point, type: mount.type, source: await withUuid(mount.source) }
   } finally {
     await handle.close()
   }
