@@ -7,7 +7,7 @@
  * The code is bundled, because a command that reads a thousand small files takes a second to start.
  * Code shared by several entry points is in files of its own, so that a program and the node that
  * hosts it have one instance of everything. Packages are not bundled, except TypeBox, which has
- * most of those files. The command also gets bundles of its own; see `bundle.mjs`.
+ * most of those files, and `jsonc-parser`. The command also gets bundles of its own; see `bundle.mjs`.
  */
 import { spawnSync } from 'node:child_process'
 import {
@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { bundleCommand, includePerl, keepOnDemand } from './packages/bundle.mjs'
+import { bundleCommand, includeJsonc, includePerl, keepOnDemand } from './packages/bundle.mjs'
 import { copyElk } from './packages/elk.mjs'
 
 const root = resolve(import.meta.dirname, '..')
@@ -100,6 +100,7 @@ async function bundle() {
         { name: 'typebox', setup: bundleTypebox },
         { name: 'tests', setup: keepPlaceOfTests },
         includePerl(root),
+        includeJsonc(root),
         // Several entry points share its importers, so those are in chunks.
         keepOnDemand('.'),
       ],
@@ -111,15 +112,20 @@ async function bundle() {
       plugins: [{ name: 'command-line', setup: importCommandLine }],
     }),
   ])
-  const license = join(out, 'src', 'chunks', 'typebox.license')
-  copyFileSync(join(root, 'node_modules', 'typebox', 'license'), license)
+  const licenses = Object.entries({ typebox: 'license', 'jsonc-parser': 'LICENSE.md' }).map(
+    ([name, file]) => {
+      const license = join(out, 'src', 'chunks', `${name}.license`)
+      copyFileSync(join(root, 'node_modules', name, file), license)
+      return license
+    },
+  )
   const onDemand = join(out, 'src', 'chunks', 'on-demand.cjs')
   copyFileSync(join(root, 'src', 'adapters', 'on-demand.cjs'), onDemand)
   const written = results.flatMap(outputsOf)
   const directory = join(out, 'src', 'cli', 'bundles')
   const command = await bundleCommand(esbuild, { root, directory, components, define })
   return new Set([
-    license,
+    ...licenses,
     onDemand,
     ...written,
     ...command,

@@ -178,7 +178,7 @@ Values have the same format in all three places, and in files that options name:
 - Attributes: \`rack:r7;site:Bad Homburg\`. Only the first colon of each counts.
 - Paths, including those in a file, are relative to the directory where the command is started; \`~/\` is the home directory.
 - Sections and keys may use hyphens instead of underscores; \`[task.ls]\` is \`[task_ls]\`.
-- JSON may have comments and trailing commas. Any file may be UTF-8 or UTF-16.`
+- JSON may have comments and trailing commas. Any file may be UTF-8, or UTF-16 with a byte-order mark.`
 
 const questions = `Before an irreversible command acts on a prefix of an id, it asks, unless you give \`--yes\`. It asks only if you typed
 it yourself: its input and output are a terminal, and it is the foreground job, alone or behind \`npx\` or \`sudo\`. In a

@@ -94,6 +94,7 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
     external: ['classic-level', 'msgpackr-extract'],
     plugins: [
       includePerl(root),
+      includeJsonc(root),
       keepOnDemand('../../chunks'),
       ...(command === undefined ? [] : [onlyCommand(command)]),
     ],
@@ -121,6 +122,13 @@ export function includePerl(root) {
       loader: 'ts',
     }))
   return { name: 'perl', setup }
+}
+
+/** Puts in the ES modules of `jsonc-parser`. No bundler can follow its main file, so a user's would fail too. */
+export function includeJsonc(root) {
+  const path = join(root, 'node_modules', 'jsonc-parser', 'lib', 'esm', 'main.js')
+  const setup = ({ onResolve }) => onResolve({ filter: /^jsonc-parser$/ }, () => ({ path }))
+  return { name: 'jsonc', setup }
 }
 
 /** Imports `on-demand.cjs` from its copy, in a folder that is relative to the output. */

@@ -95,11 +95,7 @@ function read(given: string, unreadable: (problem: string) => void): ConfigFile 
 /** @throws CommandError USAGE if the bytes are not TOML */
 export function parseConfigFile(path: string, bytes: Uint8Array): ConfigFile {
   const text = decodeText(bytes)
-  if (!text.ok) {
-    const content = despiteComments(bytes)
-    if (content !== undefined) return { path, content }
-    throw usage(`${path}: ${text.error}`, 'The file must be valid TOML.')
-  }
+  if (!text.ok) throw usage(`${path}: ${text.error}`, 'The file must be valid TOML.')
   try {
     return { path, content: parse(text.value) }
   } catch (error) {
@@ -109,16 +105,6 @@ export function parseConfigFile(path: string, bytes: Uint8Array): ConfigFile {
       `${path}:${error.line}:${error.column}: ${sentence}`,
       'The file must be valid TOML.',
     )
-  }
-}
-
-/** The content, if only comments are in another encoding, such as Latin-1. */
-function despiteComments(bytes: Uint8Array): ConfigFile['content'] | undefined {
-  try {
-    const content = parse(new TextDecoder().decode(bytes))
-    return JSON.stringify(content).includes('\ufffd') ? undefined : content
-  } catch {
-    return undefined
   }
 }
 

@@ -11,7 +11,6 @@ import type { AnsweredChange } from '../workloads/changes.ts'
 import { differencesOf } from '../workloads/differences.ts'
 import { Constraints, SpreadCounts } from '../workloads/fit/constraints.ts'
 import { Vacancy } from '../workloads/fit/vacancy.ts'
-import { hasNoBreakSpace } from '../workloads/no-break-space.ts'
 import {
   type JobDocument,
   renamed,
@@ -209,6 +208,7 @@ async function presentDocument(client: ClusterClient, { kind, name }: WorkChange
 
 /** It is valid there, so it is not an error, but a shell does not split words at it. */
 function noBreakWarning({ command, env }: ServiceDocument | JobDocument): string | undefined {
+  const hasNoBreakSpace = (text: string) => /[\u00a0\u2007\u202f]/.test(text)
   if (typeof command === 'string' && hasNoBreakSpace(command))
     return 'has a no-break space in its command, where a shell does not separate words'
   return Object.keys(env).some(hasNoBreakSpace)

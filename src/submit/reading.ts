@@ -6,7 +6,6 @@ import { adviceForForeign } from '../workloads/counterparts.ts'
 import { type Field, readAs } from '../workloads/fields.ts'
 import { type DocumentFile, faultLines, readFile } from '../workloads/files.ts'
 import { FILE_BYTES_MAX } from '../workloads/limits.ts'
-import { noBreakProblem } from '../workloads/no-break-space.ts'
 import { withSourcesFrom } from '../workloads/sources.ts'
 import { type WorkloadDocuments, work } from '../workloads/spec.ts'
 import { ATTACHED_BYTES_MAX, type Attachments, detach, withAttached } from './attached-files.ts'
@@ -100,12 +99,7 @@ function documentIn<T>(
   refuse(file.content, name)
   const read = readAs(kind, file.content)
   if (read.ok) return read.value
-  const line = file.findNoBreakSpace((variant) => {
-    const again = readAs(kind, variant)
-    return again.ok ? [] : again.error
-  })
-  const cause = line === undefined ? [] : [`${name}:${line}: this line ${noBreakProblem}`]
-  throw usage([...cause, ...faultLines(name, file, read.error)].join('\n'), advice)
+  throw usage(faultLines(name, file, read.error).join('\n'), advice)
 }
 
 const documentsAdvice = 'docs/run/services.md and docs/run/jobs.md describe all fields.'

@@ -4,13 +4,12 @@ import { parse as parseToml, TomlError } from 'smol-toml'
 import type { Document, Node, Scalar } from 'yaml'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { decodeText } from '../base/input/file-text.ts'
-import { strictJson } from '../base/input/json-text.ts'
+import { jsonWithoutComments } from '../base/input/json-text.ts'
 import { mapValues } from '../base/map-values.ts'
 import { linkAliases, tooManyAliases } from './aliases.ts'
 import { type FieldError, pathText } from './fields.ts'
 import { DEPTH_MAX, isTooDeep, tooDeep } from './limits.ts'
 import { isTable, Literal } from './literal.ts'
-import { findNoBreakSpace, noBreakProblem } from './no-break-space.ts'
 
 /** Loaded on demand: most commands read no documents, and would take twice as long. */
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml')
@@ -22,33 +21,18 @@ export interface DocumentFile {
   lineOf(path: readonly string[]): number
   /** In YAML: the tag of the value at a place, as in `!reset`. */
   tagOf?(path: readonly string[]): string | undefined
-  /** The line of a no-break space without which the contents would have other errors. */
-  findNoBreakSpace(errorsOf: (content: unknown) => readonly FieldError[]): number | undefined
 }
-
-type Parsed = Omit<DocumentFile, 'findNoBreakSpace'>
 
 /**
  * Reads a file. Its extension determines the format, or else its contents.
- * @returns the error is a sentence that begins with the line
+ * @returns the error is a sentence, which begins with the line if the syntax is wrong
  */
 export function readFile(name: string, bytes: Uint8Array): Result<DocumentFile> {
   const text = decodeText(bytes)
   if (!text.ok) return text
-  const parse = (variant: string) => {
-    const isToml =
-      /\.toml$/i.test(name) || (!/\.(ya?ml|json)$/i.test(name) && looksLikeToml(variant))
-    return isToml ? readToml(variant) : readYaml(strictJson(variant) ?? variant)
-  }
-  const find: DocumentFile['findNoBreakSpace'] = (errorsOf) =>
-    findNoBreakSpace(text.value, (variant) => {
-      const parsed = parse(variant)
-      return parsed.ok ? JSON.stringify(errorsOf(parsed.value.content)) : parsed.error
-    })
-  const parsed = parse(text.value)
-  if (parsed.ok) return ok({ ...parsed.value, findNoBreakSpace: find })
-  const line = find(() => [])
-  return line === undefined ? parsed : err(`line ${line} ${noBreakProblem}`)
+  const isToml =
+    /\.toml$/i.test(name) || (!/\.(ya?ml|json)$/i.test(name) && looksLikeToml(text.value))
+  return isToml ? readToml(text.value) : readYaml(jsonWithoutComments(text.value) ?? text.value)
 }
 
 /** The first line with content is a table or an assignment. */
@@ -68,7 +52,7 @@ const yamlProblems: Readonly<Record<string, string>> = {
 }
 
 /** JSON without comments is YAML too. */
-function readYaml(text: string): Result<Parsed> {
+function readYaml(text: string): Result<DocumentFile> {
   const deepLine = findDeepNesting(text)
   if (deepLine !== undefined) return syntaxError(deepLine, tooDeep)
   const { isScalar, LineCounter, parseDocument, visit } = yaml()
@@ -167,7 +151,7 @@ function below(document: Document, given: unknown, step: string): Place | undefi
     .find((each) => each !== undefined)
 }
 
-function readToml(text: string): Result<Parsed> {
+function readToml(text: string): Result<DocumentFile> {
   try {
     const values = parseToml(text, { integersAsBigInt: 'asNeeded', maxDepth: DEPTH_MAX })
     if (isTooDeep(values)) return syntaxError(1, tooDeep)

@@ -19,9 +19,12 @@ test('a text loses what editors and shells add, and nothing else', () => {
   assert.is(stored(' a \r\nb \n\n').toString(), ' a \r\nb \n')
 })
 
-test('binary data stays as it is, even if it ends like a line or begins like UTF-16', () => {
-  for (const hex of ['80ff0a', '00010a', 'fffe9c3ad17e0a51'])
-    assert.is(stored(Buffer.from(hex, 'hex')).toString('hex'), hex)
+test('binary data is refused, and the advice is --exact', () => {
+  for (const hex of ['80ff0a', '00010a', 'fffe9c3ad1'])
+    assert.throws(
+      () => stored(Buffer.from(hex, 'hex')),
+      ({ message, advice }) => /^standard input: not utf/.test(message) && /--exact/.test(advice),
+    )
 })
 
 test.run()

@@ -1,35 +1,32 @@
-/**
- * JSON with comments and trailing commas, as editors allow in their settings. They are replaced by
- * spaces, so that the positions in the parser's messages stay correct. `JSON.parse` does the rest.
- */
+/** JSON with comments and trailing commas, as editors allow in their settings. */
+import { getNodeValue, type ParseError, parseTree, printParseErrorCode, visit } from 'jsonc-parser'
+import { succeeds } from '../attempt.ts'
 
-const STRING = String.raw`"(?:\\[\s\S]|[^"\\])*"`
-const COMMENT = new RegExp(String.raw`${STRING}|//[^\n]*|/\*[\s\S]*?\*/`, 'g')
-const TRAILING_COMMA = new RegExp(String.raw`${STRING}|,(?=\s*[\]}])`, 'g')
-
-/** @throws SyntaxError as `JSON.parse` does */
+/** @throws SyntaxError with the line of the first fault */
 export function parseJsonText(text: string): unknown {
-  return JSON.parse(blanked(text))
+  const errors: ParseError[] = []
+  // The library's `parse` would take a key `__proto__` for the prototype.
+  const tree = parseTree(text, errors, { allowTrailingComma: true })
+  const [fault] = errors
+  // The copy has ordinary objects, as `JSON.parse` makes them.
+  if (fault === undefined) return structuredClone(getNodeValue(tree!))
+  const line = text.slice(0, fault.offset).split('\n').length
+  const problem = printParseErrorCode(fault.error).replaceAll(/\B[A-Z]/g, ' $&')
+  throw new SyntaxError(`line ${line}: ${problem.toLowerCase()}`)
 }
 
-/** The text as strict JSON, with everything in its place; undefined if it is not JSON. */
-export function strictJson(text: string): string | undefined {
-  const strict = blanked(text)
-  try {
-    JSON.parse(strict)
-    return strict
-  } catch {
-    return undefined
-  }
-}
-
-function blanked(text: string): string {
-  return text
-    .replace(/^\ufeff/, ' ')
-    .replace(COMMENT, blank)
-    .replace(TRAILING_COMMA, blank)
-}
-
-function blank(found: string): string {
-  return found.startsWith('"') ? found : found.replace(/[^\n]/g, ' ')
+/** The text with spaces for its comments, so that its lines stay; undefined if it is not JSON. */
+export function jsonWithoutComments(text: string): string | undefined {
+  if (!succeeds(() => parseJsonText(text))) return undefined
+  let blanked = ''
+  let end = 0
+  // The library's `stripComments` doubles the line break before a comment.
+  visit(text, {
+    onComment(offset, length) {
+      blanked += text.slice(end, offset)
+      end = offset + length
+      blanked += text.slice(offset, end).replaceAll(/[^\n]/g, ' ')
+    },
+  })
+  return blanked + text.slice(end)
 }

@@ -31,7 +31,7 @@ const set = command({
   ],
   shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
   own: {
-    exact: option.flag('keep every byte, also a final newline; the value may be empty'),
+    exact: option.flag('keep every byte, also a final newline; the value may be binary or empty'),
   },
   async run({ options, operands: [name = ''], terminal }) {
     // It is not quoted, because NAME=VALUE is a likely mistake.

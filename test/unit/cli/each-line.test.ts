@@ -24,7 +24,7 @@ test('a list that cannot be used says why', () => {
   assert.throws(() => listOf('\n'), /the list is empty/)
   assert.throws(() => listOf(`a\n${'b'.repeat(5000)}`), /line 2 has more than 4096/)
   assert.throws(() => listOf('a\n'.repeat(100_001)), /the limit is 100000/)
-  assert.throws(() => listOf(Buffer.from([0x61, 0xfc, 0x0a])), /line 1, column 2: not utf-8/)
+  assert.throws(() => listOf(Buffer.from([0x61, 0xfc, 0x0a])), /not utf-8 text/)
 })
 
 test('a line stays one word of text, wherever {} stands', () => {

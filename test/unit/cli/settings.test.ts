@@ -163,14 +163,6 @@ test("the table of a user's module may have a name that is similar to a built-in
   assert.not.throws(() => checkKeys({ path: 'm.toml', content }, [agent, shared], ['scheduler']))
 })
 
-test('comments may be in Latin-1, but values may not', () => {
-  const path = join(temporaryDirectory('latin'), 'm.toml')
-  writeFileSync(path, '# Zürich\ncluster = "z"\n', 'latin1')
-  assert.is(readConfigFile(path, {})?.content.cluster, 'z')
-  writeFileSync(path, 'cluster = "zürich"\n', 'latin1')
-  assert.match(refusal(() => readConfigFile(path, {})).message, /line 1, column 13: not utf-8/)
-})
-
 test('a misplaced key is reported with its right place', () => {
   const wrong = (content: Record<string, unknown>) =>
     refusal(() => checkKeys({ path: '/etc/m.toml', content }, [agent, shared, nats], ['master']))
@@ -203,11 +195,8 @@ test('sections may be written with underscores, hyphens or dots', () => {
 
 test('the file is read in every encoding that editors save', () => {
   const text = 'cluster = "zürich"\r\n[agent]\r\nslots = 3\r\n'
-  const saved = [`\ufeff${text}`, text].flatMap((each) => [
-    Buffer.from(each),
-    Buffer.from(each, 'utf16le'),
-    Buffer.from(each, 'utf16le').swap16(),
-  ])
+  const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
+  const saved = [text, `\ufeff${text}`, utf16, Buffer.from(utf16).swap16()]
   const path = join(temporaryDirectory('saved'), 'm.toml')
   for (const bytes of saved) {
     writeFileSync(path, bytes)
@@ -216,7 +205,7 @@ test('the file is read in every encoding that editors save', () => {
   }
   writeFileSync(path, Buffer.from(text, 'latin1'))
   const error = refusal(() => readConfigFile(path, {}))
-  assert.match(error.message, /m\.toml: line 1, column 13: not utf-8; save the file as UTF-8/)
+  assert.match(error.message, /m\.toml: not utf-8 text; save the file as UTF-8/)
 })
 
 test('tables of modules that are not loaded are ignored', () => {

@@ -4,7 +4,6 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('text of files')
 
 const text = 'host = "Zürich"\nnext = 1\n'
-const utf16 = Buffer.from(text, 'utf16le')
 const read = (bytes: Uint8Array) => {
   const found = decodeText(bytes)
   return found.ok ? found.value : found.error
@@ -16,9 +15,7 @@ test('every encoding that editors save is read alike', () => {
     'UTF-8 with a mark': Buffer.from(`\ufeff${text}`),
     'CR LF': Buffer.from(text.replaceAll('\n', '\r\n')),
     CR: Buffer.from(text.replaceAll('\n', '\r')),
-    'UTF-16 LE': utf16,
     'UTF-16 LE with a mark': Buffer.from(`\ufeff${text}`, 'utf16le'),
-    'UTF-16 BE': Buffer.from(utf16).swap16(),
     'UTF-16 BE with a mark': Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   }
   for (const [name, bytes] of Object.entries(saved)) assert.is(read(bytes), text, name)
@@ -26,12 +23,22 @@ test('every encoding that editors save is read alike', () => {
   assert.is(read(Buffer.from('x')), 'x')
 })
 
-test('a file that is not text is refused with its place', () => {
-  assert.match(read(Buffer.from(text, 'latin1')), /^line 1, column 10: not utf-8; save .* UTF-8/)
-  assert.match(read(Buffer.from('ok\r\nab\xe9\r\n', 'latin1')), /^line 2, column 3: not utf-8/)
-  assert.match(read(Buffer.from('ok\nab\0\0')), /^line 2, column 3: a NUL character/)
-  assert.match(read(Buffer.from('ab\xc3', 'latin1')), /^line 1, column 3: not utf-8/)
-  assert.match(read(utf16.subarray(0, 7)), /^line 1, column 4: not utf-16le/)
+test('a file that is not text is refused, with the way to save it', () => {
+  const marked = Buffer.from(`\ufeff${text}`, 'utf16le')
+  const refused = [
+    ['Latin-1', Buffer.from(text, 'latin1'), 'utf-8'],
+    ['a cut character', Buffer.from('ab\xc3', 'latin1'), 'utf-8'],
+    ['NUL', Buffer.from('ok\nab\0\0'), 'utf-8'],
+    ['UTF-16 without a mark', Buffer.from('a = 1', 'utf16le'), 'utf-8'],
+    ['cut UTF-16', marked.subarray(0, 7), 'utf-16le'],
+    ['half of a pair', Buffer.from('\ufeffa\ud800b', 'utf16le').swap16(), 'utf-16be'],
+  ]
+  for (const [name, bytes, encoding] of refused)
+    assert.is(read(bytes), `not ${encoding} text; save the file as UTF-8`, name)
+})
+
+test('a replacement character that the file really has stays', () => {
+  assert.is(read(Buffer.from('a\ufffd')), 'a\ufffd')
 })
 
 test.run()

@@ -1,13 +1,15 @@
-/** Documents that are too large, too deep, or have a space that is not one. */
+/** Documents that are too large or too deep, and the encodings of their files. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readWork } from '../../../src/submit/reading.ts'
+import { readFile } from '../../../src/workloads/files.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
 const test = suite('limits of documents')
 
-function errorOf(name: string, text: string): string {
+function errorOf(name: string, text: string | Uint8Array): string {
   const path = join(temporaryDirectory('documents'), name)
   writeFileSync(path, text)
   try {
@@ -53,19 +55,29 @@ test('a repeated key is still an error, and a flood of errors is cut short', () 
   assert.match(errorOf('a.yaml', keys.join('\n')), /and 50 more$/)
 })
 
-test('a no-break space is named where it is the cause, and only there', () => {
-  const harmless = 'description = "a\u00a0b"'
-  const causes = [
-    ['a.toml', `[job.a]\n${harmless}\ncommand\u00a0= "x"`, 3],
-    ['a.yaml', 'job:\n  a:\n\u00a0\u00a0\u00a0\u00a0command: x', 3],
-    ['a.yaml', 'job:\n  a:\n    command:\u00a0x', 3],
-    ['a.yaml', 'job:\n  a:\n    command:\u202fx\n    count: 2', 3],
-    ['a.json', '{"job":\n\u00a0{"a": {"command": "x"}}}', 2],
-  ] as const
-  for (const [name, text, line] of causes)
-    assert.match(errorOf(name, text), new RegExp(`(line |:)${line}\\b.* no-break space`), text)
-  for (const fault of [`${harmless} x`, `${harmless}\ncount = "a\u00a0b"`])
-    assert.match(errorOf('a.toml', `[job.a]\ncommand = "x"\n${fault}`), /^(?!.*no-break).+/s)
+test('a document reads the same with a byte-order mark, in UTF-16 and with CRLF', () => {
+  const documents = {
+    'a.toml': '[job.a]\ncommand = """\necho Zürich\n"""\n',
+    'a.yaml': 'job:\n  a:\n    command: |\n      echo Zürich\n',
+    'a.json': '// Jobs\n{"job": {"a": {\n/* one\nline */ "command": "echo Zürich\\n",\n},},}\n',
+  }
+  for (const [name, text] of Object.entries(documents)) {
+    const marked = `\ufeff${text.replaceAll('\n', '\r\n')}`
+    const utf16 = Buffer.from(marked, 'utf16le')
+    for (const bytes of [text, marked, utf16, Buffer.from(utf16).swap16()])
+      assert.is(
+        readFile(name, Buffer.from(bytes)).value.content.job.a.command,
+        'echo Zürich\n',
+        name,
+      )
+    const refusal = errorOf(name, Buffer.from(text, 'latin1'))
+    assert.match(refusal, new RegExp(`${name}.* not utf-8 text; save the file as UTF-8`))
+  }
+})
+
+test('comments in JSON do not move the line of an error', () => {
+  const text = '// a\n/* b\n c */ {"job": {"a": { // d\n"command": "x", /* e */\n"count": "many"}}}'
+  assert.match(errorOf('a.json', text), /^a\.json:5: job\.a\.count /)
 })
 
 test.run()

@@ -134,10 +134,6 @@ test('a comment in JSON is not part of a value', () => {
   assert.equal([command, env], ['ls //x', { V: '1.10' }])
 })
 
-test('a no-break space is named as a possible cause of an error', () => {
-  assert.throws(() => contentOf('a.toml', '[job.a]\ncount =\u00a03'), /^line 2 .*no-break space/)
-})
-
 test('only the first line decides the format of standard input', () => {
   const script = 'job:\n  a:\n    command: |\n      V=1.10\n      [ -d x ]\n'
   assert.is(read(work, '-', script).job.a?.command, 'V=1.10\n[ -d x ]\n')
