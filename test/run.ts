@@ -7,6 +7,7 @@
  * nothing counts as at least one failed test. No file runs twice, and no process outlives the run.
  */
 import { spawnSync } from 'node:child_process'
+import { writeSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -16,6 +17,7 @@ import { describeFile, describeRun, type FileResult } from './runner/results.ts'
 import { type Job, planJobs, runJobs } from './runner/schedule.ts'
 import { findTests, project, releaseTests, selectTests } from './runner/selection.ts'
 import { runInProcess } from './runner/test-process.ts'
+import { budgetSeconds } from './runner/tiers.ts'
 import { type Cost, readTimes, recordTimes } from './runner/times.ts'
 
 // npm puts the commands of packages first, and the `nft` of @vercel/nft would hide that of nftables.
@@ -28,13 +30,21 @@ if (broker !== undefined) process.env.PATH += delimiter + dirname(broker)
 
 const usage = `Usage: npm test -- [options] [patterns...]
 
-Runs the test files whose paths contain a pattern. Without one, runs all but *-long.test.ts.
+Runs the test files whose paths contain a pattern. Without one, runs a tier:
 
-  --long             run the long files instead
-  --all              run the short and the long files
+  npm test -- --quick   within 90 s on two cores: every component, mostly in memory
+  npm test              within 5 minutes: more of each, and the main uses with real processes
+
+A tier takes its files of test/tiers.txt, and then the cheapest others by test/times.txt, up to
+${budgetSeconds.quick} s and ${budgetSeconds.default} s of CPU time. It takes no other *-long.test.ts. CI runs the rest.
+
+  --quick            run the quick tier
+  --long             run the files that npm test leaves out
+  --all              run all files, except those of test/engines
   --ci               the same, without what test/release/tests.txt lists
   --engines          run the files in test/engines instead
-  --with PATTERN     add the matching files of test/engines
+  --with PATTERN     add the matching files, also of test/engines
+  --list             print the chosen files, and run nothing
   --isolate          give every file its own process
   --record           write the times of files that pass to test/times.txt
   --jobs N           busy processes at a time (MESETA_TEST_JOBS; default: two for each core)
@@ -45,7 +55,11 @@ Exit codes: 0 all passed, 1 a test failed or none ran, 2 bad usage, 130 interrup
 
 const signal = interruption()
 
-const { folder, suite, files, slots, timeoutMs, isolate, record } = readArguments()
+const { folder, suite, files, slots, timeoutMs, isolate, record, list } = readArguments()
+if (list) {
+  writeSync(process.stdout.fd, files.map((file) => `${join(folder, file)}\n`).join(''))
+  process.exit(0)
+}
 const timesPath = resolve(project, folder, 'times.txt')
 const forRelease = releaseTests(folder)
 const results: FileResult[] = []
@@ -85,12 +99,14 @@ function readArguments() {
         jobs: { type: 'string' },
         timeout: { type: 'string' },
         in: { type: 'string', default: 'test' },
+        quick: { type: 'boolean', default: false },
         long: { type: 'boolean', default: false },
         all: { type: 'boolean', default: false },
         engines: { type: 'boolean', default: false },
         ci: { type: 'boolean', default: false },
         isolate: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
+        list: { type: 'boolean', default: false },
         help: { type: 'boolean', short: 'h', default: false },
         with: { type: 'string', multiple: true, default: [] },
       },
@@ -100,7 +116,7 @@ function readArguments() {
       process.exit(0)
     }
     const suite =
-      (['engines', 'all', 'ci', 'long'] as const).find((name) => values[name]) ?? 'short'
+      (['engines', 'all', 'ci', 'long', 'quick'] as const).find((name) => values[name]) ?? 'default'
     const { MESETA_TEST_JOBS, MESETA_TEST_TIMEOUT } = process.env
     return {
       slots: positive('--jobs', values.jobs ?? MESETA_TEST_JOBS ?? 2 * availableParallelism()),
@@ -110,6 +126,7 @@ function readArguments() {
       files: selectTests(values.in, { suite, patterns: positionals, added: values.with }),
       isolate: values.isolate,
       record: values.record,
+      list: values.list,
     }
   } catch (error) {
     return refuse((error as Error).message)

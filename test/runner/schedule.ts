@@ -1,6 +1,6 @@
 /** Decides which test files share a process, and when each process starts. */
-import { isEngine, isLong } from './selection.ts'
-import type { Cost, Times } from './times.ts'
+import { isLong } from './kinds.ts'
+import { type Cost, costOf, type Times } from './times.ts'
 
 /** The files of one process, and their expected cost. */
 export interface Job extends Cost {
@@ -13,24 +13,19 @@ const waitingLoad = 0.15
 
 const canShare = (file: string): boolean => /^(unit|actors)\//.test(file) && !isLong(file)
 
-/** Groups depend only on the files' names, so recording new times cannot change a result. */
+/** Groups depend only on the files' names, so recording new times cannot change a result of CI. */
 export function planJobs(files: readonly string[], times: Times, isolate: boolean): Job[] {
   const sharing = isolate ? [] : files.filter(canShare)
   const groups = files.filter((file) => !sharing.includes(file)).map((file) => [file])
   while (sharing.length > 0) groups.push(sharing.splice(0, filesPerProcess))
   return groups.map((group) => {
-    const costs = group.map((file) => times.get(file) ?? guessCost(file))
+    const costs = group.map((file) => costOf(file, times))
     return {
       files: group,
       wallMs: costs.reduce((sum, cost) => sum + cost.wallMs, 0),
       cpuMs: costs.reduce((sum, cost) => sum + cost.cpuMs, 0),
     }
   })
-}
-
-function guessCost(file: string): Cost {
-  const ms = isLong(file) || isEngine(file) ? 60_000 : 2000
-  return { wallMs: ms, cpuMs: ms }
 }
 
 /**

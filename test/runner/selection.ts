@@ -1,21 +1,21 @@
 /** Finds test files and chooses among them. Their paths are relative to the folder of tests. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { isEngine } from './kinds.ts'
+import { filesOfTier, readEssentials, type Tier } from './tiers.ts'
+import { readTimes } from './times.ts'
 
-export type SuiteName = 'short' | 'long' | 'all' | 'ci' | 'engines'
+export type SuiteName = Tier | 'long' | 'all' | 'ci' | 'engines'
 
 export interface Selection {
   readonly suite: SuiteName
   /** Parts of paths. They choose among the engines in that suite, and else among all other files. */
   readonly patterns: readonly string[]
-  /** Patterns for tests of engines that run too. */
+  /** Patterns for files that run too, also of engines. */
   readonly added: readonly string[]
 }
 
 export const project = resolve(import.meta.dirname, '..', '..')
-
-export const isLong = (file: string): boolean => file.endsWith('-long.test.ts')
-export const isEngine = (file: string): boolean => file.startsWith('engines/')
 
 export function findTests(folder: string): string[] {
   return readdirSync(resolve(project, folder), { recursive: true, encoding: 'utf8' })
@@ -43,18 +43,23 @@ export function selectTests(folder: string, { suite, patterns, added }: Selectio
   }
   const found = findTests(folder)
   const forRelease = releaseTests(folder)
+  const candidates = found.filter((file) => isEngine(file) === (suite === 'engines'))
+  const essentials = readEssentials(resolve(project, folder, 'tiers.txt'))
+  const times = readTimes(resolve(project, folder, 'times.txt'))
+  const quick = filesOfTier('quick', candidates, essentials, times)
+  const usual = filesOfTier('default', candidates, essentials, times)
   const isInSuite = {
-    short: (file: string) => !isLong(file),
-    long: isLong,
+    quick: (file: string) => quick.has(file),
+    default: (file: string) => usual.has(file),
+    long: (file: string) => !usual.has(file),
     all: () => true,
     ci: (file: string) => forRelease.get(file) !== 'wholly',
     engines: isEngine,
   }[suite]
-  const candidates = found.filter((file) => isEngine(file) === (suite === 'engines'))
   const chosen =
     patterns.length > 0
       ? patterns.flatMap((pattern) => matching(candidates, pattern))
       : candidates.filter(isInSuite)
-  const engines = added.flatMap((pattern) => matching(found.filter(isEngine), pattern))
-  return [...new Set([...chosen, ...engines])].sort()
+  const more = added.flatMap((pattern) => matching(found, pattern))
+  return [...new Set([...chosen, ...more])].sort()
 }

@@ -1,5 +1,6 @@
-/** The recorded cost of each test file. It decides only when a file starts. */
+/** The recorded cost of each test file. It decides the file's tier, and when it starts. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { isEngine, isIntegration, isLong } from './kinds.ts'
 
 export interface Cost {
   readonly wallMs: number
@@ -18,6 +19,16 @@ export function readTimes(path: string): Times {
     times.set(file, { wallMs: Number(wall) * 1000, cpuMs: Number(cpu) * 1000 })
   }
   return times
+}
+
+export function costOf(file: string, times: Times): Cost {
+  const ms = guessMs(file)
+  return times.get(file) ?? { wallMs: ms, cpuMs: ms }
+}
+
+function guessMs(file: string): number {
+  if (isLong(file) || isEngine(file)) return 60_000
+  return isIntegration(file) ? 5000 : 1000
 }
 
 /** Updates the measured files, and forgets those that are not among `existing`. */

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { budgetSeconds } from '../runner/tiers.ts'
 import { readTimes } from '../runner/times.ts'
 import { isRunning } from '../support/process.ts'
 import { programArgs } from '../support/program.ts'
@@ -135,6 +136,22 @@ test('long files run on request, and CI leaves out those listed for releases', a
   assert.is(await ran('c-long'), 'c')
 })
 
+test('--quick runs the cheap files, and --long what npm test leaves out', async () => {
+  const files = {
+    'a.test.ts': passing('a'),
+    'b.test.ts': passing('b'),
+    'c.test.ts': passing('c'),
+    'times.txt': `1 1 a.test.ts\n1 ${budgetSeconds.quick} b.test.ts\n1 ${budgetSeconds.default} c.test.ts\n`,
+  }
+  const listed = async (...options: string[]) =>
+    (await run(files, '--list', ...options)).output.match(/\w(?=\.test\.ts$)/gm)?.join('')
+  assert.is((await run(files, '--quick')).last, '2 passed, 0 failed, 0 skipped')
+  assert.is(await listed('--quick'), 'a')
+  assert.is(await listed('--quick', '--with', 'c.test'), 'ac')
+  assert.is(await listed(), 'ab')
+  assert.is(await listed('--long'), 'c')
+})
+
 test('only CI leaves the rest of a file to releases, and only if the file is listed', async () => {
   const body = passing('a').replace("test('two'", "test.leaveRestToRelease(); test('two'")
   const files = {
@@ -190,7 +207,7 @@ test('recording updates files that passed, keeps the others, and forgets deleted
     'passes.test.ts': passing('a'),
     'times.txt': '900 800 deleted.test.ts\n900 800 fails.test.ts\n900 800 passes.test.ts\n',
   }
-  const { directory } = await run(files, '--record')
+  const { directory } = await run(files, '--all', '--record')
   const times = readTimes(join(directory, 'times.txt'))
   const former = { wallMs: 900_000, cpuMs: 800_000 }
   assert.equal([...times.keys()], ['fails.test.ts', 'passes.test.ts'])
