@@ -1,19 +1,14 @@
 /** `npm run release-checks`, with shell commands as the checks of a small repository. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import type { Check } from '../release/check.ts'
 import { releaseGroups, soakGroups } from '../release/checks.ts'
 import { releaseChecks } from '../release/command.ts'
-import { minutesOf } from '../release/plan.ts'
-import {
-  findTests,
-  isEngine,
-  isLong,
-  project,
-  releaseTests,
-  selectTests,
-} from '../runner/selection.ts'
+import { reasonsToLeaveOut } from '../release/left-out.ts'
+import { minutesOf, withOnly } from '../release/plan.ts'
+import { isEngine, isLong } from '../runner/kinds.ts'
+import { findTests, project, releaseTests, selectTests } from '../runner/selection.ts'
 import { isRunning } from '../support/process.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
@@ -39,9 +34,11 @@ function repositoryWith(scripts: Record<string, string>, jobs = 1) {
     }),
   )
   const prepare = () => void shell('touch reports/prepared')
+  const release = { version: '1.0.0', commit: shell('git rev-parse HEAD').trim() }
   return {
     shell,
     checks,
+    release,
     started: () => readFileSync(join(repository, 'reports', 'started'), 'utf8').match(/.+/g) ?? [],
     async run(args: string[] = [], signal = new AbortController().signal) {
       const lines: string[] = []
@@ -50,6 +47,8 @@ function repositoryWith(scripts: Record<string, string>, jobs = 1) {
         name: 'checks',
         groups: [{ name: 'scripts', jobs, checks }],
         repository,
+        timesPath: join(repository, 'test/release/times.txt'),
+        lastRelease: () => release,
         signal,
         prepare,
         print,
@@ -181,6 +180,51 @@ test('patterns choose checks, and the status shows what is left', async () => {
   assert.equal([code, started()], [1, ['spark']])
 })
 
+/** The check `kafka` watches the file of that name, and `always` watches nothing. */
+function watchingRepository(script = 'true') {
+  const repository = repositoryWith({ always: 'true', kafka: script })
+  Object.assign(repository.checks[1]!, { watches: ['kafka'] })
+  return repository
+}
+
+test('a check is left out, with its reason, until what it watches has changed', async () => {
+  const { run, shell, started } = watchingRepository()
+  shell(`touch other; git add .; ${commitCommand}`)
+  const { code, output, last } = await run()
+  assert.match(output, /Left out.*--all.*\n kafka: unchanged since 1\.0\.0: kafka/)
+  assert.match(output, 'scripts 1 of 1 1 40 min')
+  assert.equal([code, last], [0, '1 passed, 0 failed, 0 not run, 1 left out'])
+  assert.equal(started(), ['always'])
+  shell(`touch kafka; git add .; ${commitCommand}`)
+  assert.is((await run()).last, '2 passed, 0 failed, 0 not run')
+})
+
+test('simulations get the time that is left: in turns, and the most changed world first', async () => {
+  const names = ['little-1', 'little-2', 'much-1', 'much-2', 'much-3']
+  const scripts = Object.fromEntries(['a', 'b', ...names].map((name) => [name, 'true']))
+  const { run, shell, checks, started } = repositoryWith(scripts)
+  for (const check of checks.slice(2))
+    Object.assign(check, { hasBudget: true, watches: [check.name.split('-')[0]] })
+  shell(`seq 1 >little; seq 9 >much; git add .; ${commitCommand}`)
+  const { code, output } = await run()
+  assert.equal([code, started()], [0, ['a', 'b', 'little-1', 'much-1', 'much-2']])
+  assert.match(output, 'little-2: it does not fit in 210 minutes')
+})
+
+test('--all leaves nothing out, and a failure then counts without it too', async () => {
+  const { run } = watchingRepository('false')
+  assert.is((await run(['--all'])).last, '1 passed, 1 failed, 0 not run')
+  const { code, last } = await run(['--status'])
+  assert.equal([code, last], [1, '1 passed, 1 failed, 0 not run'])
+})
+
+test('without the commit of the last release, every check runs', async () => {
+  const { run, release, started } = watchingRepository()
+  release.commit = '0123abcd'
+  await run()
+  assert.equal(started(), ['always', 'kafka'])
+})
+
 test('bad usage is named, and runs nothing', async () => {
   const { run, started } = repositoryWith({ good: 'true' })
   for (const args of [['good', 'nosuch'], ['--nosuch'], ['--timeout', 'nosuch']]) {
@@ -191,26 +235,59 @@ test('bad usage is named, and runs nothing', async () => {
   assert.equal(started(), [])
 })
 
-test('every test file runs whole, either in CI or as a check of a release', () => {
+test('every test file runs whole, in CI, for a release or in the soak test', () => {
   const listed = releaseTests('test')
   const inCi = selectTests('test', { suite: 'ci', patterns: [], added: [] }).filter(
     (file) => !listed.has(file),
   )
-  const inRelease = releaseGroups
-    .flatMap(({ checks }) => checks)
-    .flatMap(({ command }) => /^test\/(.*\.test\.ts)$/.exec(command.at(-1)!)?.[1] ?? [])
-  assert.equal([...inCi, ...inRelease].sort(), findTests('test'))
+  const inChecks = realChecks.flatMap(
+    ({ command }) => /^test\/(.*\.test\.ts)$/.exec(command.at(-1)!)?.[1] ?? [],
+  )
+  assert.equal([...inCi, ...inChecks].sort(), findTests('test'))
 })
 
-test('the checks of a release fit in six hours', () => {
-  const minutes = minutesOf(releaseGroups)
-  assert.ok(
-    minutes <= 360,
-    `they take ${minutes} minutes. Make one cheaper, or move it to npm run soak`,
+/** The real checks of a release in which so many lines have changed everywhere. */
+function releaseWith(lines: number) {
+  const reasons = reasonsToLeaveOut(releaseGroups, { since: '1.0.0', linesIn: () => lines })
+  const groups = withOnly(releaseGroups, (check) => !reasons.has(check))
+  const names = groups.flatMap(({ checks }) => checks).map(({ name }) => name)
+  return { minutes: minutesOf(groups), names }
+}
+
+test('a release fits in three and a half hours, with new seeds for each simulator', () => {
+  const advice = 'Make a check cheaper, or move it to npm run soak.'
+  const { minutes, names } = releaseWith(1)
+  assert.ok(minutes <= 210, `they take ${minutes} minutes. ${advice}`)
+  assert.ok(names.includes('test/engines/storm.test.ts'))
+  for (const world of ['cluster', 'offers', 'queue', 'servers', 'work', 'entities'])
+    assert.ok(names.includes(`simulate ${world}`), `no time is left for ${world}. ${advice}`)
+})
+
+test('a release without changes leaves out the heavy engines and the planted bugs', () => {
+  const { names } = releaseWith(0)
+  assert.equal(
+    names.filter((name) => /storm|kafka|planted/.test(name)),
+    [],
+  )
+  assert.ok(names.includes('bad year'))
+})
+
+test('every watched path names files, so that a move cannot leave a check out for ever', () => {
+  const paths = new Set(realChecks.flatMap(({ watches = [] }) => watches))
+  const exists = (path: string) =>
+    path.includes('*')
+      ? readdirSync(join(project, dirname(path.replace(':(glob)', '')))).some((name) =>
+          name.startsWith(basename(path).replace('*', '')),
+        )
+      : existsSync(join(project, path))
+  assert.ok(paths.has('examples/engines/kafka*'))
+  assert.equal(
+    [...paths].filter((path) => !exists(path)),
+    [],
   )
 })
 
-test('CI runs all that `npm test` runs', () => {
+test('CI leaves out only long files and engines', () => {
   assert.equal(
     [...releaseTests('test').keys()].filter((file) => !isLong(file) && !isEngine(file)),
     [],

@@ -12,6 +12,10 @@ export interface Check {
   /** Its time is a setting of the command, so a measurement does not replace it. */
   readonly hasBudget?: boolean
   readonly maySkip?: boolean
+  /** Git pathspecs. The check is left out if none has changed since the last release. */
+  readonly watches?: readonly string[]
+  /** What has run the same tests already. The check is then left out. */
+  readonly repeats?: string
 }
 
 export interface Attempt {

@@ -3,9 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Check, runCheck } from './check.ts'
+import { changesSince, limitMinutes, type Release, reasonsToLeaveOut } from './left-out.ts'
 import { type Group, minutesOf, runGroups, withOnly } from './plan.ts'
 import { Results, type Status } from './results.ts'
-import { dueOf, formatMinutes, renderChecks, renderGroups } from './table.ts'
+import { dueOf, formatMinutes, renderChecks, renderGroups, renderLeftOut } from './table.ts'
 import { recordMinutes } from './times.ts'
 
 const usage = (name: string) => `Usage: npm run ${name} -- [options] [patterns...]
@@ -13,8 +14,13 @@ const usage = (name: string) => `Usage: npm run ${name} -- [options] [patterns..
 Runs all checks, or those whose name or group contains a pattern. It skips those that have already
 passed on this commit. Results and logs are in reports/release/COMMIT.
 
+A release leaves out .ci/run, the heavy engines and simulations whose code has not changed since the
+last release, and the simulations that do not fit in ${limitMinutes} minutes. The results name each, with its
+reason. Without the repository's history, all checks run.
+
+  --all              leave nothing out
   --status           print the results and the time that is left, and run nothing
-  --record           write the times of passed checks to test/release/times.txt, and run nothing
+  --record           write the times of passed checks to test/release, and run nothing
   --timeout MINUTES  limit for one check (default: three times its expected time, at least 60)
 
 Exit codes: 0 all passed, 1 some failed or have not run, 2 bad usage or uncommitted changes,
@@ -25,9 +31,12 @@ export interface Context {
   readonly name: string
   readonly groups: readonly Group[]
   readonly repository: string
+  /** The file that `--record` writes. */
+  readonly timesPath: string
+  lastRelease(): Release
   readonly signal: AbortSignal
   /** Runs before the first check. It throws if this machine cannot run the checks. */
-  prepare(): void
+  prepare(due: readonly Check[]): void
   print(text: string): void
   /** For progress and errors. */
   note(text: string): void
@@ -49,6 +58,7 @@ async function run(args: string[], context: Context): Promise<number> {
     args,
     allowPositionals: true,
     options: {
+      all: { type: 'boolean' },
       status: { type: 'boolean' },
       record: { type: 'boolean' },
       timeout: { type: 'string' },
@@ -60,9 +70,11 @@ async function run(args: string[], context: Context): Promise<number> {
     return 0
   }
   const timeoutMs = values.timeout === undefined ? undefined : readTimeoutMs(values.timeout)
-  const groups = select(context.groups, positionals)
+  const selected = select(context.groups, positionals)
   const commit = cleanCommit(repository)
   const results = new Results(join(repository, 'reports', 'release', commit))
+  const leftOut = values.all ? new Map<Check, string>() : findLeftOut(selected, results, context)
+  const groups = withOnly(selected, (check) => !leftOut.has(check))
   if (values.record) record(results, context)
   else if (!values.status) await runDue(groups, { ...context, results, commit, timeoutMs })
 
@@ -71,11 +83,30 @@ async function run(args: string[], context: Context): Promise<number> {
     checks.filter(({ name }) => results.status(name) === status).length
   const statuses: Status[] = ['passed', 'failed', 'not run']
   print(renderChecks(checks, results))
+  if (leftOut.size > 0) print(renderLeftOut(leftOut))
   print(renderGroups(groups, results))
   print(`Logs: ${results.directory}`)
-  print(statuses.map((status) => `${count(status)} ${status}`).join(', '))
+  const counts = statuses.map((status) => `${count(status)} ${status}`)
+  if (leftOut.size > 0) counts.push(`${leftOut.size} left out`)
+  print(counts.join(', '))
   if (signal.aborted) return 130
   return count('passed') === checks.length ? 0 : 1
+}
+
+/** With the reason of each. A check that has run on this commit counts, so a failure cannot hide. */
+function findLeftOut(
+  selected: readonly Group[],
+  results: Results,
+  { groups, repository, lastRelease }: Context,
+): Map<Check, string> {
+  const changes = changesSince(lastRelease(), repository)
+  if (changes === undefined) return new Map()
+  // Of all groups, so that patterns do not change which checks fit.
+  const reasons = reasonsToLeaveOut(groups, changes)
+  const leftOut = selected
+    .flatMap((group) => group.checks)
+    .filter((check) => reasons.has(check) && results.status(check.name) === 'not run')
+  return new Map(leftOut.map((check) => [check, reasons.get(check)!]))
 }
 
 interface Run extends Context {
@@ -89,7 +120,7 @@ async function runDue(groups: readonly Group[], run: Run): Promise<void> {
   const due = dueOf(groups, results)
   const left = new Set(due.flatMap(({ checks }) => checks))
   const total = left.size
-  if (total > 0) run.prepare()
+  if (total > 0) run.prepare([...left])
   const change = new AbortController()
   const signal = AbortSignal.any([run.signal, change.signal])
   let started = 0
@@ -114,13 +145,11 @@ async function runDue(groups: readonly Group[], run: Run): Promise<void> {
   change.signal.throwIfAborted()
 }
 
-function record(results: Results, { groups, repository }: Context): void {
+function record(results: Results, { groups, timesPath }: Context): void {
   const checks = groups.flatMap((group) => group.checks).filter(({ hasBudget }) => !hasBudget)
-  if (checks.length === 0)
-    throw new Error('these checks have budgets, so there is nothing to record')
   const measured = ({ name }: Check) =>
     results.status(name) === 'passed' ? results.minutes(name) : undefined
-  recordMinutes(repository, new Map(checks.map((check) => [check.name, measured(check)])))
+  recordMinutes(timesPath, new Map(checks.map((check) => [check.name, measured(check)])))
 }
 
 function readTimeoutMs(text: string): number {

@@ -3,7 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { find, fromDebian } from '../../src/packages/installers.mjs'
 import { interruption } from '../runner/reaper.ts'
 import { project } from '../runner/selection.ts'
-import { releaseGroups, soakGroups } from './checks.ts'
+import { lastRelease } from '../upgrade/last-release.ts'
+import type { Check } from './check.ts'
+import { releaseGroups, releaseTimes, soakGroups, soakTimes } from './checks.ts'
 import { releaseChecks } from './command.ts'
 
 const isSoak = process.argv[2] === '--soak'
@@ -12,6 +14,8 @@ process.exitCode = await releaseChecks(process.argv.slice(isSoak ? 3 : 2), {
   name: isSoak ? 'soak' : 'release-checks',
   groups: isSoak ? soakGroups : releaseGroups,
   repository: project,
+  timesPath: isSoak ? soakTimes : releaseTimes,
+  lastRelease,
   signal: interruption(),
   prepare,
   print: (text) => process.stdout.write(`${text}\n`),
@@ -19,8 +23,9 @@ process.exitCode = await releaseChecks(process.argv.slice(isSoak ? 3 : 2), {
 })
 
 /** Installs and builds first, because checks that run side by side would do it at the same time. */
-function prepare(): void {
-  if (isSoak) return
+function prepare(due: readonly Check[]): void {
+  // Simulations need neither root nor a build.
+  if (due.every(({ hasBudget }) => hasBudget)) return
   const env = { ...process.env, CI: 'true' }
   for (const args of [
     ['src/setup.mjs', '--all'],

@@ -1,5 +1,5 @@
 #!/bin/sh
-# ordinary-user.sh [ARGUMENT...]: runs `npm test` as a newcomer would: in a fresh clone of this commit, without
+# ordinary-user.sh [ARGUMENT...]: runs `npm test -- ARGUMENT...` as a newcomer would: in a fresh clone of this commit, without
 # root, with a bare PATH, and on a host that has no nats-server.
 #
 # The user exists, and the broker is hidden, only in a mount namespace. So the machine stays as it is.

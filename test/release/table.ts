@@ -21,6 +21,11 @@ export function renderChecks(checks: readonly Check[], results: Results): string
   return table.toString()
 }
 
+export function renderLeftOut(reasons: ReadonlyMap<Check, string>): string {
+  const lines = [...reasons].map(([{ name }, reason]) => `  ${name}: ${reason}`)
+  return ['Left out. To run these too, add --all:', ...lines].join('\n')
+}
+
 export function renderGroups(groups: readonly Group[], results: Results): string {
   const table = new Table({
     head: ['group', 'passed', 'at a time', 'expected', 'measured', 'left'],

@@ -2,13 +2,14 @@ import { version } from '../../src/version.ts'
 import { assert, suite } from '../support/suite.ts'
 import { readMutants } from './mutants.ts'
 import { readOptions } from './options.ts'
-import { firstSeedOf, releaseRuns, soakRuns } from './release.ts'
+import { firstSeedOf, pathsOf, releaseRuns, soakRuns } from './release.ts'
 import { simulatorOf, worldOf, worlds } from './worlds.ts'
 
 const test = suite('the simulations of a release')
 const release = releaseRuns.map(({ args }) => readOptions([...args]))
 const soak = soakRuns.map(({ args }) => readOptions([...args]))
 const campaigns = release.filter(({ mutants }) => !mutants)
+const soakCampaigns = soak.filter(({ mutants }) => !mutants)
 
 test('each run stops at its budget, and all together take at most 70 minutes', () => {
   for (const { name, args, minutes } of [...releaseRuns, ...soakRuns])
@@ -20,14 +21,25 @@ test('each run stops at its budget, and all together take at most 70 minutes', (
 test('a release and the soak test run every world', () => {
   // A name with a colon is a variant, which its world draws too.
   const wanted = worlds.filter((world) => !world.includes(':')).sort()
-  for (const runs of [campaigns, soak])
+  for (const runs of [campaigns, soakCampaigns])
     assert.equal(runs.flatMap(({ world }) => world ?? []).sort(), wanted)
 })
 
-test('a release hunts every planted bug', () => {
-  const hunted = release.filter(({ mutants }) => mutants).map(({ world }) => simulatorOf(world!))
-  for (const { name, seed } of readMutants())
-    assert.ok(hunted.includes(simulatorOf(worldOf(seed))), name)
+test('a release and the soak test hunt every planted bug', () => {
+  for (const runs of [release, soak]) {
+    const hunted = runs.filter(({ mutants }) => mutants).map(({ world }) => simulatorOf(world!))
+    for (const { name, seed } of readMutants())
+      assert.ok(hunted.includes(simulatorOf(worldOf(seed))), name)
+  }
+})
+
+test('a release runs a world when it or its component has changed, and the soak test always', () => {
+  const watched = releaseRuns.find(({ name }) => name === 'planted bugs entities')?.watches ?? []
+  assert.equal(watched, pathsOf('entities'))
+  for (const path of ['test/simulation/entities', 'actors/entities'])
+    assert.ok(watched.includes(path), path)
+  assert.not.ok(watched.includes('actors/allocator'))
+  assert.ok(soakRuns.every(({ watches }) => watches === undefined))
 })
 
 test('the version decides the first seed, and a later version has later seeds', () => {
@@ -39,7 +51,7 @@ test('the version decides the first seed, and a later version has later seeds', 
 })
 
 test('the soak test repeats no seed of a release', () => {
-  for (const { from } of soak) assert.is(from - firstSeedOf(version), 500_000)
+  for (const { from } of soakCampaigns) assert.is(from - firstSeedOf(version), 500_000)
 })
 
 test.run()
