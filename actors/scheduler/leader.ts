@@ -42,9 +42,9 @@ import { removedTasksIn } from './data/removed-tasks.ts'
 import { loadData, storagePrefix } from './data/state.ts'
 import { evaluate } from './evaluate.ts'
 import { callbacks, onStatusUpdate } from './events.ts'
-import { jobFrom } from './jobs/records.ts'
 import { JobWorkload } from './jobs/workload.ts'
 import type { LoginMode } from './logins/list.ts'
+import { migrateJob, migrateService } from './migration.ts'
 import { onSubscribed } from './placement/place.ts'
 import { Adoption } from './restore/adoption.ts'
 import { loadWhenComplete, restoreIn } from './restore/loading.ts'
@@ -187,8 +187,10 @@ function withFrameworkId(
 
 /** The records that the scheduler needs before its actor starts. */
 function workIn(loaded: readonly StoredRecord[]) {
-  const services = storedUnder<Service>(loaded, servicePrefix).map(([, service]) => service)
-  const jobs = loaded.filter(({ name }) => name.startsWith(jobPrefix)).map(jobFrom)
+  const services = storedUnder<Service>(loaded, servicePrefix).map(([, service]) =>
+    migrateService(service),
+  )
+  const jobs = loaded.filter(({ name }) => name.startsWith(jobPrefix)).map(migrateJob)
   const members = [...services, ...jobs.flatMap(({ runs }) => runs)].flatMap(
     ({ members }) => members,
   )

@@ -14,6 +14,7 @@ const matching = new RegExp(
 
 const readers = {
   'protocol/work/older-wording.ts': 'nodes of earlier releases',
+  'actors/scheduler/migration.ts': 'stored records without codes',
   'actors/containers/isolators/network.ts': 'iptables',
   'src/adapters/storage/level-store.ts': 'LevelDB',
   'src/cluster/connection.ts': 'nats-server',

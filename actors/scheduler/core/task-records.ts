@@ -3,7 +3,6 @@ import type { TaskLogin } from '../../../protocol/task-logins.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { FailureCause } from '../../../protocol/work/index.ts'
 import { splitTaskId } from '../../../protocol/work/names.ts'
-import { awaitedPartInText } from '../../../protocol/work/older-wording.ts'
 import { statusLabels } from '../../../protocol/work/reasons.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
@@ -77,7 +76,7 @@ export function applyStatus(task: TaskRecord, status: TaskStatus, nowMs: number)
     reportedStates[status.state] ?? (task.state === 'unreachable' ? 'starting' : task.state)
   const isLeaving = status.reason === 'REASON_AGENT_DRAINING' && task.leaving !== true
   if (isLeaving) task.leaving = true
-  const awaited = labelOf(status, statusLabels.waitsFor)?.value ?? awaitedPartInText(status.message)
+  const awaited = labelOf(status, statusLabels.waitsFor)?.value
   const hasMoved = awaited !== task.waits_for
   if (awaited === undefined) delete task.waits_for
   else task.waits_for = awaited

@@ -79,7 +79,7 @@ export interface Workload extends HasData, HasNames {
 export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   readonly name: string
   readonly created_ms: number
-  /** The login that created it. Absent: an admin, a cluster without logins, or release 0.2.0. */
+  /** The login that created it. Absent: an admin, a cluster without logins, or a record from before owners were stored. */
   readonly owner?: string
   /** Where its instances keep their data. */
   homes?: VolumeBindings

@@ -13,7 +13,7 @@ export interface Element extends FailureCause {
   /** Empty if it was stopped before it had a task. */
   readonly task_id: string
   readonly host: string
-  /** Absent in records of release 0.2.0. */
+  /** The oldest stored records lack it. */
   readonly agent_id?: string
   /** `waiting`: it is to run again, or does so now. */
   readonly state: 'waiting' | 'finished' | 'failed'

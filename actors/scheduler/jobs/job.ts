@@ -26,7 +26,7 @@ export interface Run {
   stopper?: string
   /** Additional variables for its tasks. */
   readonly env: Readonly<Record<string, string>>
-  /** Absent in runs of release 0.2.0 and in those that follow them, which match any round. */
+  /** The oldest stored runs lack it, and so do those that follow them. They match any round. */
   readonly round?: Round
   /** Somebody requested it, or the run that began its round. */
   by_hand: boolean

@@ -2,11 +2,8 @@
  * Jobs as they are stored. The head of the record has the job and its runs. What could make it large
  * is in parts (store-parts.ts): the elements of arrays, in pages; the documents of runs, if the job
  * has another one; and long variables. So a task causes writes of the same size in any array.
- *
- * A head without parts also has the fields that release 0.2.0 reads, and its records open as such heads.
  */
 import { pack } from '../../../protocol/codec.ts'
-import { blamesTask } from '../../../protocol/work/older-wording.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredRecord } from '../core/store.ts'
@@ -22,29 +19,18 @@ const ENV_SIZE_MAX = 256
 const ENV_KEY = -1
 
 interface Page {
-  /** Indices of the finished elements. */
-  readonly done: readonly number[]
-  readonly tasks: ReadonlyArray<Pick<Element, 'index' | 'task_id' | 'host'> & Partial<Element>>
+  readonly tasks: readonly Element[]
   readonly members: readonly TaskRecord[]
 }
 
-type Added = 'by_hand' | 'retried' | 'paged'
-
-interface StoredRun
-  extends Page,
-    Omit<Run, 'document' | 'elements' | 'members' | Added>,
-    Partial<Pick<Run, Added>> {
+export interface StoredRun extends Page, Omit<Run, 'document' | 'elements' | 'members'> {
   /** The set with its document. Absent: the job's document. */
   readonly document?: string
   /** Number of its elements. */
-  readonly size?: number
-  /** For release 0.2.0: no task of the run starts before this time. */
-  readonly retry_ms: number
+  readonly size: number
 }
 
-interface StoredJob
-  extends Omit<Job, 'runs' | 'links' | 'ready'>,
-    Partial<Pick<Job, 'links' | 'ready'>> {
+export interface StoredJob extends Omit<Job, 'runs'> {
   readonly runs: readonly StoredRun[]
 }
 
@@ -53,11 +39,12 @@ export function storable(job: Job): Job & Splittable {
   return new Layout().attach(job)
 }
 
+/** The record must have today's form (../migration.ts). */
 export function jobFrom({ document: head, parts = new Parts() }: StoredRecord): Job {
   const { commits: _, ...stored } = head as StoredJob & { readonly commits?: unknown }
   const layout = new Layout()
   const runs = stored.runs.map((run) => layout.load(stored, run, parts))
-  return layout.attach({ links: {}, ready: [], ...stored, runs })
+  return layout.attach({ ...stored, runs })
 }
 
 /** Remembers what the parts of one job hold, so that only changes are written. */
@@ -78,23 +65,20 @@ class Layout {
   }
 
   load(job: StoredJob, stored: StoredRun, parts: Parts): Run {
-    const { done: _, tasks: __, retry_ms, size, document: set, ...fields } = stored
+    const { tasks: _, size, document: set, ...fields } = stored
     const document = set === undefined ? job.document : this.#loadDocument(set, parts)
     const own = new Map(parts.take(setOf(job, stored)))
     const env = (own.get(ENV_KEY) as Run['env'] | undefined) ?? stored.env
     own.delete(ENV_KEY)
     const pages = [stored, ...(own.values() as Iterable<Page>)]
-    const defaults = { by_hand: stored.cause === 'by hand', retried: 0, paged: false }
     const run: Run = {
-      ...(stored.retried === undefined && earlierFields(stored, document)),
-      ...defaults,
       ...fields,
       document,
       env,
       members: pages.flatMap(({ members }) => members),
       elements: new Elements(
-        size ?? countOf(stored, document),
-        pages.flatMap((page) => elementsOf(page, stored, document)),
+        size,
+        pages.flatMap(({ tasks }) => tasks),
       ),
     }
     this.#written.set(run, encodedMembers(run.paged ? run.members : []))
@@ -125,17 +109,13 @@ class Layout {
       if (hasLongEnv && isNew) changed.set(ENV_KEY, run.env)
       if (hasLongEnv || run.paged) sets.set(setOf(job, run), changed)
       const set = documents.get(document)
-      const hasParts = set !== undefined || hasLongEnv || run.paged
       return {
         ...fields,
         size: elements.count,
         ...(set !== undefined && { document: set }),
         ...(hasLongEnv && { env: {} }),
-        ...(run.paged ? pageOf([], []) : pageOf([...elements.values()], run.members)),
-        // A scheduler that cannot read the parts must not launch anything for the run.
-        retry_ms: hasParts
-          ? Number.MAX_SAFE_INTEGER
-          : (run.resume_ms ?? elements.get(0)?.retry_ms ?? 0),
+        tasks: run.paged ? [] : [...elements.values()],
+        members: run.paged ? [] : run.members,
       }
     })
     this.#documents = documents
@@ -164,10 +144,10 @@ class Layout {
       if (a === undefined || b === undefined || Buffer.compare(a, b) !== 0) keys.add(key)
     }
     const members = keys.size > 0 ? membersByPage(run.members) : new Map()
-    const pageAt = (key: number) => {
+    const pageAt = (key: number): Page => {
       const all = Array.from({ length: PAGE_SIZE }, (_, at) => key * PAGE_SIZE + at)
       const elements = all.flatMap((index) => run.elements.get(index) ?? [])
-      return pageOf(elements, members.get(key) ?? [])
+      return { tasks: elements, members: members.get(key) ?? [] }
     }
     return new Map([...keys].map((key) => [key, pageAt(key)]))
   }
@@ -188,40 +168,4 @@ function membersByPage(members: readonly TaskRecord[]): Map<number, TaskRecord[]
 
 function encodedMembers(members: readonly TaskRecord[]): Map<number, Uint8Array> {
   return new Map([...membersByPage(members)].map(([key, tasks]) => [key, pack(tasks)]))
-}
-
-function pageOf(elements: readonly Element[], members: readonly TaskRecord[]): Page {
-  const done = elements.filter(({ state }) => state === 'finished').map(({ index }) => index)
-  return { tasks: elements, done, members }
-}
-
-/** Release 0.2.0 counted failures and paused for the whole run. */
-function elementsOf({ done, tasks }: Page, run: StoredRun, document: JobDocument): Element[] {
-  const finished = new Set(done)
-  const { count, together } = document
-  return tasks.map((task): Element => {
-    if (task.state !== undefined) return task as Element
-    const isDone = finished.has(task.index)
-    const failures = count === 1 ? run.failures : isDone ? 0 : Math.min(run.failures, 1)
-    if (isDone) return { ...task, state: 'finished', failures }
-    const isCause = count === 1 || blamesTask(run.reason, task.index)
-    if (run.state === 'failed' && isCause) return { ...task, state: 'failed', failures }
-    const isPaused = !together && run.retried === undefined
-    return { ...task, state: 'waiting', failures, ...(isPaused && { retry_ms: run.retry_ms }) }
-  })
-}
-
-/** A run of release 0.2.0 may have had more elements than its job has now. */
-function countOf(run: StoredRun, { count }: JobDocument): number {
-  const all = [...run.tasks, ...run.members]
-  const had = all.reduce((most, { index }) => Math.max(most, index + 1), 0)
-  return run.state === 'finished' ? had : Math.max(count, had)
-}
-
-/** What a run of release 0.2.0 has under other names. */
-function earlierFields(run: StoredRun, { together }: JobDocument): Partial<Run> {
-  return {
-    ...(run.state === 'running' && { turn_ms: run.begun_ms ?? run.due_ms }),
-    ...(together && { resume_ms: run.retry_ms }),
-  }
 }

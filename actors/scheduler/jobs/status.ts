@@ -7,7 +7,6 @@ import type {
   RunState,
   RunTask,
 } from '../../../protocol/work/index.ts'
-import { causeInText } from '../../../protocol/work/older-wording.ts'
 import { parseRunId, runIdOf } from '../../../protocol/work/run-ids.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type EndedTask, summarize, type UsageSummary } from '../../../src/usage/task-usage.ts'
@@ -202,7 +201,6 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
         ...defined({ index, task_id, agent_id, hostname: host, reason, exit_code }),
         ...counts,
         state: element.stopped || (state === 'waiting' && !isActive(run)) ? 'stopped' : state,
-        ...(reason !== undefined && causeInText(reason)),
         ...defined({ unhealthy, failed_part, missing_volume }),
         ...(element.used && usageFrom(element.used, run.document.cpus)),
       }

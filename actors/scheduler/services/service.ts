@@ -19,7 +19,7 @@ export interface Version {
   /** The secret whose new value has caused it. */
   readonly secret?: string
   readonly template: Template
-  /** Release 0.2.0 did not store them. Such a version runs with the present ones. */
+  /** The oldest stored versions lack them. Such a version runs with the present ones. */
   readonly settings?: Settings
   /** Versions of one generation share their instances. Default: its own number. */
   readonly generation?: number

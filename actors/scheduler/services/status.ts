@@ -10,7 +10,6 @@ import type {
   WorkTask,
   WorkVersion,
 } from '../../../protocol/work/index.ts'
-import { causeInText } from '../../../protocol/work/older-wording.ts'
 import type { InstancePort } from '../../../protocol/work/ports.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { protocolOf } from '../../../src/workloads/network.ts'
@@ -278,7 +277,7 @@ export function instances(service: Service, nowMs: number): WorkTask[] {
 }
 
 export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[] {
-  return failed_tasks.map((each) => ({ ...causeInText(each.reason), ...endState(each) }))
+  return failed_tasks.map(endState)
 }
 
 export function completions(service: Service): ServiceCompletion[] {
@@ -318,8 +317,7 @@ function explainStorage(
   )
   const claimed = held ? explainClaim(held) : state.doubts?.explain(name)
   if (claimed !== undefined) return claimed
-  for (const [key, failure] of Object.entries(failures)) {
-    const { reason, missing_volume = causeInText(reason).missing_volume } = failure
+  for (const [key, { reason, missing_volume }] of Object.entries(failures)) {
     const index = Number(key)
     if (members.some((task) => task.index === index && task.state === 'running')) continue
     const home = homes[index]

@@ -53,11 +53,11 @@ import {
 import { stateVariables, usedHomes } from './state-replicas.ts'
 import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.ts'
 import { peerVariables } from './traffic/peers.ts'
-import { initDeployments, trackDeployments } from './updates/deployments.ts'
+import { trackDeployments } from './updates/deployments.ts'
 import { imageChoice } from './updates/digests.ts'
 import { updateVariables } from './updates/update-variables.ts'
 import { abandonUpdate } from './updates/updates.ts'
-import { generationOf, recoverOutcomes } from './updates/versions.ts'
+import { generationOf } from './updates/versions.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
 export const PROVEN_MS = 600_000
@@ -117,8 +117,6 @@ export class ServiceWorkload implements Workload {
     this.record = servicePrefix + service.name
     this.document = service
     this.#context = context
-    recoverOutcomes(service)
-    initDeployments(service)
   }
 
   settle(nowMs: number): boolean {

@@ -1,9 +1,9 @@
 /** Jobs as they are stored. */
 import { readFileSync } from 'node:fs'
 import { Parts, split } from '../../../actors/scheduler/core/store-parts.ts'
-import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
 import { changeDocument } from '../../../actors/scheduler/jobs/settings.ts'
 import { tasksOf } from '../../../actors/scheduler/jobs/status.ts'
+import { migrateJob } from '../../../actors/scheduler/migration.ts'
 import { pack, unpack } from '../../../protocol/codec.ts'
 import { JobLab } from '../../support/jobs.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -42,7 +42,7 @@ class Disk {
     const document = unpack(this.head)
     const all = [...this.variables].map(([name, value]) => ({ ...unpack(value), name }))
     this.#parts = new Parts(document.commits, all)
-    return jobFrom({ document, parts: this.#parts })
+    return migrateJob({ document, parts: this.#parts })
   }
 }
 
@@ -132,7 +132,7 @@ function released() {
   const path = new URL('../../data/release-0.2.0-jobs.json', import.meta.url)
   const lab = new JobLab()
   for (const document of Object.values(JSON.parse(readFileSync(path, 'utf8'))))
-    lab.jobs.set(document.name, jobFrom({ document }))
+    lab.jobs.set(document.name, migrateJob({ document }))
   lab.nowMs = lab.run('array', 1).begun_ms + 10_000
   return lab
 }
@@ -147,17 +147,21 @@ test('jobs of release 0.2.0 go on in the middle of a run', () => {
   assert.equal(lab.causes('copy'), ['after first 1'])
 })
 
-test('a small job is stored with every field that release 0.2.0 wrote', () => {
-  const path = new URL('../../data/release-0.2.0-jobs.json', import.meta.url)
-  const before = JSON.parse(readFileSync(path, 'utf8'))['job/array']
-  const { head, sets } = released().job('array')[split]()
-  const [{ tasks, retry_ms: _, ...run }] = before.runs
-  assert.is(sets.size, 0)
-  assert.equal(head.runs[0], { ...head.runs[0], ...run })
-  assert.equal(
-    head.runs[0].tasks.map(({ index, task_id, host }) => ({ index, task_id, host })),
-    tasks,
-  )
+test('jobs of release 0.2.0 come back as they were once they are written again', () => {
+  for (const job of released().jobs.values()) {
+    const disk = new Disk()
+    disk.write(job)
+    assert.equal(contents(disk.load()), contents(job))
+  }
+})
+
+test('a failure that was stored as a text gets its cause, also in a page', () => {
+  const lab = new JobLab().apply({ j: { count: 300 } }).start('j')
+  const { elements } = lab.end('j', 1, 'failed', 70).run('j', 1)
+  elements.set({ ...elements.get(70), reason: 'the init task j.fetch ended: status 1' })
+  const disk = new Disk()
+  disk.write(lab.job('j'))
+  assert.is(disk.load().runs[0].elements.get(70).failed_part, 'fetch')
 })
 
 test.run()

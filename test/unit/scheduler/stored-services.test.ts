@@ -1,5 +1,6 @@
 /** Services that release 0.2.0 stored in the middle of an update. */
 import { readFileSync } from 'node:fs'
+import { migrateService } from '../../../actors/scheduler/migration.ts'
 import { availableCount } from '../../../actors/scheduler/services/service.ts'
 import { applyDocument, cancelUpdate } from '../../../actors/scheduler/services/updates/updates.ts'
 import { documentOf, revertTarget } from '../../../actors/scheduler/services/updates/versions.ts'
@@ -25,7 +26,7 @@ const context = {
 
 function open(name: string) {
   const { now_ms, records } = JSON.parse(stored)
-  const workload = new ServiceWorkload(records[`service/${name}`], context)
+  const workload = new ServiceWorkload(migrateService(records[`service/${name}`]), context)
   let nowMs = now_ms
   /** One second, in which launches and kills take effect. Returns them. */
   const step = () => {
@@ -97,6 +98,29 @@ test('their documents are unchanged, and a version that failed stays failed', ()
   assert.equal(
     open('reverted').service.versions.map(({ outcome }) => outcome.state),
     ['worked', 'failed'],
+  )
+})
+
+test('a failure that was stored as a text gets its cause', () => {
+  const service = JSON.parse(stored).records['service/db']
+  const lost = 'the directory of the volume db-0 is missing: /volumes/db-0'
+  service.failures = { 0: { version: 1, count: 1, until_ms: 0, reason: lost } }
+  service.failed_tasks = [
+    { reason: lost },
+    { reason: 'its health check failed (GET /)' },
+    { reason: 'the sidecar db.proxy ended: Command was killed because it was unhealthy' },
+    { reason: 'Command exited with status 1' },
+  ]
+  const { failures, failed_tasks } = migrateService(service)
+  assert.is(failures[0].missing_volume, 'db-0')
+  assert.equal(
+    failed_tasks.map(({ reason: _, ...cause }) => cause),
+    [
+      { missing_volume: 'db-0' },
+      { unhealthy: true },
+      { unhealthy: true, failed_part: 'proxy' },
+      {},
+    ],
   )
 })
 

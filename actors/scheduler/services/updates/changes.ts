@@ -26,7 +26,7 @@ import type { ServicesState } from '../state.ts'
 import { problemOfCount } from '../state-replicas.ts'
 import { reassignRoutes } from '../traffic/routing.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
-import { trackDeployments } from './deployments.ts'
+import { initDeployments, trackDeployments } from './deployments.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
@@ -65,6 +65,7 @@ export function serviceChanges(
   return applied.map(({ service, change, fields }) => {
     const { name, document } = service
     const present = serviceOf(state, name)
+    if (present === undefined) initDeployments(service)
     const workload =
       present ?? new ServiceWorkload(Object.assign(service, owned), serviceContext(state))
     return {

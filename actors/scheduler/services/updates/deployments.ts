@@ -8,9 +8,8 @@ import { type Deployment, type Service, versionOf } from '../service.ts'
 
 const DEPLOYMENTS_MAX = 25
 
-/** Gives a new service, or one that release 0.2.0 stored, its first deployment. */
+/** Gives a service its first deployment. */
 export function initDeployments(service: Service): void {
-  if (service.deployments !== undefined) return
   const { target, count, stable, update } = service
   const started_ms = announcedMs(service) || (versionOf(service)?.created_ms ?? service.created_ms)
   const isDone = update === undefined && stable !== undefined

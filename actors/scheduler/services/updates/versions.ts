@@ -111,28 +111,13 @@ export function markReverted(service: Service, outcome: Omit<VersionOutcome, 'st
   }
 }
 
-/** Release 0.2.0 recorded only the last version that worked, and the end of the last update. */
-export function recoverOutcomes(service: Service): void {
-  const { stable, outcome: last } = service
-  for (const { number, created_ms, outcome } of service.versions) {
-    if (outcome !== undefined) continue
-    const ended = last?.version === number ? last : undefined
-    const ended_ms = ended?.ended_ms ?? created_ms
-    if (number === stable) amendVersion(service, number, { outcome: { state: 'worked', ended_ms } })
-    else if (ended !== undefined && ended.reason !== 'done')
-      amendVersion(service, number, {
-        outcome: { state: 'failed', ended_ms, reason: ended.reason },
-      })
-  }
-}
-
 /** The version that a revert returns to; by default the last other one that worked. */
 export function revertTarget(service: Service, version?: number): Version | undefined {
   const wanted = version ?? service.update?.from
   if (wanted !== undefined) return versionOf(service, wanted)
   const current = versionOf(service) as Version
   const others = service.versions.filter((each) => !haveSameDocument(service, each, current))
-  // Nobody knows how a version of release 0.2.0 ended. If it fails, its update is reverted.
+  // Nobody knows how a version without stored settings ended. If it fails, its update is reverted.
   const isUnknown = ({ number, settings, outcome }: Version) =>
     number < current.number && settings === undefined && outcome === undefined
   return lastThatWorked(others) ?? others.findLast(isUnknown)
