@@ -11,24 +11,16 @@ export const INSPECTION_MS = 100_000
 
 export const InspectImage = member(
   'INSPECT_IMAGE',
-  'The digest that the name of an image stands for now, or that of the image that a task has.',
+  'The digest that the name of an image stands for now.',
   {
     image: Image,
-    task: Type.Optional(
-      Type.Object({
-        /** Of the main task of an instance, which runs. */
-        id: Type.String(),
-        /** The init task or sidecar that has the image. */
-        part: Type.Optional(Type.String()),
-        user: Type.Optional(Type.String()),
-        image_user: Type.Optional(Type.Boolean()),
-      }),
-    ),
+    /** COMPAT(0.9.0): its scheduler asks for the image of a running task, and must not get the newest one. */
+    task: Type.Optional(Type.Object({ id: Type.String() })),
   },
   Type.Object({
     /** Absent if the agent cannot tell. */
     digest: Type.Optional(Type.String()),
-    /** What stands in for it if an earlier release has pulled the image. */
+    /** What stands in for it if the image was stored without its digest. */
     content: Type.Optional(Type.String()),
     /** `Volumes`, `Healthcheck` and `ExposedPorts` of an image in a registry. */
     config: Type.Optional(Type.Record(Type.String(), Type.Unknown())),

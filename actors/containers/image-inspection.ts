@@ -1,19 +1,11 @@
 /** Finds the digests of images without starting a container. */
-import { isAbsolute } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import type { Image } from '../../protocol/v1/resources.ts'
 import {
   cacheFile,
   contentDigest,
   filesOf,
-  type ImageRequest,
-  isContentDigest,
-  layersOf,
-  readAllImages,
   readByDigest,
-  readCachedImage,
   recordDigest,
-  scopesOf,
   type UnpackedImage,
   unpackCommand,
 } from '../../src/containers/images/index.ts'
@@ -41,7 +33,7 @@ export async function newestImage(wanted: Image, context: Context): Promise<Unpa
     const image = JSON.parse(
       await runProgram('image', command, { ...context, run }),
     ) as UnpackedImage
-    // The store may have it from an earlier release. Those had only the agent's logins.
+    // The store may have it without its digest. Only the agent's logins have pulled such images.
     const ofAgent = { ...request, hasLogin: false }
     const stored = await readByDigest(ofAgent, contentDigest(image), ports.disk)
     if (stored) await recordDigest(ofAgent, { ...stored, digest: image.digest }, ports.disk)
@@ -49,40 +41,4 @@ export async function newestImage(wanted: Image, context: Context): Promise<Unpa
   } finally {
     for (const file of filesOf(store, container)) await ports.disk.removeTree(file)
   }
-}
-
-/**
- * The image of a container that has not reported its digest, because an earlier release started it.
- * @param container its id; undefined if it has ended
- */
-export async function imageOfContainer(
-  wanted: Image,
-  container: string | undefined,
-  context: Context,
-): Promise<UnpackedImage | undefined> {
-  const request = requestOf(wanted, { ...context, run: { sandbox: '/', control: '/' } })
-  const image = await findUsed(request, container, context)
-  if (image === undefined) return undefined
-  await recordDigest(request, image, context.ports.disk)
-  if (!isContentDigest(image.digest) || request.name !== request.path) return image
-  const newest = await newestImage(wanted, context).catch(() => undefined)
-  return newest && contentDigest(newest) === image.digest ? newest : image
-}
-
-async function findUsed(
-  request: ImageRequest,
-  container: string | undefined,
-  { ports: { disk } }: Context,
-): Promise<UnpackedImage | undefined> {
-  const { store, path } = request
-  const used = container === undefined ? undefined : await layersOf(store, container, disk)
-  const isUsed = ({ layers }: UnpackedImage) =>
-    used?.some((each) => isDeepStrictEqual(each, layers)) ?? !isAbsolute(path)
-  const [scope] = scopesOf({ ...request, hasLogin: false })
-  const named = await readCachedImage(await cacheFile(store, path, disk, scope), disk)
-  if (named !== undefined && isUsed(named)) return named
-  if (!isAbsolute(path)) return undefined
-  // The file may have been replaced since, and then no name leads to its record.
-  const all = (await readAllImages(store, disk)).filter(isUsed)
-  return new Set(all.map(contentDigest)).size === 1 ? all[0] : undefined
 }

@@ -69,7 +69,7 @@ export async function awaitEnd(
   return { status, usage: await readUsage(record, ports) }
 }
 
-/** Undefined if it has not ended, its launcher was killed, or an old release's launcher started it. */
+/** Undefined if it has not ended, or its launcher was killed. */
 export async function readUsage(record: string, { disk }: Ports): Promise<TaskUsage | undefined> {
   try {
     return parseUsage(await disk.readlink(`${record}${suffixes.usage}`))

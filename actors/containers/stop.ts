@@ -54,7 +54,7 @@ export function firstPidPath(run: ContainerPaths): string {
 
 /**
  * The program may already run while it is `starting`: the runtime writes its id only afterwards.
- * It is `unknown` if it is not prepared, has ended, or an earlier release started it.
+ * It is `unknown` if it is not prepared, or has ended.
  */
 export async function stopInImage(
   run: ContainerPaths,

@@ -146,19 +146,7 @@ async function occupantOf(
   if (ids !== undefined) return { ...own, passers: [ids.gid] }
   // It was started with the right to become anybody.
   if (hasMounts || support.missing.mounts !== undefined) return { ...own, passers: ['everybody'] }
-  return { ...own, passers: groupsOfRoot(command, await processesOf([first], ports)) }
-}
-
-/**
- * For a task of root that an earlier release has started. It cannot get mounts any more, so this goes by
- * the users that it has become, or that its command may become.
- */
-function groupsOfRoot(
-  command: CommandInfo | undefined,
-  processes: ReadonlyArray<{ readonly gid: number }>,
-): Passer[] {
-  const groups = new Set(processes.map(({ gid }) => gid).filter((gid) => gid > 0))
-  const words = [command?.value, ...(command?.arguments ?? [])].join(' ')
-  const switches = /\b(su|sudo|runuser|setpriv|gosu|chpst|setuidgid)\b/.test(words)
-  return groups.size === 0 && switches ? ['everybody'] : [...groups]
+  // It cannot get mounts any more, so it keeps the access that its processes have now.
+  const groups = (await processesOf([first], ports)).map(({ gid }) => gid)
+  return { ...own, passers: [...new Set(groups)].filter((gid) => gid > 0) }
 }

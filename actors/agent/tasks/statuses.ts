@@ -78,6 +78,8 @@ export function onStatusReported(
     }
     return
   }
+  // A recovered container no longer knows its images, and a restored scheduler reads only the last status.
+  const images = task.statuses.at(-1)?.container_status?.images
   const full: TaskStatus = {
     ...whileDraining(state, framework.info, status),
     ...whilePreempted(task, status),
@@ -85,6 +87,7 @@ export function onStatusReported(
     source: 'SOURCE_EXECUTOR',
     container_status: withAgentAddress(state, {
       container_id: { value: task.executor.container },
+      ...(images && { images }),
       ...status.container_status,
     }),
     executor_id: task.executor.info.executor_id,

@@ -15,10 +15,8 @@ import { type ContainerPaths, setupPath } from '../paths.ts'
 import { destroyProgram, hostCommand, runAgain } from '../programs.ts'
 import { readFirst } from '../record.ts'
 
-/** The plans of releases up to 0.3 have only `devices`, `claims` and `count`. */
-export interface GpusConfig extends Pick<Gpus, 'devices' | 'claims'> {
+export interface GpusConfig extends Pick<Gpus, 'cards' | 'claims'> {
   readonly count: number
-  readonly cards?: readonly Card[]
   /** What keeps it to its cards. Absent: only its variables. */
   readonly by?: 'image' | 'devices'
   /** It is a custom executor, whose cards come and go with its tasks. */
@@ -34,14 +32,13 @@ const changes = new Map<string, Promise<void>>()
 export const gpus: Isolator<GpusConfig> = {
   name: 'gpus',
   plan({ resources: list, container, isExecutor }, { gpus: own }) {
-    const { devices, cards, claims, isolation } = own
+    const { cards, claims, isolation } = own
     const count = amountIn(list, 'gpus')
     // Without devices, the operator has named GPUs in `--resources`, and they are only counted.
     if (cards.length === 0 || (count === 0 && isolation === 'none')) return ok(undefined)
     const hasImage = container?.mesos?.image !== undefined
     const by = hasImage ? 'image' : isolation === 'devices' ? isolation : undefined
     return ok({
-      devices,
       cards,
       claims,
       count,
@@ -86,7 +83,7 @@ function launchInfo(
 ): Pick<LaunchInfo, 'env' | 'hiddenDevices'> {
   const env = variablesOf(config, own)
   if (config.by !== 'devices') return { env }
-  const paths = hostCards(config).flatMap((card) => (own.includes(card) ? [] : card.files))
+  const paths = config.cards.flatMap((card) => (own.includes(card) ? [] : card.files))
   // Hosts reserve them for groups such as `render`, which the user of a team cannot join.
   const mayHaveCards = own.length > 0 || config.isExecutor
   const granted = mayHaveCards ? [...own.flatMap(({ files }) => files), ...controls] : []
@@ -97,9 +94,7 @@ function launchInfo(
 function variablesOf(config: GpusConfig, own: readonly Card[]): Record<string, string> {
   const { by, isExecutor } = config
   if (isExecutor && (by === 'devices' || (by === undefined && own.length === 0))) return {}
-  const onHost = own.map(({ device }) =>
-    hostCards(config).findIndex((each) => each.device === device),
-  )
+  const onHost = own.map(({ device }) => config.cards.findIndex((each) => each.device === device))
   return {
     CUDA_VISIBLE_DEVICES: (by === undefined ? onHost : [...own.keys()]).join(','),
     // For NVIDIA's container runtime, which would add these cards of the host. CUDA images say "all".
@@ -109,12 +104,8 @@ function variablesOf(config: GpusConfig, own: readonly Card[]): Record<string, s
   }
 }
 
-function hostCards({ cards, devices }: GpusConfig): readonly Card[] {
-  return cards ?? devices.map((device) => ({ device, files: [device] }))
-}
-
 function named(config: GpusConfig, names: readonly string[]): Card[] {
-  return hostCards(config).filter(({ device }) => names.includes(basename(device)))
+  return config.cards.filter(({ device }) => names.includes(basename(device)))
 }
 
 async function cardsOf(config: GpusConfig, run: ContainerPaths, disk: Disk): Promise<Card[]> {
@@ -123,7 +114,7 @@ async function cardsOf(config: GpusConfig, run: ContainerPaths, disk: Disk): Pro
 
 async function claim(config: GpusConfig, count: number, run: ContainerPaths, disk: Disk) {
   if (count === 0) return []
-  const all = config.devices.map((device) => basename(device))
+  const all = config.cards.map(({ device }) => basename(device))
   const names = await claimExclusive(all, count, config.claims, run, disk)
   if (names.length < count) throw new Error(`only ${names.length} of ${count} GPUs are free`)
   return named(config, names)

@@ -19,6 +19,7 @@ const LOGIN = 'meseta.login'
 export interface Origin {
   /** The record of its service or job. */
   readonly record?: string | undefined
+  /** Of an instance. NaN for a task of a run. */
   readonly index: number
   /** The digest of its template. */
   readonly template?: string | undefined
@@ -51,13 +52,11 @@ export function loginLabel(login: TaskLogin): { readonly key: string; readonly v
   return { key: LOGIN, value: JSON.stringify(login) }
 }
 
-export function originOf({ labels, name, task_id }: Task): Origin {
+export function originOf({ labels }: Task): Origin {
   const value = (key: string) => labels?.labels?.find((each) => each.key === key)?.value
-  // Release 0.2.0 set no labels. Its ids are NAME-INDEX-RANDOM, where NAME is JOB-RUN for a run.
-  const [, index] = /^-(\d+)-\w{8}$/.exec(task_id.value.slice(name.length)) ?? []
   return {
     record: value(workloadLabel),
-    index: Number(value(INDEX) ?? index),
+    index: Number(value(INDEX)),
     template: value(TEMPLATE),
     restoredMs: Number(value(RESTORED) ?? 0),
     login: JSON.parse(value(LOGIN) ?? 'null') ?? undefined,

@@ -14,13 +14,7 @@ import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { digestOf } from '../core/labels.ts'
 import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
 import { markDirty, trackTask } from '../core/tables.ts'
-import {
-  type Change,
-  jobPrefix,
-  type Plan,
-  servicePrefix,
-  type Workload,
-} from '../core/workload.ts'
+import { type Change, type Plan, servicePrefix, type Workload } from '../core/workload.ts'
 import { admit } from '../data/admit.ts'
 import { claimsOn, wantedData } from '../data/claims.ts'
 import { doubtAbout } from '../data/explain.ts'
@@ -151,7 +145,7 @@ export class Adoption {
 
   #checkTasks(): void {
     for (const running of [...this.#orphans.values(), ...this.#otherVersions.values()]) {
-      const workload = this.#state.workloads.get(this.#recordOf(running) ?? '')
+      const workload = this.#state.workloads.get(running.origin.record ?? '')
       if (workload !== undefined && !this.#ended.has(running.task.task_id.value))
         checkTask(this.#state, workload, running)
     }
@@ -161,7 +155,7 @@ export class Adoption {
   #undeclaredWriter(storage: string): RunningTask | undefined {
     return [...this.#otherVersions.values()].find((running) => {
       if (!namedBindingsOf(running).some(([name]) => name === storage)) return false
-      const workload = this.#state.workloads.get(this.#recordOf(running) ?? '')
+      const workload = this.#state.workloads.get(running.origin.record ?? '')
       return workload === undefined || !wantedData(workload).includes(storage)
     })
   }
@@ -237,7 +231,7 @@ export class Adoption {
     this.#volumes.take(found, isFirst)
     this.#checkTasks()
     for (const running of this.#orphans.values())
-      checkSuccessor(state, running, state.workloads.get(this.#recordOf(running) ?? ''), found)
+      checkSuccessor(state, running, state.workloads.get(running.origin.record ?? ''), found)
     const unchecked = found.agents.filter(
       ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
     )
@@ -269,7 +263,7 @@ export class Adoption {
   }
 
   #dataOf(running: RunningTask): Data[] {
-    const record = this.#recordOf(running)
+    const { record } = running.origin
     return dataOf(
       running,
       record?.startsWith(servicePrefix) ? record.slice(servicePrefix.length) : undefined,
@@ -313,13 +307,7 @@ export class Adoption {
   }
 
   #orphansOf({ record }: Workload): RunningTask[] {
-    return [...this.#orphans.values()].filter((running) => this.#recordOf(running) === record)
-  }
-
-  #recordOf({ task, origin }: RunningTask): string | undefined {
-    // Without labels, only the name is left: a service's name, or JOB-RUN.
-    const guesses = [servicePrefix + task.name, jobPrefix + task.name.replace(/-\d+$/, '')]
-    return origin.record ?? guesses.find((record) => this.#state.workloads.has(record))
+    return [...this.#orphans.values()].filter(({ origin }) => origin.record === record)
   }
 
   /** Returns whether the service has taken over any task. */
@@ -376,6 +364,8 @@ export class Adoption {
     this.#orphans.delete(task.task_id)
     if (versionRunBy(service, running) === undefined) this.#otherVersions.set(task.task_id, running)
     state.cx.log('info', 'adopted a task that started after the backup', { task: task.task_id })
+    // They tell the images of its init tasks and sidecars.
+    for (const status of running.partStatuses) state.report(status)
     const last = statuses.at(-1)
     if (last !== undefined && !isTerminal(last.state)) state.report(last)
     // It may have ended since the survey.
@@ -387,7 +377,7 @@ export class Adoption {
   #report(fields: Partial<RestoreRecord> = {}): void {
     const newer = [...this.#otherVersions, ...this.#orphans].map(
       ([task_id, running]): NewerTask => {
-        const workload = this.#recordOf(running)
+        const workload = running.origin.record
         const adopted = this.#otherVersions.has(task_id)
         return { task_id, hostname: running.agent.hostname, adopted, ...(workload && { workload }) }
       },

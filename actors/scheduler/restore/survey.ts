@@ -3,9 +3,10 @@ import type { Message, Reply } from '../../../protocol/message.ts'
 import { GetAgents, GetTasks } from '../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
-import { isTerminal } from '../../../protocol/v1/status.ts'
+import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
-import { isPartTaskId } from '../../../protocol/work/names.ts'
+import { isPartTaskId, splitTaskId } from '../../../protocol/work/names.ts'
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Origin, originOf } from '../core/labels.ts'
 import { readList } from '../core/requests.ts'
@@ -15,6 +16,8 @@ export interface RunningTask {
   readonly task: Task
   readonly agent: AgentInfo
   readonly origin: Origin
+  /** The last status of each of its init tasks and sidecars that the master still lists. */
+  readonly partStatuses: readonly TaskStatus[]
 }
 
 export interface Survey {
@@ -38,15 +41,25 @@ export function survey(
     const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
     const byId = new Map(infos.map((info) => [info.id?.value, info]))
     read(GetTasks, (ofTasks) => {
+      const { tasks: live, completed_tasks } = ofTasks.get_tasks
+      const own = [...completed_tasks, ...live].filter(
+        ({ framework_id }) => framework_id.value === frameworkId,
+      )
+      const parts = groupBy(
+        own.filter(({ task_id }) => isPartTaskId(task_id.value)),
+        ({ task_id }) => splitTaskId(task_id.value).task_id,
+      )
       const tasks = new Map<string, RunningTask>()
-      for (const task of ofTasks.get_tasks.tasks) {
-        if (task.framework_id.value !== frameworkId || isTerminal(task.state)) continue
+      for (const task of own) {
+        if (isTerminal(task.state)) continue
         // The main task stands for its instance.
         if (isPartTaskId(task.task_id.value)) continue
         const agent = byId.get(task.agent_id.value)
         // Its agent has joined in between.
         if (agent === undefined) return then(undefined)
-        tasks.set(task.task_id.value, { task, agent, origin: originOf(task) })
+        const id = task.task_id.value
+        const partStatuses = (parts.get(id) ?? []).flatMap(({ statuses }) => statuses?.at(-1) ?? [])
+        tasks.set(id, { task, agent, origin: originOf(task), partStatuses })
       }
       const awaited = new Map(
         recovered_agents.map(({ id, hostname }) => [id?.value ?? '', hostname]),

@@ -1,26 +1,22 @@
 /** Learns the digests of images from agents: those that instances have, and the newest ones of their names. */
 import { INSPECTION_MS, InspectImage } from '../../../protocol/image-inspection.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
+import type { Reply } from '../../../protocol/message.ts'
 import type { AgentState, TaskStatus } from '../../../protocol/v1/index.ts'
 import type { NewestImage } from '../../../protocol/work/index.ts'
 import { roleOfName, splitTaskId } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { imageSource, isContentDigest } from '../../../src/containers/images/index.ts'
 import { missingFeature } from '../../../src/workloads/fit/features.ts'
-import { imagesOf, imageUses, isInSandbox } from '../../../src/workloads/images.ts'
+import { isInSandbox } from '../../../src/workloads/images.ts'
 import { ask } from '../core/requests.ts'
 import { afterEach, saveWorkload } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { Workload } from '../core/workload.ts'
 import { withRegistryLogin } from '../secrets/launching.ts'
 import { type Service, type Version, versionOf } from './service.ts'
 import type { ServicesState } from './state.ts'
 import { digestIn, hasAllDigests, setDigest } from './updates/digests.ts'
 import { ServiceWorkload } from './workload.ts'
 
-const ASK_MS = 1000
-/** An agent tells nobody when it has been upgraded. */
-const ASK_AGAIN_MS = 10_000
 /** For each team, because each lookup is a process on an agent. */
 const LOOKUPS_MAX = 16
 
@@ -33,27 +29,16 @@ export function followImages(state: ServicesState, status: TaskStatus): void {
   if (!(workload instanceof ServiceWorkload) || task === undefined) return
   const { document: service } = workload
   const { images = [] } = status.container_status ?? {}
-  if (images.length > 0 && (task.lacks_digest || !task.has_digests)) {
-    for (const { name, digest } of images) {
-      const known = learn(state, service, task, name, { digest })
-      // The tag has moved between the starts of two instances.
-      if (task.lacks_digest && known !== digest && ![known, digest].some(isContentDigest))
-        service.ending = [...new Set(service.ending).add(task_id)]
-    }
-    const version = versionOf(service, task.version) as Version
-    if (part === undefined && hasAllDigests(version)) task.has_digests = true
-    saveWorkload(state, workload)
+  if (images.length === 0 || (task.has_digests && !task.lacks_digest)) return
+  for (const { name, digest } of images) {
+    const known = learn(state, service, task, name, digest)
+    // The tag has moved between the starts of two instances.
+    if (task.lacks_digest && known !== digest && ![known, digest].some(isContentDigest))
+      service.ending = [...new Set(service.ending).add(task_id)]
   }
-  if (status.state === 'TASK_RUNNING' && isUnknown({ workload, task }))
-    askLater(state, task.agent_id, ASK_MS)
-}
-
-function isUnknown({ workload, task }: { workload: Workload; task: TaskRecord }): boolean {
-  return (
-    !task.has_digests &&
-    workload instanceof ServiceWorkload &&
-    imagesOf(workload.templateOf(task)).length > 0
-  )
+  const version = versionOf(service, task.version) as Version
+  if (part === undefined && hasAllDigests(version)) task.has_digests = true
+  saveWorkload(state, workload)
 }
 
 /** Returns the digest that the task's version has afterwards. */
@@ -62,82 +47,14 @@ function learn(
   service: Service,
   task: TaskRecord,
   name: string,
-  { digest, content }: Inspected,
-): string | undefined {
+  digest: string,
+): string {
   const known = digestIn(versionOf(service, task.version), name)
   // A backup may be older than the image that has written the data.
   const isAdopted = task.launched_ms < restoredMs && !task.has_digests && !isContentDigest(digest)
-  if (digest === undefined || !(known === undefined || known === content || isAdopted)) return known
+  if (known !== undefined && !isAdopted) return known
   setDigest(service, task.version, name, digest)
   return digest
-}
-
-/** Instances from an earlier release have reported no digests. Each agent gets one question at a time. */
-function askLater(state: ServicesState, agent: string, waitMs: number): void {
-  const { cx, inspecting, tasks } = state
-  if (inspecting.has(agent)) return
-  inspecting.add(agent)
-  const end = (isComplete: boolean) => {
-    inspecting.delete(agent)
-    if (!isComplete) askLater(state, agent, ASK_AGAIN_MS)
-  }
-  const next = () => {
-    const open = [...tasks.values()].filter(
-      (each) => each.task.agent_id === agent && each.task.state === 'running' && isUnknown(each),
-    )
-    const first = open.find(({ task }) => task.waits_for === undefined)
-    if (first === undefined) return end(open.length === 0)
-    askAbout(state, first.workload as ServiceWorkload, first.task, () =>
-      first.task.has_digests ? next() : end(false),
-    )
-  }
-  cx.after(`inspect ${agent}`, waitMs, next)
-}
-
-function askAbout(
-  state: ServicesState,
-  workload: ServiceWorkload,
-  task: TaskRecord,
-  then: () => void,
-) {
-  let isAnswered = true
-  afterEach(
-    imageUses(workload.templateOf(task)),
-    ({ name, part, task: { user, image_user } }, done) => {
-      const own = defined({ id: task.task_id, part, user, image_user })
-      inspect(state, workload.document.name, task.agent_id, name, { task: own }, (answer) => {
-        if (answer === undefined) isAnswered = false
-        else if (state.tasks.has(task.task_id)) learn(state, workload.document, task, name, answer)
-        done()
-      })
-    },
-    () => {
-      if (isAnswered) {
-        task.has_digests = true
-        saveWorkload(state, workload)
-      }
-      then()
-    },
-  )
-}
-
-/** Calls `then` with undefined if the agent does not answer, or does not know the call. */
-function inspect(
-  state: ServicesState,
-  service: string,
-  agent: string,
-  name: string,
-  more: Pick<Payload<typeof InspectImage>, 'task'>,
-  then: (answer: Inspected | undefined) => void,
-): void {
-  const image = withRegistryLogin(state.secrets, service, {
-    type: 'DOCKER',
-    docker: { name },
-  })
-  const to = { agent, timeoutMs: INSPECTION_MS + 5000 }
-  ask(state.cx, to, InspectImage, { image, ...more }, (answer) =>
-    then(answer?.ok ? answer.value : undefined),
-  )
 }
 
 /** What these names of the wanted version stand for now. An agent that the service has used goes first. */
@@ -193,7 +110,7 @@ export function readImage(
 }
 
 function ableAgents(agents: readonly AgentState[], isRemote: boolean): string[] {
-  const features = ['image_digests', isRemote ? 'registry' : 'images'] as const
+  const features = [isRemote ? 'registry' : 'images'] as const
   return agents
     .filter(({ active, agent_info }) => active && !missingFeature(agent_info, features))
     .map(({ agent_info }) => agent_info.id?.value ?? '')
@@ -210,16 +127,17 @@ function lookUp(
   const count = () => state.lookups.get(team) ?? 0
   if (agent === undefined)
     then({
-      problem: 'no agent can look for it: they lack images, or run an older release of Meseta',
+      problem: 'no agent can look for it: they lack images',
     })
   else if (count() >= LOOKUPS_MAX)
     then({ problem: 'too many images are being looked up: try again' })
   else {
     state.lookups.set(team, count() + 1)
-    inspect(state, service, agent, name, {}, (answer) => {
+    const image = withRegistryLogin(state.secrets, service, { type: 'DOCKER', docker: { name } })
+    ask(state.cx, { agent, timeoutMs: INSPECTION_MS + 5000 }, InspectImage, { image }, (answer) => {
       if (count() === 1) state.lookups.delete(team)
       else state.lookups.set(team, count() - 1)
-      then(answer ?? { problem: 'its agent does not answer' })
+      then(answer?.ok ? answer.value : { problem: 'its agent does not answer' })
     })
   }
 }

@@ -28,8 +28,6 @@ export interface ServicesState extends Core {
   /** The last report of each instance that has a replicated state. */
   readonly nodeProblems: WeakMap<TaskRecord, NodeProblems>
   readonly entityTotals: EntityTotals
-  /** Ids of the agents that are being asked for the images of their instances. */
-  readonly inspecting: Set<string>
   /** How many images agents are looking up, by the top of the role. */
   readonly lookups: Map<string, number>
 }
@@ -50,7 +48,6 @@ export function createServices(
     ...given,
     ...traffic,
     proxies: { heardMs: core.cx.monotonic() },
-    inspecting: new Set(),
     nodeProblems: new WeakMap(),
     entityTotals: new EntityTotals(core.cx.now()),
     lookups: new Map(),

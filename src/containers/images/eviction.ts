@@ -11,8 +11,8 @@ import { type Entry, Shares, sumOf } from '../shares.ts'
 import { run } from './run.ts'
 
 /**
- * Begins the name of each layer that matched its digest. Layers without it come from releases that
- * did not check them. They stay for the containers that use them, and no other gets them.
+ * Begins the name of each layer that matched its digest. Layers without it were stored
+ * unchecked. They stay for the containers that use them, and no other gets them.
  */
 export const verifiedPrefix = 'checked-'
 
@@ -40,14 +40,6 @@ export function filesOf(store: string, container: string): string[] {
 
 export function userFile(store: string, container: string): string {
   return join(usersOf(store), container)
-}
-
-/** The layers of the container's image, and of each of its volumes that is one. */
-export async function layersOf(store: string, container: string, disk: Disk): Promise<string[][]> {
-  const users = await namesIn(usersOf(store), disk)
-  const own = users.filter((name) => name.split('.')[0] === container)
-  const texts = await Promise.all(own.map((name) => readUtf8OrEmpty(userFile(store, name), disk)))
-  return texts.map((text) => text.split('\n').map((id) => join(store, id)))
 }
 
 /** Directory in which a container's program unpacks. */

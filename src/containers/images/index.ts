@@ -18,7 +18,7 @@ export {
   imageCapabilities,
 } from './capabilities.ts'
 export { contentDigest, isContentDigest } from './digests.ts'
-export { filesOf, layersOf } from './eviction.ts'
+export { filesOf } from './eviction.ts'
 export { type ImageRequest, type UnpackedImage, unpackCommand } from './job.ts'
 export { loginSecretProblem } from './logins.ts'
 export { isAdmitted } from './policy.ts'

@@ -8,18 +8,18 @@ const test = suite('plans of containers')
 const run = { sandbox: '/runs/c', control: '/runs/c' }
 const plan = [['limits', { groups: ['/group'] }]]
 
-for (const place of ['/runs/c.plan', '/runs/c.setup/plan']) {
-  test(`a plan is found in ${place}, unless it is incomplete`, async () => {
-    const disk = memoryDisk({ clock: virtualClock() })
-    const ports = { disk } as unknown as Ports
-    await disk.makeDirectory('/runs/c.setup')
-    assert.equal(await readPlan(run, ports), [])
-    const text = JSON.stringify(plan)
-    await disk.writeFile(place, new TextEncoder().encode(text))
-    assert.equal(await readPlan(run, ports), [])
-    await disk.writeFile(place, new TextEncoder().encode(`${text}\n`))
-    assert.equal(await readPlan(run, ports), plan)
-  })
-}
+const place = '/runs/c.plan'
+
+test('a plan is read back, unless it is incomplete', async () => {
+  const disk = memoryDisk({ clock: virtualClock() })
+  const ports = { disk } as unknown as Ports
+  await disk.makeDirectory('/runs')
+  assert.equal(await readPlan(run, ports), [])
+  const text = JSON.stringify(plan)
+  await disk.writeFile(place, new TextEncoder().encode(text))
+  assert.equal(await readPlan(run, ports), [])
+  await disk.writeFile(place, new TextEncoder().encode(`${text}\n`))
+  assert.equal(await readPlan(run, ports), plan)
+})
 
 test.run()

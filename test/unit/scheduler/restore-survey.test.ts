@@ -1,0 +1,50 @@
+/** What a restored scheduler learns from the master. */
+import { survey } from '../../../actors/scheduler/restore/survey.ts'
+import { decode, encode } from '../../../protocol/codec.ts'
+import { ok } from '../../../protocol/result.ts'
+import { assert, suite } from '../../support/suite.ts'
+
+const test = suite('the survey after a restore')
+
+function task(id: string, ...states: string[]) {
+  const task_id = { value: id }
+  const statuses = states.map((state) => ({ task_id, state }))
+  const ids = { task_id, framework_id: { value: 'F' }, agent_id: { value: 'A' } }
+  return { ...ids, state: states.at(-1), statuses }
+}
+
+test('an instance comes with the last statuses of its parts, which name their images', () => {
+  const answers = {
+    GET_AGENTS: {
+      get_agents: { agents: [{ agent_info: { id: { value: 'A' } } }], recovered_agents: [] },
+    },
+    GET_TASKS: {
+      get_tasks: {
+        tasks: [
+          task('db-0-0123abcd', 'TASK_RUNNING'),
+          task('db-0-0123abcd.proxy', 'TASK_STARTING', 'TASK_RUNNING'),
+        ],
+        completed_tasks: [
+          task('db-0-0123abcd.setup', 'TASK_RUNNING', 'TASK_FINISHED'),
+          task('db-0-4567abcd', 'TASK_FAILED'),
+          task('db-0-4567abcd.setup', 'TASK_FINISHED'),
+        ],
+      },
+    },
+  }
+  const request = (_subject, call, _options, then) =>
+    then(ok(encode(answers[decode(call).value.value.type])))
+  const found = []
+  survey({ cluster: 'meseta', request }, 'F', ({ tasks }) => found.push(...tasks.values()))
+  assert.equal(
+    found.map(({ partStatuses }) => partStatuses.map((each) => [each.task_id.value, each.state])),
+    [
+      [
+        ['db-0-0123abcd.setup', 'TASK_FINISHED'],
+        ['db-0-0123abcd.proxy', 'TASK_RUNNING'],
+      ],
+    ],
+  )
+})
+
+test.run()
