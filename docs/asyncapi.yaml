@@ -4739,9 +4739,6 @@ components:
           resubscribe:
             type: "boolean"
             description: "If true, send SUBSCRIBE again."
-          subscribed:
-            type: "boolean"
-            description: "False means the same as resubscribe, for executors of version 0.1.0."
     masterCall.GET_HEALTH:
       name: "GET_HEALTH"
       summary: "Asks whether it is healthy."
@@ -5438,6 +5435,7 @@ components:
             type: "object"
             required:
               - "acls"
+              - "policy"
             properties:
               acls:
                 type: "object"
@@ -8534,6 +8532,7 @@ components:
             type: "object"
             required:
               - "changes"
+              - "warnings"
             properties:
               changes:
                 type: "array"
@@ -8646,6 +8645,10 @@ components:
               - "service"
               - "document"
               - "versions"
+              - "created"
+              - "role"
+              - "deployments"
+              - "unfit"
             properties:
               service:
                 $ref: "#/components/schemas/Work.Service"
@@ -9485,6 +9488,7 @@ components:
             type: "object"
             required:
               - "routes"
+              - "proxies"
             properties:
               routes:
                 type: "array"
@@ -11763,6 +11767,7 @@ components:
             type: "object"
             required:
               - "routes"
+              - "proxies"
             properties:
               routes:
                 type: "array"
@@ -16137,7 +16142,9 @@ components:
       type: "object"
       required:
         - "name"
+        - "created"
         - "paused"
+        - "ended"
       properties:
         name:
           type: "string"
@@ -16573,6 +16580,7 @@ components:
     Work.Run:
       type: "object"
       required:
+        - "id"
         - "number"
         - "due"
         - "cause"

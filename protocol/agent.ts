@@ -31,7 +31,7 @@ export type RunningExecutor = Static<typeof RunningExecutor>
 export const TaskReference = Type.Object({
   framework_id: FrameworkId,
   task_id: TaskId,
-  /** The framework has the capability PARTITION_AWARE. Absent from masters before 0.4.0. */
+  /** The framework has the capability PARTITION_AWARE. Absent: false. */
   partition_aware: Type.Optional(Type.Boolean()),
 })
 export type TaskReference = Static<typeof TaskReference>
@@ -88,8 +88,7 @@ export const RegisterAgent = message(
     epoch: Epoch,
     /** How long the master may be silent before the agent looks for the leader again. */
     total_ping_timeout_ms: Type.Number({ exclusiveMinimum: 0 }),
-    /** Absent from masters before 0.4.0. */
-    policy: Type.Optional(Policy),
+    policy: Policy,
   }),
 )
 
@@ -120,8 +119,7 @@ export const ReregisterAgent = message(
     agent_id: AgentId,
     epoch: Epoch,
     total_ping_timeout_ms: Type.Number({ exclusiveMinimum: 0 }),
-    /** Absent from masters before 0.4.0. */
-    policy: Type.Optional(Policy),
+    policy: Policy,
     /** Tasks that the master expected on the agent, but the agent did not list. */
     reconcile: Type.Array(TaskReference),
     /** Operations that the master sent, but the agent did not list. Absent: none. */
@@ -204,12 +202,12 @@ export const Pong = message(
   'PONG',
   'The agent is alive.',
   Type.Object({
-    /** Its clock, in ms since the Unix epoch. Absent before 0.4.0. */
-    time_ms: Type.Optional(Type.Number()),
+    /** Its clock, in ms since the Unix epoch. */
+    time_ms: Type.Number(),
     /** The disk of its work directory, if that is full. */
     full_disk: Type.Optional(DiskSpace),
-    /** Whether COLLECT_USAGE would get any. Absent before 0.4.0, which lacks that message. */
-    has_usage: Type.Optional(Type.Boolean()),
+    /** Whether COLLECT_USAGE would get any. */
+    has_usage: Type.Boolean(),
   }),
 )
 

@@ -7,7 +7,7 @@ export function brokerName(id: string, generation = 0): string {
   return `${id}.generation.${generation}`
 }
 
-/** Undefined for any other broker, and for the servers of 0.3.0. */
+/** Undefined for any other broker. */
 export function generationOfBroker(name: string): number | undefined {
   const digits = /\.generation\.(\d+)$/.exec(name)?.[1]
   return digits === undefined ? undefined : Number(digits)

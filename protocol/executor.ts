@@ -202,12 +202,6 @@ export const HeartbeatEvent = event(
      * which events reached the executor. Absent: nothing to do.
      */
     resubscribe: Type.Optional(Type.Boolean()),
-    /**
-     * False has the same meaning for executors built for version 0.1.0. It is sent only if an
-     * executor does not answer `resubscribe`, because a field with this name has another type in
-     * SUBSCRIBED.
-     */
-    subscribed: Type.Optional(Type.Boolean()),
   },
 )
 

@@ -27,7 +27,7 @@ export type HostNotice = Static<typeof HostNotice>
 export interface NoticeAnswer {
   /** How often the host has moved now. */
   readonly moves: number
-  /** With `left`, of an agent: the login of its host's proxy, which is revoked too. Since 0.7.0. */
+  /** With `left`, of an agent: the login of its host's proxy, which is revoked too. */
   readonly proxy?: string | undefined
 }
 

@@ -86,7 +86,7 @@ export const GetNames = list(
     buckets: Type.Optional(Type.Array(Uint32)),
   },
   {
-    /** Of the table that the caller has, by bucket. Earlier schedulers ignore it. */
+    /** Of the table that the caller has, by bucket. */
     bucket_digests: Type.Optional(Type.Array(Uint32, { maxItems: NAME_BUCKETS })),
   },
 )

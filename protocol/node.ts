@@ -19,7 +19,7 @@ export const expiryPrefix = 'expires.'
 
 /**
  * The annotation of a node's first actor that has the public key of the login with which the node has
- * started. It tells two hosts of one name apart. Absent up to 0.7.0.
+ * started. It tells two hosts of one name apart.
  */
 export const loginKeyAnnotation = 'login_key'
 
@@ -74,7 +74,7 @@ const nodeInfo = Type.Object({
   cluster: Type.String(),
   incarnation: Type.String(),
   age_seconds: Type.Number(),
-  /** The name of its module, or `program`. This and the next four are absent before 0.4.0. */
+  /** The name of its module, or `program`. A node that is too old to join may lack this and the next two. */
   kind: Type.Optional(Type.String()),
   host: Type.Optional(Type.String()),
   /** Of Meseta. */
@@ -104,10 +104,10 @@ const nodeInfo = Type.Object({
   actors: Type.Array(ActorInfo),
   /** Number of actors that the bounded list leaves out. */
   truncated: Type.Integer(),
-  /** The `after` of the next page; absent on the last one, and before 0.5.0. */
+  /** The `after` of the next page; absent on the last one. */
   next: Type.Optional(Type.Integer()),
 })
-/** The request on `<c>.node.<node>.actors`. Nodes before 0.5.0 know only `actors_max: 0`. */
+/** The request on `<c>.node.<node>.actors`. */
 export interface ActorsQuery {
   readonly actors_max?: number
   /** The `next` of the page before. */

@@ -21,10 +21,10 @@ export type DiskRecord = Static<typeof DiskRecord>
 
 const Since = Type.Object({ agent_id: AgentId, timestamp: TimeInfo })
 
-/** Of an unreachable agent. Absent before 0.4.0. */
+/** Of an unreachable agent. The oldest stored records lack it. */
 const hostname = Type.Optional(Type.String())
 
-/** When an agent became unreachable. Releases before 0.4.0 read it as a plain time. */
+/** When an agent became unreachable. */
 export const UnreachableRecord = Type.Object({ nanoseconds: Type.Integer(), hostname })
 export type UnreachableRecord = Static<typeof UnreachableRecord>
 

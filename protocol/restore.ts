@@ -19,7 +19,7 @@ export const restoreRecord = 'restore'
 export interface NewerTask {
   readonly task_id: string
   readonly hostname: string
-  /** `service/web` or `job/report`. Absent for a task of an earlier release. */
+  /** `service/web` or `job/report`. Absent if the task has no such label. */
   readonly workload?: string
   /** It counts as an instance of its service, although it runs another version. */
   readonly adopted: boolean

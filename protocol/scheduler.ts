@@ -55,7 +55,7 @@ const subscribed = Type.Object({
   master_info: Type.Optional(MasterInfo),
   /** Meseta only. What the master preempts for; absent if it does not. */
   preemption: Type.Optional(Type.Enum(['guarantees', 'shares'])),
-  /** Meseta only, with `preemption`. The master obeys `never_preempts` in a request. */
+  /** COMPAT(0.9.0): its scheduler sets `never_preempts` only if this is true. It comes with `preemption`. */
   preemption_optional: Type.Optional(Type.Boolean()),
   /** Meseta only. The longest that room is kept for a large task; absent if that is a day. */
   nomination_timeout_ms: Type.Optional(Type.Number()),

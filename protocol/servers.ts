@@ -39,7 +39,7 @@ const place = {
 export const JoinRequest = Type.Object({
   token: Type.String(),
   name: HostName,
-  /** Of the host. Absent up to 0.3.0. */
+  /** Of the host. One that is too old to join may leave it out. */
   release: Type.Optional(Type.String()),
   /** A server of the cluster asks for the keys that have replaced those with one of these pins. */
   returning: Type.Optional(Type.Object({ id: Type.String(), pins: Type.Array(Type.String()) })),
@@ -84,11 +84,11 @@ export interface ServerList extends Revision {
     readonly port: number
   }>
   readonly moves?: Moves | undefined
-  /** The `keyEnd` of each agent's login whose host was declared lost. Absent up to 0.7.0. */
+  /** The `keyEnd` of each agent's login whose host was declared lost. */
   readonly lost?: readonly string[] | undefined
   /** When an agent should ask again. */
   readonly again_ms: number
-  /** Of the server that answers. Absent up to 0.3.0. */
+  /** Of the server that answers. One that is too old for this host may leave it out. */
   readonly release?: string
 }
 

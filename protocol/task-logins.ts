@@ -44,7 +44,7 @@ export const TaskLogin = Type.Object({
   actors: Type.Boolean(),
   /** The id of the framework that it may be. */
   framework: Type.Optional(Type.String()),
-  /** The id of the lease that it belongs to. Absent for a task's, and before 0.7.0. */
+  /** The id of the lease that it belongs to. Absent for a task's. */
   lease: Type.Optional(Type.String()),
 })
 export type TaskLogin = Static<typeof TaskLogin>
@@ -88,7 +88,7 @@ export interface TaskPrincipal {
   readonly reserves?: boolean
 }
 
-/** No part of a role begins with `-`, so masters of 0.4.0 allow a login with this nothing. */
+/** No part of a role begins with `-`, so this is never mistaken for one. */
 const reservingSuffix = '/-reservations'
 
 /**

@@ -136,7 +136,7 @@ function askedCapabilities(info: LinuxInfo = {}, hasImage: boolean) {
     given && (given.capabilities ?? [])
   const effective = listOf(info.effective_capabilities ?? info.capability_info)
   const bounding = listOf(info.bounding_capabilities)
-  // Older clients do not say what they have added to the usual ones.
+  // Frameworks for Mesos do not say what they have added to the usual ones.
   const usual: readonly string[] = imageCapabilities
   const unusual = hasImage ? (bounding ?? []).filter((name) => !usual.includes(name)) : []
   const added = listOf(info.added_capabilities) ?? []

@@ -38,8 +38,6 @@ export interface CustomState {
   /** Number of LAUNCH and LAUNCH_GROUP events that this actor has published. */
   launches: number
   subscribed: boolean
-  /** Number of requests to subscribe since its last SUBSCRIBE. */
-  unanswered: number
   /** False after the broker reported that nobody listens to its events. */
   listening: boolean
   /** Monotonic time at which it is killed; infinite until it is told to shut down. */
@@ -58,7 +56,6 @@ export function newCustomState(args: CustomArgs): CustomState {
     format: 'msgpack',
     launches: 0,
     subscribed: false,
-    unanswered: 0,
     listening: false,
     forceMs: Number.POSITIVE_INFINITY,
     cause: undefined,

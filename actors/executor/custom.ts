@@ -162,11 +162,8 @@ function requestResubscription(state: CustomState, cx: Context): void {
   cx.after('call back', resubscribeMs, () => requestResubscription(state, cx))
 }
 
-/** Repetitions also have the form of version 0.1.0, in case the executor knows no other. */
 function askToSubscribe(state: CustomState, cx: Context): void {
-  const former = state.unanswered > 0 && { subscribed: false }
-  state.unanswered++
-  publish(state, { type: 'HEARTBEAT', resubscribe: true, ...former }, cx)
+  publish(state, { type: 'HEARTBEAT', resubscribe: true }, cx)
 }
 
 function programOf(state: CustomState, cx: Context): Result<Program> {
@@ -246,7 +243,6 @@ function take(state: CustomState, call: api.Call, cx: Context): Failure | undefi
 
 function subscribe(state: CustomState, call: api.CallOf<'SUBSCRIBE'>, cx: Context): void {
   state.listening = true
-  state.unanswered = 0
   if (state.forceMs < Number.POSITIVE_INFINITY || state.cause !== undefined) {
     publish(state, { type: 'SHUTDOWN' }, cx)
     return

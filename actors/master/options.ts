@@ -152,7 +152,7 @@ export const MasterOptions = Type.Object({
   member_logins: Type.Optional(
     Type.Array(Type.String(), {
       description:
-        'NAME, ...: logins of the role member that release 0.3.0 has issued, which brokers do not tell from operators',
+        'NAME, ...: logins of the role member that are so old that brokers do not tell them from operators',
     }),
   ),
   heartbeat_interval_ms: milliseconds('time between heartbeats to a framework', 15_000),

@@ -1,6 +1,6 @@
 /**
  * Calls the scheduler. A login of the role `proxy` reaches it only on `workRoutes`. Logins of the
- * role `node`, and schedulers up to 0.3, have only `workCall`.
+ * role `node` have only `workCall`.
  */
 import { decode, encode } from '../../protocol/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'

@@ -60,15 +60,13 @@ export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
 type Subscription = Parameters<NonNullable<SchedulerCallbacks['subscribed']>>[0]
 
 function onMaster(state: SchedulerState, subscription: Subscription): void {
-  const { masterInfo: info, preempts, preemptionOptional, nominationTimeoutMs } = subscription
+  const { masterInfo: info, preempts, nominationTimeoutMs } = subscription
   updateMaster(state, {
     subscribedMs: state.cx.now(),
     region: info?.domain?.fault_domain?.region.name,
     isPreempting: preempts,
-    isPreemptionOptional: preemptionOptional,
     nominationTimeoutMs,
   })
-  state.logins.isMasterReady = !/^0\.[0-3]\./.test(info?.version ?? '0.0.0')
   // It may have been cut off while another scheduler started.
   state.exclusive.check()
   state.adoption?.subscribed()

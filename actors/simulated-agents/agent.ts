@@ -110,7 +110,7 @@ const behaviour = table<State, typeof messages, Args>({
       cx.after('register', cx.random.next() * backoffMs, () => register(state, cx))
     },
     PING(state, { connected }, cx) {
-      cx.send(cx.from, Pong, { has_usage: false })
+      cx.send(cx.from, Pong, { time_ms: cx.ports.clock.now(), has_usage: false })
       if (!connected && state.registered) register(state, cx)
     },
     RUN_TASKS(state, body, cx) {

@@ -126,7 +126,6 @@ executorEvent.ERROR:
   error.message: For people.
 executorEvent.HEARTBEAT:
   resubscribe: If true, send SUBSCRIBE again.
-  subscribed: False means the same as resubscribe, for executors of version 0.1.0.
 
 # Documents
 

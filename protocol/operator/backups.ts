@@ -24,7 +24,7 @@ export const BackupsView = Type.Object({
   incomplete: Type.Optional(Type.Boolean()),
   /** Why the last attempt has failed. */
   failure: Type.Optional(Type.String()),
-  /** The code of that error, or one of `backupCodes`. Absent up to 0.6.0, where `failure` begins with it. */
+  /** The code of that error, or one of `backupCodes`. */
   code: Type.Optional(Type.String()),
 })
 export type BackupsView = Static<typeof BackupsView>

@@ -148,7 +148,7 @@ export const GetHealthReports = answered(
 
 const AgentHealth = Type.Object({
   id: Type.String(),
-  /** Absent if a release before 0.4.0 has marked it unreachable. */
+  /** Absent for an unreachable agent that the registry has stored without it. */
   hostname: Type.Optional(Type.String()),
   /** `awaited`: it has not registered since the last election. */
   state: Type.Enum(['active', 'deactivated', 'disconnected', 'awaited', 'unreachable']),

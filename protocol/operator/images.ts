@@ -7,7 +7,7 @@ import { Image } from '../v1/resources.ts'
 const pruned = Type.Object({
   /** Size of what was removed. */
   freed_bytes: Uint64,
-  /** With `ended_sandboxes`: the room that came free. Agents up to 0.8.0 remove none, and leave it out. */
+  /** With `ended_sandboxes`: the room that came free. */
   freed_sandbox_bytes: Type.Optional(Uint64),
 })
 export interface ImagesPruned extends Static<typeof pruned> {}

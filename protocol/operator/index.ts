@@ -182,8 +182,7 @@ export const GetMaster = read('GET_MASTER', 'The leading master, and when it was
 export const GetAcls = read('GET_ACLS', 'The ACL document of the leading master.', {
   get_acls: Type.Object({
     acls: AclDocument,
-    /** Absent from masters before 0.4.0. */
-    policy: Type.Optional(Policy),
+    policy: Policy,
   }),
 })
 

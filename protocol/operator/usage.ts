@@ -52,7 +52,7 @@ export const GetUsage = list(
       usage: Type.Array(UsageSum),
       /** Agents whose latest usage is missing. They report it when they answer again. */
       late_agents: Uint32,
-      /** Agents of releases before 0.4.0, which count nothing. */
+      /** COMPAT(0.9.0): its command reads this field. It is always 0. */
       unmetered_agents: Uint32,
     }),
   },

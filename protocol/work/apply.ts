@@ -40,8 +40,8 @@ export const ApplyWork = answered(
   {
     apply_work: Type.Object({
       changes: Type.Array(WorkChange),
-      /** All changes' warnings, with their codes. Schedulers up to 0.4.0 leave it out. */
-      warnings: Type.Optional(Type.Array(Finding)),
+      /** All changes' warnings, with their codes. */
+      warnings: Type.Array(Finding),
     }),
   },
 )

@@ -12,7 +12,7 @@ import { RunUsage, taskUsageFields } from './task-usage.ts'
 const recordedTask = {
   index: Uint32,
   task_id: Type.String(),
-  /** Absent for tasks that ended under release 0.2.0. */
+  /** The oldest stored records lack it. */
   agent_id: Type.Optional(Type.String()),
   hostname: Type.String(),
 }
@@ -68,8 +68,8 @@ export const runStates = [
 ] as const
 
 const runState = Type.Object({
-  /** No other run ever has it (run-ids.ts). Schedulers up to 0.4.0 leave it out. */
-  id: Type.Optional(Type.String()),
+  /** No other run ever has it (run-ids.ts). */
+  id: Type.String(),
   /** The login that submitted it, if that has a name. */
   submitter: Type.Optional(Type.String()),
   /** Number of the run, starting from 1. */
@@ -126,8 +126,8 @@ const jobState = Type.Object({
   author: Type.Optional(Type.String()),
   /** The logins that submitted its listed runs, unless there are none. */
   submitters: Type.Optional(Type.Array(Type.String())),
-  /** In seconds since the Unix epoch. Schedulers up to 0.4.0 leave it out. */
-  created: Type.Optional(Double),
+  /** In seconds since the Unix epoch. */
+  created: Double,
   /** It has a schedule. */
   scheduled: Type.Optional(Type.Boolean()),
   description: Type.Optional(Type.String()),
@@ -146,7 +146,7 @@ const jobState = Type.Object({
   /** The parents that are at work, or have no result yet for the latest round. */
   waits_for: Type.Optional(Type.Array(Type.String())),
   /** Number of ended runs by state, since the job exists. */
-  ended: Type.Optional(mapOf(Uint32)),
+  ended: mapOf(Uint32),
   /** End of the last successful run, in seconds since the Unix epoch. */
   succeeded: Type.Optional(Double),
 })
@@ -211,7 +211,7 @@ export const StartJob = answered(
       env: Type.Optional(mapOf(Type.String())),
       /** For this run; default: the job's document. */
       document: Type.Optional(Table),
-      /** The run waits for these results, and is stopped if one cannot come. Schedulers up to 0.4.0, which give no ids, ignore it. */
+      /** The run waits for these results, and is stopped if one cannot come. */
       after: Type.Optional(Type.Array(dependency, { minItems: 1, maxItems: 1000 })),
       /** The job exists only for its runs, so it expires if its team has a `job_ttl`. APPLY_WORK undoes this. */
       one_off: Type.Optional(Type.Boolean()),
@@ -303,7 +303,7 @@ export const StopRun = member(
   {
     stop_run: Type.Object({
       ...oneRun,
-      /** Only these tasks. Send it only for a run that has an `id`: schedulers up to 0.4.0 would end all. */
+      /** Only these tasks. */
       indexes: Type.Optional(Type.Array(Uint32, { minItems: 1, maxItems: 100_000 })),
     }),
     ...identified,

@@ -1,7 +1,7 @@
 /**
  * Why work waits or has failed, and why a document is refused or gets a warning. Programs decide by
  * the code and the fields, because a message may be reworded. They must accept codes that they do not
- * know. Schedulers up to 0.4.0 give only texts (older-wording.ts).
+ * know.
  */
 import Type, { type Static } from 'typebox'
 import { named, Uint32 } from '../schema.ts'

@@ -179,17 +179,17 @@ export const ServiceFailure = named<ServiceFailure>('Work.Failure', serviceFailu
 /** The digests of a version, by the names of its images. Each is known once an instance has had it. */
 const images = Type.Optional(mapOf(Digest))
 
-/** Schedulers of 0.2.0 give none of these. Times are in seconds since the Unix epoch. */
+/** Times are in seconds since the Unix epoch. */
 const serviceDetails = Type.Object({
-  created: Type.Optional(Double),
+  created: Double,
   /** The role whose resources its instances use. */
-  role: Type.Optional(Type.String()),
+  role: Type.String(),
   /** The last ones, oldest first. */
-  deployments: Type.Optional(Type.Array(WorkDeployment)),
+  deployments: Type.Array(WorkDeployment),
   /** When the back-off of a failed instance ends. */
   retry_at: Type.Optional(Double),
   /** Numbers of agents on which a waiting instance did not fit: by resource, `ports` or `place`. */
-  unfit: Type.Optional(mapOf(Uint32)),
+  unfit: mapOf(Uint32),
   images,
 })
 export type ServiceDetails = Static<typeof serviceDetails>
@@ -217,7 +217,7 @@ export const GetService = answered(
 const version = Type.Object({
   number: Uint32,
   created: Double,
-  /** The service's whole document. Schedulers of 0.2.0 give only the fields of its tasks. */
+  /** The service's whole document. */
   document: Table,
   images,
   author: Type.Optional(Type.String()),
@@ -406,8 +406,8 @@ export const GetRoutes = list(
       routes: Type.Array(Route),
       shadowed: Type.Optional(Type.Array(ShadowedRoute)),
       unserved: Type.Optional(Type.Array(UnservedPort)),
-      /** How many proxies report their ports. Proxies of release 0.3.0 do not. */
-      proxies: Type.Optional(Uint32),
+      /** How many proxies report their ports. */
+      proxies: Uint32,
       /** Of the scheduler. Its replicas share it, and a restore brings it back. */
       framework_id: Type.Optional(Type.String()),
     }),

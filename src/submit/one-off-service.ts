@@ -37,12 +37,7 @@ export async function oneOffService(
 
 /** The present version as a run. It has failed once an instance has, unless a later attempt has completed. */
 async function runOfService(client: ClusterClient, name: string) {
-  const {
-    service,
-    failures = [],
-    completed = [],
-    created = 0,
-  } = await describeService(client, name)
+  const { service, failures = [], completed = [], created } = await describeService(client, name)
   // After a failed update, the service has gone back to a version that had completed.
   const tried = Math.max(service.version, service.outcome?.version ?? 0)
   const failed = failures.filter(({ version }) => version === tried)
@@ -57,6 +52,7 @@ async function runOfService(client: ClusterClient, name: string) {
   const ended = [...last.values()].sort((a, b) => a.index - b.index)
   const failure = ended.find(({ state }) => state === 'failed')
   const run: RunState = {
+    id: name,
     number: 1,
     due: created,
     cause: 'applied',

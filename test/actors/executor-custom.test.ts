@@ -388,7 +388,7 @@ test('after an interruption of the broker, the agent asks the executor for messa
   await lab.world.stop()
 })
 
-test('an executor that does not answer is also asked to subscribe in the format of version 0.1.0', async () => {
+test('an executor that does not answer is asked to subscribe again', async () => {
   const lab = await AgentLab.start()
   await lab.run([executorTask('t1', executor)], { executor })
   const program = await ExecutorProgram.start(lab.world, lab.node, 'e1')
@@ -401,10 +401,24 @@ test('an executor that does not answer is also asked to subscribe in the format 
   await lab.world.until(() => asked().length === 2, 1500)
   assert.equal(asked(), [
     { type: 'HEARTBEAT', resubscribe: true },
-    { type: 'HEARTBEAT', resubscribe: true, subscribed: false },
+    { type: 'HEARTBEAT', resubscribe: true },
   ])
   await program.subscribe()
   assert.is(program.take().at(-1), 'SUBSCRIBED')
+  await lab.world.stop()
+})
+
+test('the statuses of a task still name its images after the agent has restarted', async () => {
+  const { lab, program } = await subscribed()
+  const images = [{ name: 'app', digest: `sha256:${'1'.repeat(64)}` }]
+  await program.update('t1', 'TASK_RUNNING', { container_status: { images } })
+  await lab.world.advance(1000)
+  await lab.world.crash(lab.agent)
+  await lab.boot()
+  await program.subscribe()
+  await program.update('t1', 'TASK_RUNNING', { healthy: true })
+  await lab.world.until(() => lab.master.lastStatus('t1').healthy)
+  assert.equal(lab.master.lastStatus('t1').container_status.images, images)
   await lab.world.stop()
 })
 

@@ -169,7 +169,7 @@ pure('a plan names the agents without names, unless an operator has switched the
   const agents = [
     agent('h1', { name: 'names' }),
     agent('h2', { name: 'names', missing: 'it does not run as root' }),
-    agent('h3', { name: 'names', missing: 'start it with --names' }),
+    agent('h3', { name: 'names', missing: 'start it with --names', switched_off: true }),
     agent('h4'),
   ]
   assert.is(

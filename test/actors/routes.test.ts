@@ -109,9 +109,9 @@ test('each route of a service leads to its port, and is claimed by itself', asyn
   assert.equal(
     [first, ...first.others].map(({ kind, listen, targets }) => [kind, listen, targets[0].port]),
     [
+      ['udp', 53, own.query],
       ['tcp', 53, own.zone],
       ['http', 80, own.admin],
-      ['udp', 53, own.query],
     ],
   )
   for (const [wrong, problem] of [

@@ -148,7 +148,7 @@ test("one team's removals do not push out the answer to another's", async () => 
 test('the roles below a team share its logins', () => {
   const countByRole = new Map(names('lab/', 3).map((role) => [role, 1000]))
   const state = {
-    logins: { mode: 'issued', issuer: {}, isMasterReady: true, countByRole },
+    logins: { mode: 'issued', issuer: {}, countByRole },
     roles: { main: '*' },
     rules: { known: twoTeams },
   } as never

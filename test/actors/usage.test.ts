@@ -1,9 +1,8 @@
 /** Usage, from the meters of agents to reports, on a whole cluster in memory. */
-import { Pong } from '../../protocol/agent.ts'
 import type { UsageQuery, UsageSum } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/index.ts'
 import { connectScheduler } from '../../src/framework/index.ts'
-import { MASTER, masterWorld, task } from '../support/master-world.ts'
+import { task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -153,24 +152,6 @@ test("a framework with the login of a task counts for the owner of that task's j
   await w.world.run(close())
   await w.removeJobs()
   await w.stop()
-})
-
-test('an agent of an earlier release is reported until it is upgraded', async () => {
-  const m = await masterWorld()
-  const agent = await m.agent('a1')
-  const unmetered = async () => {
-    const answer = m.operate({ type: 'GET_USAGE' })
-    // Its answer to the collection does not matter here.
-    await agent.die()
-    return (await answer).get_usage.unmetered_agents
-  }
-  await agent.pong()
-  assert.is(await unmetered(), 1)
-  await agent.start()
-  await agent.reregister()
-  await agent.probe.send(MASTER, Pong, { has_usage: false })
-  assert.is(await unmetered(), 0)
-  await m.stop()
 })
 
 test.run()

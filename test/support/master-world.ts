@@ -292,7 +292,7 @@ export class TestAgent {
   }
 
   async pong(): Promise<void> {
-    await this.probe.send(MASTER, Pong, {})
+    await this.probe.send(MASTER, Pong, { time_ms: this.node.ports.clock.now(), has_usage: false })
   }
 
   /** Its process ends, and all linked actors are told. */

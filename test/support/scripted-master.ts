@@ -3,6 +3,7 @@
  * status (unless told not to), and records what it receives. Tests send commands to the agent
  * through it.
  */
+
 import {
   AcknowledgeUpdate,
   agentToMaster,
@@ -18,6 +19,7 @@ import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Cell } from '../../src/runtime/actor/cell.ts'
 import { type ChildSpec, child, type Node, type Pid, table } from '../../src/runtime/index.ts'
+import { noPolicy } from '../../src/security/acl/policy.ts'
 
 export interface ScriptedMaster {
   readonly spec: ChildSpec
@@ -93,7 +95,12 @@ export function scriptedMaster({ epoch = 1, agentId = 'A1' } = {}): ScriptedMast
         heard.push({ type: 'REGISTER_AGENT', body, from: cx.from })
         if (!master.admits) return
         agents.set(agentId, cx.from)
-        cx.reply({ agent_id: { value: agentId }, epoch, total_ping_timeout_ms: 75_000 })
+        cx.reply({
+          agent_id: { value: agentId },
+          epoch,
+          total_ping_timeout_ms: 75_000,
+          policy: noPolicy,
+        })
       },
       REREGISTER_AGENT(_, body, cx) {
         heard.push({ type: 'REREGISTER_AGENT', body, from: cx.from })
@@ -102,7 +109,7 @@ export function scriptedMaster({ epoch = 1, agentId = 'A1' } = {}): ScriptedMast
         agents.set(agentId, cx.from)
         const agent_id = body.agent_info.id
         const { reconcile } = master
-        cx.reply({ agent_id, epoch, total_ping_timeout_ms: 75_000, reconcile })
+        cx.reply({ agent_id, epoch, total_ping_timeout_ms: 75_000, policy: noPolicy, reconcile })
       },
       UNREGISTER_AGENT: (_, body, cx) =>
         void heard.push({ type: 'UNREGISTER_AGENT', body, from: cx.from }),

@@ -13,7 +13,6 @@ const matching = new RegExp(
 )
 
 const readers = {
-  'protocol/work/older-wording.ts': 'nodes of earlier releases',
   'actors/scheduler/migration.ts': 'stored records without codes',
   'actors/containers/isolators/network.ts': 'iptables',
   'src/adapters/storage/level-store.ts': 'LevelDB',
@@ -37,7 +36,7 @@ test('only the readers of the texts of other programs search in messages', () =>
     )
     .filter((path) => /\.tsx?$/.test(path))
     .filter((path) => matching.test(readFileSync(join(root, path), 'utf8')))
-  assert.ok(found.includes('protocol/work/older-wording.ts'))
+  assert.ok(found.includes('actors/scheduler/migration.ts'))
   assert.equal(
     found.filter((path) => !(path in readers)),
     [],

@@ -69,7 +69,7 @@ async function leftovers(
     // An executor's directory is as old as its start. Its end leaves a record among its runs.
     const runs = stat.kind === 'directory' ? await disk.stat(`${path}/runs`) : undefined
     found.push({ path, mtimeMs: Math.max(stat.mtimeMs, runs?.mtimeMs ?? 0) })
-    // Earlier releases left it open. Running tasks' directories are now unlistable (close.ts).
+    // An old work directory has it open. Running tasks' directories are now unlistable (close.ts).
     if (stat.kind === 'directory' && stat.mode & openBits) await disk.setMode?.(path, closedMode)
   }
   const list = async (path: string) => {

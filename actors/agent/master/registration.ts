@@ -18,7 +18,6 @@ import type { Leader } from '../../../protocol/leader.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { PauseUpdates, ResumeUpdates } from '../../../protocol/updates.ts'
 import type { AskError, Context, ExitNotice, Outcome, Pid } from '../../../src/runtime/index.ts'
-import { noPolicy } from '../../../src/security/acl/index.ts'
 import { detector } from '../../detector/index.ts'
 import { adoptPolicy } from '../access/policy.ts'
 import { putAgent } from '../disk/checkpoints.ts'
@@ -214,11 +213,7 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
 }
 
 /** Also from the answer to an earlier attempt, because that master's commands may follow it. */
-function learnPolicy(
-  state: AgentState,
-  { epoch, policy = noPolicy }: Admission,
-  cx: Context,
-): void {
+function learnPolicy(state: AgentState, { epoch, policy }: Admission, cx: Context): void {
   if (epoch >= state.epoch) adoptPolicy(state, policy, cx)
 }
 

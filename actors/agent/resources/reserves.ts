@@ -24,7 +24,7 @@ const RESERVE_BYTES = 16 * mebibyte
 const FILES = 16
 /** File systems refuse writes before their last block is gone. */
 const FULL_BYTES = mebibyte
-/** The scheduler removes a reserve long before. One of an older release never does. */
+/** The scheduler removes a reserve long before, unless it is gone or has lost its records. */
 const SPENT_MS = 600_000
 
 /** On a small or nearly full disk, it takes less. */

@@ -45,7 +45,7 @@ export function usedBy({ executors, tasks }: Checkpoints): Resource[] {
 
 /**
  * The measured names, with two exceptions for GPUs. An agent cannot lose all of them while some are
- * held. And it can always gain its first, because releases up to 0.3 ignored those that are only counted.
+ * held. And it can always gain its first, because an old checkpoint lacks those that are only counted.
  */
 export function freeToChange(
   measured: ReadonlySet<string>,

@@ -59,14 +59,12 @@ function keepsAttributes(before: readonly Attribute[], now: readonly Attribute[]
   return before.every((old) => now.some((next) => covers(next, old)))
 }
 
-/**
- * Stores of release 0.1 contain texts without their spaces, so differences in spaces do not count.
- */
+/** An old checkpoint has texts without their spaces, so differences in spaces do not count. */
 function withoutSpaces({ text, ...rest }: Attribute): Attribute {
   return text === undefined ? rest : { ...rest, text: { value: text.value.replaceAll(' ', '') } }
 }
 
-/** Stores of release 0.2 contain the port 0 for `ports:0`, which means no ports. */
+/** An old checkpoint has the port 0 for `ports:0`, which means no ports. */
 function isPortZero({ name, ranges }: Resource): boolean {
   return name === 'ports' && ranges?.range?.every(({ end }) => end === 0) === true
 }

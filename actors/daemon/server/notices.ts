@@ -81,7 +81,6 @@ async function relayChecks(
 
 const denied = (problem: string) => new CommandError('DENIED', problem)
 
-/** Hosts up to release 0.4.0 recognize this refusal by its text. */
 function unknownLogin(): CommandError {
   const details = { login: 'unknown' }
   return new CommandError('DENIED', 'the cluster does not know this login', '', { details })

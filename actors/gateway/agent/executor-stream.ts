@@ -92,7 +92,7 @@ function forward(state: State, data: Uint8Array, cx: Context): void {
   if (received === undefined) return
   const { mark, ...event } = received
   if (event.type === 'HEARTBEAT') {
-    if (event.resubscribe || event.subscribed === false) {
+    if (event.resubscribe) {
       // A request that has crossed the SUBSCRIBE is already answered by it.
       if (state.isAccepted) cx.stop()
       return

@@ -139,15 +139,8 @@ export function endSessions(state: MasterState, principal: string, cx: Context):
   return {}
 }
 
-/** Schedulers and gateways of 0.3.0 read only `acls`, so it lists the members of all teams. */
-export function aclsDocument(state: MasterState) {
-  const { policy } = state
-  const teams = teamStates(state).map(({ name, members }) => [name, members])
-  const document = policy.acls?.document ?? {}
-  return {
-    acls: teams.length === 0 ? document : { ...document, teams: Object.fromEntries(teams) },
-    policy,
-  }
+export function aclsDocument({ policy }: MasterState) {
+  return { acls: policy.acls?.document ?? {}, policy }
 }
 
 export function teamsDocument(state: MasterState, may: May, caller: string | undefined) {

@@ -53,7 +53,7 @@ export function pong(
   cx: Context,
 ): void {
   let { clock_ms = 0 } = state.agentVitals.get(agent) ?? {}
-  if (time_ms !== undefined && agent.missedPings > 0) {
+  if (agent.missedPings > 0) {
     // It may answer the oldest of the pings that wait.
     const waitMs = agent.missedPings * state.options.agent_ping_timeout_ms
     const sentMs = (state.pings.get(agent) ?? 0) - waitMs

@@ -76,7 +76,7 @@ export function registerAgent(
 
 /**
  * The agent of another host whose place a new one would take. Hosts notice by themselves that they
- * are copies, but not if the copy was made before release 0.4.0.
+ * are copies, but not if their files have no record of their machine.
  */
 function originalOf(
   state: MasterState,

@@ -111,7 +111,6 @@ export function newState(
     surveys: { underWay: false, waiting: [] },
     metering: {
       collectedMs: new WeakMap(),
-      unmetered: new WeakSet(),
       waiting: [],
       rows: 0,
       reports: [],

@@ -373,9 +373,8 @@ export interface MasterState {
 }
 
 interface Metering {
-  /** When each agent that meters its tasks was last asked, on the monotonic clock. */
+  /** When each agent was last asked, on the monotonic clock. */
   readonly collectedMs: WeakMap<Agent, number>
-  readonly unmetered: WeakSet<Agent>
   /** Batches for the next write, and the number of their rows. */
   readonly waiting: Array<{ readonly agent: Agent; readonly batches: UsageBatch[] }>
   rows: number
@@ -386,7 +385,8 @@ interface Metering {
 /** The agents whose usage a report lacks. */
 export interface UsageGaps {
   readonly late_agents: number
-  readonly unmetered_agents: number
+  /** COMPAT(0.9.0): its command reads this field. */
+  readonly unmetered_agents: 0
 }
 
 /** Whether the agent may be offered. */

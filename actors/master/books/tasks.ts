@@ -51,7 +51,7 @@ function shareDocuments(
 ): void {
   task.framework_id = framework.info.id ?? task.framework_id
   task.agent_id = agent.info.id ?? task.agent_id
-  // An agent reports a task in the form in which a master of 0.4.0 sent it.
+  // An agent reports a task as its checkpoint has it, which may be without `reservations`.
   const { resources } = withReservations(task)
   if (resources !== undefined) task.resources = interned.resources(resources)
 }

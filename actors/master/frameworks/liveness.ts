@@ -64,6 +64,7 @@ export function subscribedOf({ options, info }: MasterState, framework: Framewor
     heartbeat_interval_seconds: heartbeat_interval_ms / 1000,
     master_info: info,
     ...(nomination_timeout_ms !== NOMINATION_TIMEOUT_MS && { nomination_timeout_ms }),
+    // COMPAT(0.9.0): without `preemption_optional`, its scheduler asks for no room for work that must not preempt.
     ...(preemption !== 'off' && { preemption, preemption_optional: true }),
   }
 }

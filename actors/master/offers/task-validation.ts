@@ -134,7 +134,7 @@ function taskProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean): 
     return 'max_completion_time: must not be negative'
   }
   return (
-    warningProblem(task, context) ??
+    warningProblem(task) ??
     (check && checkProblem(check, 'check')) ??
     (health_check && healthCheckProblem(health_check, 'health_check')) ??
     environmentProblem(task.command?.environment, 'command.environment') ??
@@ -144,16 +144,14 @@ function taskProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean): 
   )
 }
 
-function warningProblem(task: TaskInfo, { features }: LaunchContext): Problem {
+function warningProblem(task: TaskInfo): Problem {
   const { time_warning, max_completion_time, container } = task
   if (time_warning === undefined) return undefined
   if (max_completion_time === undefined) return 'time_warning: needs max_completion_time'
   if (!isCatchable(time_warning.signal))
     return 'time_warning.signal: must be a signal that a program can handle'
   if (time_warning.before.nanoseconds <= 0) return 'time_warning.before: must be more than 0'
-  if (container?.type === 'DOCKER') return 'time_warning: needs a container of type MESOS'
-  const unknown = unknownFeature(features, ['time_warning'])
-  return unknown && `time_warning: the agent does not support ${unknown}`
+  return container?.type === 'DOCKER' ? 'time_warning: needs a container of type MESOS' : undefined
 }
 
 /** An agent refuses what it knows that it lacks, but not what it has never heard of. */
@@ -264,9 +262,6 @@ function orderProblem(
   if (main.length === tasks.length) return undefined
   if (main.length !== 1 || main[0] !== tasks.at(-1))
     return 'task_group.tasks: all but the last must have a lifecycle, or none'
-  const unknown = unknownFeature(context.features, ['after_main'])
-  if (unknown !== undefined && tasks.some(({ lifecycle }) => lifecycle?.after_main))
-    return `task_group.tasks: the agent does not support ${unknown}`
   return type !== 'DEFAULT' || context.runningExecutor(executor_id.value) !== undefined
     ? 'executor: must be a new one of the type DEFAULT for tasks with a lifecycle'
     : undefined

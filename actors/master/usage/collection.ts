@@ -25,17 +25,10 @@ const REFRESHED_AGENTS_MAX = 1000
 export function collectIfDue(
   state: MasterState,
   agent: Agent,
-  hasUsage: boolean | undefined,
+  hasUsage: boolean,
   cx: Context,
 ): void {
-  const { collectedMs, unmetered } = state.metering
-  if (hasUsage === undefined) {
-    unmetered.add(agent)
-    collectedMs.delete(agent)
-    return
-  }
-  // An agent keeps its place in the books when it restarts with another release.
-  unmetered.delete(agent)
+  const { collectedMs } = state.metering
   const intervalMs = Math.max(COLLECT_MS, (state.agents.size / AGENTS_PER_SECOND) * 1000)
   const lastMs = collectedMs.get(agent)
   // The first times differ, because all agents return at once after a failover.
@@ -88,19 +81,18 @@ function write(state: MasterState, cx: Context): void {
 
 /** Brings the registry up to date for a report, and says whose usage is still missing. */
 export function refresh(state: MasterState, cx: Context, then: (gaps: UsageGaps) => void): void {
-  const { collectedMs, unmetered } = state.metering
+  const { collectedMs } = state.metering
   const agents = [...state.agents.values()]
-  const unmetered_agents = agents.filter((agent) => unmetered.has(agent)).length
   const reached = agents.filter((agent) => agent.connected && collectedMs.has(agent))
   const { admitted, unreachable } = state.registry
-  const away = Math.max(0, admitted.size + unreachable.size - reached.length - unmetered_agents)
+  const away = Math.max(0, admitted.size + unreachable.size - reached.length)
   const asked = reached.length > REFRESHED_AGENTS_MAX ? [] : reached
   let [left, answered, isOver] = [asked.length, 0, false]
   const finish = () => {
     isOver = true
     cx.cancel('refresh usage')
     write(state, cx)
-    then({ late_agents: away + asked.length - answered, unmetered_agents })
+    then({ late_agents: away + asked.length - answered, unmetered_agents: 0 })
   }
   if (left === 0) {
     finish()

@@ -110,7 +110,7 @@ export function serveCalls(
 
 /**
  * Proxies have a subject of their own, so the broker keeps a login of the role `proxy` away from all
- * other calls, even while an older scheduler leads.
+ * other calls.
  */
 function answerProxy(state: ApiState, { value, format, respond, message }: Incoming): void {
   const certificate = answerCertificateCall(state.services, value, undefined)

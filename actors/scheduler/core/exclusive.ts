@@ -33,10 +33,8 @@ export function whenAlone({ hasWork, isNew }: Starting, cx: Context, then: () =>
   const timeoutMs = isNew ? WAIT_NEW_MS : WAIT_MS
   cx.request(subjects(cx.cluster).workCall, call, { timeoutMs }, (outcome) => {
     const other = outcome.ok ? otherIn(outcome.value, cx) : undefined
-    if (other === undefined) then()
-    else if (other === 'older') refuse('of an older release', cx)
-    else if (hasWork && other.working_since === undefined) then()
-    else refuse(`on the node ${other.node}`, cx)
+    if (other === undefined || (hasWork && other.working_since === undefined)) then()
+    else refuse(other, cx)
   })
 }
 
@@ -54,11 +52,7 @@ export class Exclusive {
     if (restoredMs !== undefined) this.#own.restored = restoredMs / 1000
     cx.subscribe(this.#inbox, ({ data, noResponders }) => {
       const other = noResponders ? undefined : otherIn(data, cx)
-      if (other === 'older') {
-        cx.log('error', 'a second scheduler of an older release answers calls: stop one of the two')
-      } else if (other !== undefined && precedes(other, this.#own)) {
-        refuse(`on the node ${other.node}`, cx)
-      }
+      if (other !== undefined && precedes(other, this.#own)) refuse(other, cx)
     })
   }
 
@@ -91,20 +85,18 @@ function precedes(a: SchedulerIdentity, b: SchedulerIdentity): boolean {
   return a.leading_since === b.leading_since ? a.node < b.node : a.leading_since < b.leading_since
 }
 
-/** The sender of an answer, unless it is this node. Older releases do not know the call. */
-function otherIn(data: Uint8Array, cx: Context): SchedulerIdentity | 'older' | undefined {
+/** The sender of an answer, unless it is this node. */
+function otherIn(data: Uint8Array, cx: Context): SchedulerIdentity | undefined {
   const decoded = decode(data)
-  const { get_scheduler, error } = ((decoded.ok && decoded.value.value) || {}) as {
+  const { get_scheduler } = ((decoded.ok && decoded.value.value) || {}) as {
     readonly get_scheduler?: { readonly scheduler: SchedulerIdentity }
-    readonly error?: { readonly code: string }
   }
-  if (error?.code === 'INVALID_MESSAGE') return 'older'
   return get_scheduler?.scheduler.node === cx.node ? undefined : get_scheduler?.scheduler
 }
 
-function refuse(other: string, cx: Context): void {
+function refuse({ node }: SchedulerIdentity, cx: Context): void {
   const detail =
-    `the cluster ${cx.cluster} already has a scheduler ${other}, and this one is not its replica: ` +
+    `the cluster ${cx.cluster} already has a scheduler on the node ${node}, and this one is not its replica: ` +
     'stop one of the two, or give all schedulers the same --replicas'
   cx.log('fatal', detail)
   cx.stop(undefined, { kind: 'shutdown', detail, lasting: true })

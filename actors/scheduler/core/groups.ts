@@ -1,6 +1,6 @@
 /** What launching needs to know about a service, or a run of a job. */
 
-import type { Offer, TaskInfo } from '../../../protocol/v1/index.ts'
+import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Digests } from '../../../src/workloads/images.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
@@ -131,7 +131,7 @@ export interface LaunchHook {
   /** An estimate of what it adds to each task of an instance. */
   bytesOf?(placed: GroupTask): number
   /** Called for the main task, and for each init task and sidecar. It may add to the record. */
-  addTo(info: TaskInfo, group: TaskGroup, task: TaskRecord, offer: Offer): TaskInfo
+  addTo(info: TaskInfo, group: TaskGroup, task: TaskRecord): TaskInfo
   /** Holds the launch back until what it has added works, or refuses the tasks for which it does not. */
   whenUsable?(
     tasks: readonly TaskRecord[],

@@ -33,8 +33,6 @@ export interface Core {
     region?: string | undefined
     /** Whether it ends tasks for roles that wait. */
     isPreempting?: boolean | undefined
-    /** Whether a request can ask for room without a preemption. */
-    isPreemptionOptional?: boolean | undefined
     /** The longest that room is kept for a large task. */
     nominationTimeoutMs?: number | undefined
   }

@@ -75,7 +75,7 @@ export interface RestoreRecord {
   last?: OpenRestore & {
     readonly failure?: string | undefined
     readonly ended_ms: number
-    /** Absent if a release without provisional volumes has ended it. */
+    /** Absent if it was stored before there were provisional volumes. */
     readonly knows_lost?: true
   }
   /** It stays the data of its holders until a restore commits. */

@@ -97,7 +97,6 @@ export function missingLoginOf(
   if (!needsCredentials(template(next.version))) return undefined
   if (logins.mode === 'unavailable') return `needs a login, but ${unavailable}`
   if (logins.issuer === undefined) return 'waits for a server to issue its login'
-  if (!logins.isMasterReady) return 'waits for a master of release 0.4 or later to check its login'
   const { main } = rolesOfName(roles, name)
   const reached = limitReached(state, logins.countByRole, main, together ? pending.length : 1)
   return reached && `waits for a login: ${reached}`
@@ -134,7 +133,7 @@ export function withinLoginLimit<T extends GroupTask>(
   return launches.filter(({ group, pendingTask }) => {
     if (logins.mode === 'none' || !needsCredentials(group.template(pendingTask.version)))
       return true
-    if (logins.issuer === undefined || !logins.isMasterReady) return false
+    if (logins.issuer === undefined) return false
     if (!group.together) return reserve(group, 1)
     if (!gangs.has(group)) gangs.set(group, reserve(group, group.pending.length))
     return gangs.get(group)

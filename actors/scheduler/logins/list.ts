@@ -74,8 +74,6 @@ export class Logins {
 
   /** Undefined until a server has asked. */
   issuer: Issuer | undefined
-  /** Masters before 0.4 would take a task for an operator. */
-  isMasterReady = false
   readonly #cx: Context
   readonly #leader: string
   /** By task id. */
@@ -140,7 +138,7 @@ export class Logins {
 
   /** Calls `then` as soon as logins can be issued, or with undefined when it has waited too long. */
   whenIssuing(then: (issuer: Issuer | undefined) => void, leftMs = ISSUER_MS): void {
-    const issuer = this.isMasterReady ? this.issuer : undefined
+    const { issuer } = this
     const again = () => this.whenIssuing(then, leftMs - CHECK_MS)
     if (issuer !== undefined || leftMs <= 0) then(issuer)
     else this.#cx.after(`issuer ${this.#cx.newId()}`, CHECK_MS, again)

@@ -123,9 +123,8 @@ function needsOfClaimingGang(state: PlacementState): Need[] {
   if (want === undefined || places === undefined) return []
   const { group, role, workload } = want.waiter
   if (!surveyor.last || !isCutByQuotas(state, role)) return []
-  // The class "spare" must never make the master preempt. An older master cannot be told that.
+  // The class "spare" must never make the master preempt.
   const neverPreempts = workload.rank === 0 && master.isPreempting
-  if (neverPreempts && !master.isPreemptionOptional) return []
   const need = {
     ...needOf(nextTemplateOf(group), group.place, role),
     ...(neverPreempts && { neverPreempts }),
@@ -246,12 +245,10 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
   if (gangs.some(({ want }) => topRoleOf(want.role) === topRoleOf(waiter.role))) return []
   // The master must not preempt for the class "spare", for a gang with `max_per`, or for work that
   // names a region or zone: the freed room might break those rules. Work behind a gang must not
-  // cause a preemption either. If the master cannot be told so (`isPreemptionOptional`), such work
-  // declares nothing.
+  // cause a preemption either.
   const isSpreadGang = group.together && Object.keys(group.place.max_per).length > 0
   const mustNotPreempt = workload.rank === 0 || isSpreadGang || namesDomain(group.place)
   const neverPreempts = master.isPreempting && (mustNotPreempt || gangs.length > 0)
-  if (neverPreempts && !master.isPreemptionOptional) return []
   // The need excludes agents that are reserved for work ahead, or the master would kill tasks for
   // room that this waiter may not use. Without preemption, only the agents of gangs are excluded.
   const avoided = (master.isPreempting ? barriers : gangs).flatMap(({ places }) => [

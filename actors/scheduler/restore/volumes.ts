@@ -76,7 +76,7 @@ export class RestoredVolumes implements Doubts {
     this.#absent = isFirst ? [...awaited.keys()] : (before ?? []).filter((id) => awaited.has(id))
     if (this.#absent.length !== before?.length) this.#save()
     if (before !== undefined || isFirst) return
-    // An earlier release has made the restore, and its services must go on as they are.
+    // The restore was stored without this record, and its services must go on as they are.
     for (const storage of this.#state.namedStorage.keys()) this.choose({ storage })
     for (const { document } of this.#state.workloads.values()) {
       const { name: service, homes = {} } = document

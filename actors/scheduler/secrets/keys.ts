@@ -167,7 +167,7 @@ export class Keys {
   #refusal() {
     const causes = [...this.#problems].map(([node, problem]) => `; ${node}: ${problem}`)
     return fail('CONFLICT', {
-      problem: `A majority of the schedulers must store the key for secrets, which needs release 0.3.0 or later${causes.join('')}`,
+      problem: `A majority of the schedulers must store the key for secrets${causes.join('')}`,
     })
   }
 }

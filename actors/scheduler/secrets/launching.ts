@@ -8,7 +8,6 @@ import type { Image, Secret } from '../../../protocol/v1/resources.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import { registryLoginSecret, roleOfName } from '../../../protocol/work/names.ts'
 import type { Encrypted } from '../../../src/security/secrets/index.ts'
-import { missingInOffer } from '../../../src/workloads/fit/features.ts'
 import { imagesOf, withImages } from '../../../src/workloads/images.ts'
 import { secretOf, secretsIn } from '../../../src/workloads/uses.ts'
 import { type LaunchHook, nextTemplateOf, type TaskGroup } from '../core/groups.ts'
@@ -118,10 +117,7 @@ export function registryLoginHook(state: SecretsState): LaunchHook {
     },
     bytesOf: ({ group }) =>
       state.stored.get(loginSecretOf(state, group.name) ?? '')?.value.data.length ?? 0,
-    addTo: (info, group, _task, offer) =>
-      // An agent of release 0.4.0 would refuse the task, and its master would show the value.
-      missingInOffer(offer, ['image_digests']) === undefined
-        ? withImages(info, (image) => withRegistryLogin(state, group.name, image))
-        : info,
+    addTo: (info, group) =>
+      withImages(info, (image) => withRegistryLogin(state, group.name, image)),
   }
 }

@@ -85,9 +85,7 @@ function* remove(
   const close = () => request(cx, { agent: agent_id.value }, CloseVolumes, { id: side })
   let closed = yield* close()
   while (closed.ok && 'busy' in closed.value) closed = yield* close()
-  // An older release has opened nothing, and cannot confirm.
-  const isOlder = !closed.ok && closed.error.code === 'INVALID_MESSAGE'
-  if (!closed.ok && !isOlder) return false
+  if (!closed.ok) return false
   if (!isObsolete || bindingOf(state, holder)?.id === binding.id) return true
 
   const volumes = [...volumesOn(found, binding).values()]

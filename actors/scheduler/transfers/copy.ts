@@ -13,7 +13,6 @@ import {
   SwitchVolumes,
 } from '../../../protocol/volume-copies.ts'
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import type { TransferClaim } from '../data/admit.ts'
@@ -30,7 +29,6 @@ import { fileUsersOf } from './file-users.ts'
 import { holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
 import { saveRestore, swapOf } from './restore.ts'
-import { CannotKeep } from './restore-scope.ts'
 import { resumeReverts } from './snapshots.ts'
 import { agentsNow, findSource, findUnrecorded } from './sources.ts'
 import {
@@ -216,8 +214,6 @@ export class Copy {
         continue
       }
       const { code, message: problem } = outcome.error
-      if (isUnknownCall(outcome.error))
-        throw new CannotKeep(`${host} runs an older release: upgrade it first`)
       // A new volume is known to the master before it is to its agent.
       if (!['TIMEOUT', 'NO_RESPONDERS', 'NOT_FOUND'].includes(code))
         throw new TransferFailure(`${host}: ${problem}`)
@@ -337,14 +333,7 @@ export class Copy {
       swapOf(open, { holder, binding: holder.target as VolumeBinding }),
     )
     const { take: name, keep } = swaps[0] as Swap
-    try {
-      yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written', check: true })
-    } catch (error) {
-      if (!(error instanceof CannotKeep)) throw error
-      open.in_place = true
-      record.notes.push(`warning: ${writer.host} runs an older release, and keeps no replaced data`)
-      return false
-    }
+    yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written', check: true })
     this.#check()
     // The instances of a service share its named storage.
     open.swaps.push(

@@ -1,7 +1,6 @@
 /** Reverts a restore that fills a disk. Its load may hang there, or hide its errors and succeed. */
 import { CheckRoom, reserveSuffix } from '../../../protocol/volume-copies.ts'
 import { fullDisksText } from '../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { bindingOf } from '../data/holders.ts'
 import type { OpenRestore, Restore } from '../data/restore.ts'
 import type { DataState } from '../data/state.ts'
@@ -39,8 +38,7 @@ export function* noteFullDisks(
   for (const [agent, hostname] of new Map(bindings.map(({ agent_id, host }) => [agent_id, host]))) {
     const reserve = restore.id + reserveSuffix
     const outcome = yield* request(state.cx, { agent }, CheckRoom, { reserve })
-    // An agent of an older release cannot tell.
-    if (!outcome.ok && !isUnknownCall(outcome.error)) silent.push(hostname)
+    if (!outcome.ok) silent.push(hostname)
     const path = outcome.ok ? outcome.value.full : undefined
     const others = (restore.full_disks ?? []).filter((each) => each.hostname !== hostname)
     if (path !== undefined) restore.full_disks = [...others, { hostname, path }]

@@ -7,7 +7,6 @@ import {
   SwapSnapshots,
 } from '../../../protocol/volume-copies.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
-import { isUnknownCall } from '../../../protocol/work/older-wording.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { VolumeBinding } from '../core/groups.ts'
@@ -262,8 +261,7 @@ class Switch {
       if (outcome.ok) {
         if (!(outcome.value as { busy?: boolean }).busy) return outcome.value as Reply<M>
         heardMs = cx.monotonic()
-      } else if (isUnknownCall(outcome.error)) throw new CannotKeep(`${host} runs an older release`)
-      else if (!['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code))
+      } else if (!['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code))
         throw new TransferFailure(`${host}: ${outcome.error.message}`)
       else if (cx.monotonic() - heardMs > SILENCE_MS)
         throw new TransferFailure(`${host} does not answer`)
@@ -388,7 +386,6 @@ function* attempt(
   return (yield* act(agent, volumes)) ? 'done' : 'again'
 }
 
-/** An agent of an older release has no snapshots, so nothing is left to do there. */
 function* succeeds<M extends Message>(
   { cx }: DataState,
   agent: string,
@@ -396,6 +393,5 @@ function* succeeds<M extends Message>(
   payload: Omit<Payload<M>, 'type'>,
 ): Steps<boolean> {
   const outcome = yield* request(cx, { agent }, message, payload)
-  if (outcome.ok) return !(outcome.value as { busy?: boolean }).busy
-  return isUnknownCall(outcome.error)
+  return outcome.ok && !(outcome.value as { busy?: boolean }).busy
 }

@@ -70,7 +70,6 @@ const rules: ReadonlyArray<[string, Partial<TaskInfo>, string, (keyof TaskInfo)[
   ['5', warned('SIGUSR1'), 'needs max_completion_time', ['max_completion_time']],
   ['5', warned('SIGKILL'), 'time_warning.signal'],
   ['5', warned('SIGUSR1', 0), 'time_warning.before'],
-  ['5', warned('SIGUSR1'), 'older release'],
   ['6', { check: { type: 'UNKNOWN' } }, 'check.type'],
   ['6', { check: { type: 'HTTP', http: { port: 80, path: 'x' } } }, 'check.http.path'],
   ['6', { check: { type: 'TCP', tcp: { port: 80 }, delay_seconds: -1 } }, 'delay_seconds'],
@@ -181,16 +180,6 @@ test('rule 14: a group needs members with unique ids, an executor with a type, a
     'DOCKER',
   )
   assert.match(groupVerdict(pod, good, greedy), 'only')
-})
-
-test('a sidecar with after_main needs an agent that knows the field', () => {
-  const sidecar = (after_main) => ({
-    ...good,
-    task_id: { value: 'u' },
-    lifecycle: { type: 'SIDECAR', after_main },
-  })
-  assert.is(groupVerdict(pod, sidecar(false), good), 'valid')
-  assert.match(groupVerdict(pod, sidecar(true), good), 'older release')
 })
 
 test.run()

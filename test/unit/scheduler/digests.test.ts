@@ -21,14 +21,14 @@ function applied(fields, present?, nowMs = 0) {
 }
 
 /** The image as an agent gets it, and the record of its task. */
-function launch(service, declared_features = ['image_digests']) {
+function launch(service) {
   const task = { task_id: `s-${service.members.length}-0123abcd`, version: service.target }
   service.members.push(task)
   const info = { name: 's', container: { mesos: { image: { docker: { name: app } } } } }
   const group = { imageChoice: (version, name) => imageChoice(service, version, name) }
   return {
     task,
-    ...imagesHook.addTo(info, group, task, { declared_features }).container.mesos.image,
+    ...imagesHook.addTo(info, group, task).container.mesos.image,
   }
 }
 
@@ -67,7 +67,7 @@ test('an init task reports its own image', () => {
   assert.equal(versionOf(service).images, { [tool]: two, [app]: one })
 })
 
-test('a running instance of an earlier release with another image stays', () => {
+test('an instance that was launched with the digest stays, whatever it reports', () => {
   const service = worked(applied({}), one)
   report(service, { task_id: 'older', version: 1 }, two)
   assert.equal([versionOf(service).images, service.ending], [{ [app]: one }, undefined])
@@ -96,11 +96,6 @@ test('a restart takes the newest image, and a revert returns to the one before',
   assert.is(revertTarget(worked(service, two))?.number, 1)
   restart(service, 0, undefined, { [app]: three, [tool]: three })
   assert.equal(versionOf(service).images, { [app]: three })
-})
-
-test('an agent of release 0.4.0 gets the digest in the name', () => {
-  const { docker, digest } = launch(worked(applied({}), one), [])
-  assert.equal([docker.name, digest], [`docker://host:5000/app@${one}`, undefined])
 })
 
 test('pull_policy decides whether a changed document takes the newest image', () => {

@@ -42,8 +42,6 @@ export const leaseCalls: Handlers<LoginsState, 'LEASE_LOGIN'> = {
       const problem = `Only the servers of "meseta init" lease logins: use one with the role ${other}.`
       return answer.refused(failure('CONFLICT', { problem, needs_role: other }))
     }
-    // A scheduler without work has not subscribed, so it does not know the master's release.
-    state.begin()
     logins.whenIssuing((issuer) => {
       if (issuer === undefined) {
         const problem = 'The scheduler cannot lease logins yet: try again in a few seconds.'

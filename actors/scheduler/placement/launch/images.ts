@@ -15,19 +15,12 @@
  * Example: a service has resolved `web:latest` to sha256:aaa. An instance that starts a week later
  * still gets sha256:aaa, even if the name has moved on.
  */
-import type { Image } from '../../../../protocol/v1/resources.ts'
-import {
-  imageSource,
-  isContentDigest,
-  repositoryOf,
-} from '../../../../src/containers/images/index.ts'
-import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
 import { pullPolicyOf, withImages } from '../../../../src/workloads/images.ts'
 import type { ImageChoice, LaunchHook } from '../../core/groups.ts'
 
 export const imagesHook: LaunchHook = {
   obstacleOf: () => undefined,
-  addTo: (info, group, task, offer) =>
+  addTo: (info, group, task) =>
     withImages(info, (image, at = '') => {
       const name = image.docker?.name ?? ''
       const choice: ImageChoice = group.imageChoice?.(task.version, name) ?? {
@@ -36,8 +29,6 @@ export const imagesHook: LaunchHook = {
       const { policy, digest, former, prefersNewest, fallback } = choice
       const isFresh =
         digest === undefined && policy !== 'never' && (choice.isFresh || policy !== 'missing')
-      if (missingInOffer(offer, ['image_digests']) !== undefined)
-        return { ...withDigestInName(image, digest), ...(isFresh && { cached: false }) }
       // An instance of a service starts before the digest is known. The mark lets the service end
       // the instance if its version then gets another image.
       if (former !== undefined && digest === undefined) task.lacks_digest = true
@@ -57,19 +48,4 @@ export const imagesHook: LaunchHook = {
         }),
       }
     }),
-}
-
-/**
- * For an agent without the feature `image_digests`, as of release 0.4.0. Such an agent understands
- * a digest only inside the name of a registry's image, so `web:1` becomes `web@sha256:...`. Other
- * images, and names that already have a digest, stay as they are.
- */
-function withDigestInName(image: Image, digest: string | undefined): Image {
-  const source = imageSource(image.docker?.name ?? '')
-  if (digest === undefined || isContentDigest(digest) || !source.ok || !source.value.isRemote)
-    return image
-  const { from } = source.value
-  return from.includes('@')
-    ? image
-    : { ...image, docker: { name: `${repositoryOf(from)}@${digest}` } }
 }

@@ -170,7 +170,7 @@ export class Launcher {
         ...info,
         labels: { labels: [...labels, ...(info.labels?.labels ?? [])] },
       }
-      for (const hook of state.hooks) whole = hook.addTo(whole, group, task, placed.offer)
+      for (const hook of state.hooks) whole = hook.addTo(whole, group, task)
       return whole
     })
     return { workload, group, task, placed, operation }

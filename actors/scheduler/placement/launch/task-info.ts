@@ -169,7 +169,7 @@ function killPolicy({
  * The shell command for a document with a `module`. The agent sets `MESETA_COMMAND` to its own
  * `meseta`, and the task runs `meseta start` with that.
  */
-const script = `exec "\${MESETA_COMMAND:?this agent is too old to run a module: upgrade it}" start "$@"`
+const script = 'exec "$MESETA_COMMAND" start "$@"'
 
 /**
  * Turns the main task of a document with a `module` into a Meseta node that runs the module. Any

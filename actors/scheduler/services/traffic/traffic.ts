@@ -20,8 +20,6 @@ export function routeOf(
   const { name, document, update, target } = service
   const [first, ...others] = routesOf(document)
     .flatMap((route) => heldRoute(name, route, holders) ?? [])
-    // Proxies of release 0.2 read only the first one, and do not know UDP.
-    .sort((a, b) => Number(a.kind === 'udp') - Number(b.kind === 'udp'))
     .map((route) => ruleOf(service, route, tlsOf(route)))
   if (first === undefined) return undefined
   const isTested = update !== undefined && !update.promoted
