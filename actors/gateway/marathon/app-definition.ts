@@ -37,7 +37,7 @@ export function stampOf({ env }: ServiceDocument): string | undefined {
 
 /** Without `after`. @param stamp see `stampOf` */
 export function documentOf(app: App, stamp: string | undefined): Record<string, unknown> {
-  // Marathon's default is DOCKER, but apps without a type must run as they did in release 0.2.0.
+  // Marathon's default is DOCKER, but that type would run an app as its image's user, often root.
   const container = { type: 'MESOS', ...app.container }
   const found = { app: { ...app, container }, name: nameOf(app.id), after: [], notes: [] }
   const { document } = fromMarathon(found)

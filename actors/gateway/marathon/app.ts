@@ -3,7 +3,6 @@ import type {
   ServiceDetails,
   ServiceFailure,
   ServiceState,
-  WorkDeployment,
   WorkTask,
 } from '../../../protocol/work/index.ts'
 import type { MarathonApp } from '../../../src/workloads/import/marathon/app.ts'
@@ -14,12 +13,10 @@ export interface App extends MarathonApp {
   readonly [field: string]: unknown
 }
 
-/** A service, as described by the scheduler. */
+/** A service, as described by the scheduler. Its `deployments` are never empty. */
 export interface Service extends ServiceDetails {
   readonly state: ServiceState
   readonly document: ServiceDocument
   readonly instances: readonly WorkTask[]
-  /** Oldest first, and never empty. */
-  readonly deployments: WorkDeployment[]
   readonly failures?: readonly ServiceFailure[]
 }

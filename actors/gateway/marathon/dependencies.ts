@@ -8,8 +8,7 @@ import { nameOf } from '../../../src/workloads/import/marathon/paths.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { ignoring } from '../http/responses.ts'
-import { type App, appOf, idOf, type Service, stampOf } from './app-definition.ts'
-import { presumedDeployment } from './deployment-state.ts'
+import { type App, appOf, idOf, type Service } from './app-definition.ts'
 import type { GroupDeployments } from './group-deployments.ts'
 import { MarathonError } from './responses.ts'
 
@@ -55,8 +54,7 @@ export async function serviceNamed(
   const [{ get_service }, { get_instances }] = answers
   const { service: state, document: given, ...details } = get_service
   const document = given as unknown as ServiceDocument
-  const { deployments = [presumedDeployment(state, stampOf(document))] } = details
-  return { ...details, state, document, deployments, instances: get_instances.instances }
+  return { ...details, state, document, instances: get_instances.instances }
 }
 
 /** The service for the app with this path. */

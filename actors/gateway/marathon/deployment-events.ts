@@ -4,11 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LRUCache } from 'lru-cache'
-import {
-  GetServices,
-  type ServiceState,
-  type WorkDeployment,
-} from '../../../protocol/work/index.ts'
+import { GetServices, type WorkDeployment } from '../../../protocol/work/index.ts'
 import { appOf, idOf, type Service } from './app-definition.ts'
 import { planOf, removalPlan } from './changes.ts'
 import { currentTime, type Dependencies, pathsOf, serviceNamed } from './dependencies.ts'
@@ -99,7 +95,8 @@ class Watcher {
     for (const [name, service] of this.#services) if (!present.has(name)) this.#onRemoved(service)
     for (const state of services) {
       const known = this.#services.get(state.name)
-      if (known !== undefined && hasSameDeployment(known.state, state)) continue
+      if (known !== undefined && isDeepStrictEqual(known.state.deployment, state.deployment))
+        continue
       const service = await serviceNamed(state.name, this.#deps)
       if (service === undefined) continue
       if (known !== undefined && removalId(known) !== removalId(service)) this.#onRemoved(known)
@@ -172,10 +169,4 @@ class Watcher {
     const currentStep = document.steps.at(-1) ?? { actions: [] }
     return { plan: this.#forPython ? planForPython(document) : document, currentStep }
   }
-}
-
-function hasSameDeployment(a: ServiceState, b: ServiceState): boolean {
-  // A scheduler of release 0.2.0 gives none.
-  const key = ({ deployment, version, state }: ServiceState) => deployment ?? [version, state]
-  return isDeepStrictEqual(key(a), key(b))
 }

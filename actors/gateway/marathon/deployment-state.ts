@@ -1,5 +1,5 @@
 /** Marathon's deployments and versions of an app are the deployments of its service. Pure. */
-import type { ServiceState, WorkDeployment, WorkTask } from '../../../protocol/work/index.ts'
+import type { WorkDeployment, WorkTask } from '../../../protocol/work/index.ts'
 import type { Service } from './app.ts'
 
 /** A time of the scheduler, as Marathon writes it. */
@@ -17,26 +17,12 @@ export function isDeploying(service: Service): boolean {
 
 /** The same at every gateway. */
 export function deploymentId(service: Service, { started } = lastDeployment(service)): string {
-  if (service.created === undefined) return oldDeploymentId(service)
   return `${service.state.name}.${Math.round(started * 1000)}`
 }
 
-/** As release 0.2.0 gave it out. */
-export function oldDeploymentId({ state }: Service): string {
-  return `${state.name}.${state.version}`
-}
-
 /** Of the deployment that removes the app. */
-export function removalId({ state, created = 0 }: Service): string {
+export function removalId({ state, created }: Service): string {
   return `${state.name}.${Math.round(created * 1000)}.removed`
-}
-
-/** For a scheduler of release 0.2.0, which records none. */
-export function presumedDeployment(service: ServiceState, stamp = ''): WorkDeployment {
-  const { version, count, state } = service
-  const started = (Date.parse(stamp) || 0) / 1000
-  const isDone = state === 'running' || state === 'stopped'
-  return { number: version, version, count, started, ...(isDone && { outcome: 'done' }) }
 }
 
 /** The first of the deployments at the end that differ only in their counts. */

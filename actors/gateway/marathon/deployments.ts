@@ -4,13 +4,7 @@ import type { Service } from './app-definition.ts'
 import { applyDocuments, removeAll } from './apply.ts'
 import { changeResponse, planOf } from './changes.ts'
 import { allServices, type Dependencies } from './dependencies.ts'
-import {
-  deploymentId,
-  isDeploying,
-  lastDeployment,
-  oldDeploymentId,
-  planDocument,
-} from './deployment-state.ts'
+import { deploymentId, isDeploying, lastDeployment, planDocument } from './deployment-state.ts'
 import type { RequestContext } from './request-context.ts'
 import { MarathonError, marathonResponse } from './responses.ts'
 import { validationError } from './validate-body.ts'
@@ -34,7 +28,7 @@ export async function cancelDeployment({ id, query, deps }: RequestContext): Pro
   // An app that has changed again since then is left alone.
   const services = present.filter((each) =>
     group === undefined
-      ? id === deploymentId(each) || id === oldDeploymentId(each)
+      ? id === deploymentId(each)
       : group.parts.get(each.state.name) === deploymentId(each),
   )
   if (!services.some(isDeploying))

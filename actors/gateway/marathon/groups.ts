@@ -124,7 +124,7 @@ async function membersAt(
   for (const service of members) {
     const found = (await versionsOf(service, deps)).findLast((each) => timeOfVersion(each) <= time)
     if (found !== undefined) then.set(service, found)
-    else isComplete &&= timeOf(service.created ?? 0) > time
+    else isComplete &&= timeOf(service.created) > time
   }
   if (isComplete && [...then.values()].some((each) => timeOfVersion(each) === time)) return then
   throw new MarathonError(404, `Group '${id}' does not exist in version ${text}`)

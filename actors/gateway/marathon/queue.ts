@@ -56,7 +56,7 @@ const reasons = {
 }
 
 /** Counts the last offer of each agent. Those that one step declines do not reach the next. */
-function summaryOf({ unfit = {} }: Service): object {
+function summaryOf({ unfit }: Service): object {
   const offers = Object.values(unfit).reduce((sum, count) => sum + count, 0)
   let left = offers
   const steps = Object.entries(reasons).map(([reason, word]) => {

@@ -41,7 +41,7 @@ export function tasksOf(service: Service, tasks = service.instances): object[] {
       version: versionOfTask(service, task),
       healthCheckResults: healthResultsOf(service, task),
       localVolumes: [],
-      role: service.role ?? '*',
+      role: service.role,
     }
   })
 }
@@ -53,7 +53,7 @@ export function ipAddressOf(ipAddress: string): object {
 /** Undefined until the first check has ended. */
 function isHealthy({ document }: Service, { state, healthy }: WorkTask): boolean | undefined {
   if (taskStates[state] !== 'TASK_RUNNING') return undefined
-  // A scheduler of release 0.2.0 gives only the state.
+  // An instance of an earlier version may have no check, and then counts once it is available.
   return healthy ?? (document.health !== undefined && state === 'available' ? true : undefined)
 }
 

@@ -84,7 +84,7 @@ async function kill(
   return marathonResponse(200, answer, keepsData ? leftOut : {})
 }
 
-function scalingOf([{ state, document, created }, tasks]: Chosen) {
+function scalingOf([{ state, document }, tasks]: Chosen) {
   if (document.scale?.demand !== undefined) {
     const problem = 'this service is scaled by demand: kill without scale'
     throw validationError([{ path: '/scale', problem }])
@@ -92,10 +92,8 @@ function scalingOf([{ state, document, created }, tasks]: Chosen) {
   // Those that are about to end have already been counted, as when a request is repeated.
   const alive = tasks.filter((task) => task.state !== 'ending' && task.index < state.count)
   const count = state.count - new Set(alive.map(({ index }) => index)).size
-  // Other instances would take the numbers of these. Only apps do not depend on their numbers, and
-  // a scheduler of release 0.2.0 cannot do it.
-  const mayRenumber =
-    stampOf(document) !== undefined && ownStorage(document) === undefined && created !== undefined
+  // Other instances would take the numbers of these. Only apps do not depend on their numbers.
+  const mayRenumber = stampOf(document) !== undefined && ownStorage(document) === undefined
   if (mayRenumber) return { name: state.name, count, remove: alive.map(({ task_id }) => task_id) }
   if (alive.every(({ index }) => index >= count)) return { name: state.name, count }
   const problem = `the instances of this service keep their numbers, so only the last ones can be removed: scale to ${count}, or kill without scale`

@@ -70,11 +70,7 @@ export async function versionsOf(service: Service, { ask }: Dependencies): Promi
   const answer = await ask(GetVersions, { get_versions: { name: state.name } })
   const byTime = new Map<string, Service>()
   for (const { number, created, document: stored } of answer.get_versions.versions) {
-    // A scheduler of release 0.2.0 gives only the fields of the tasks.
-    const document = {
-      ...('place' in stored ? {} : service.document),
-      ...stored,
-    } as ServiceDocument
+    const document = stored as unknown as ServiceDocument
     const add = (history: WorkDeployment[]) => {
       const { count } = lastDeployment({ deployments: history })
       const then = {

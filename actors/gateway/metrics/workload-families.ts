@@ -43,13 +43,10 @@ export function workloadFamilies(
       type: 'counter',
       help: 'Ended runs of a job by outcome.',
       samples: jobs.flatMap(({ name, ended }) =>
-        // Older schedulers do not count.
-        ended === undefined
-          ? []
-          : outcomes.map((outcome) => ({
-              labels: { job_name: name, outcome },
-              value: ended[outcome] ?? 0,
-            })),
+        outcomes.map((outcome) => ({
+          labels: { job_name: name, outcome },
+          value: ended[outcome] ?? 0,
+        })),
       ),
     },
     {

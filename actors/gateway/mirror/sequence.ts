@@ -33,10 +33,7 @@ export class Sequence {
     return true
   }
 
-  /**
-   * Processes the next event. Returns whether earlier ones were lost. Masters of older versions
-   * send no numbers.
-   */
+  /** Processes the next event. Returns whether earlier ones were lost. */
   skips({ epoch, sequence }: Pick<ClusterEvent, 'epoch' | 'sequence'>): boolean {
     if (epoch === undefined || sequence === undefined) return false
     const last = this.#last

@@ -34,7 +34,7 @@ export function sandboxOf(
   return searchSandbox(task, {
     async frameworks() {
       const answer = await askScheduler(GetScheduler, {}, context).catch(ignoring())
-      // Schedulers of earlier releases do not name their framework.
+      // Without an answer, any framework may be the scheduler's.
       return answer?.get_scheduler.framework_ids ?? [...frameworks.keys()]
     },
     agents: async () => [...agents.values()].map(({ agent_info }) => agent_info),

@@ -167,8 +167,7 @@ export async function jobsView(page: Page): Promise<JobsView> {
 
 function jobRow(job: JobState): JobRow {
   const { name, paused, description, trigger, next, last, owner, waits_for: waitsFor } = job
-  // Schedulers of release 0.2.0 do not count them.
-  const { running = last?.state === 'running' ? 1 : 0, waiting = 0 } = job
+  const { running = 0, waiting = 0 } = job
   return defined({
     name,
     paused,
