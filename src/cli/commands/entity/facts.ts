@@ -53,7 +53,7 @@ export function whyOf({ reason, failures, next_ms }: SentMessage): string {
   return `${reason} (${counted(failures, 'attempt')}, the next at ${timeOf(next_ms)})`
 }
 
-/** A node of an earlier release tells only of those that have failed. */
+/** An entity with a problem has no `promises`, and tells only of those that have failed. */
 function invocationsOf({ promises, failing_invocations = [] }: Inspection): string[] {
   return (
     promises?.flatMap(linesOf) ??

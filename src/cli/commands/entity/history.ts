@@ -29,7 +29,7 @@ const FOLLOW_WIDTHS: Readonly<Record<string, number>> = {
   STATE: 24,
   SENT: 24,
 }
-const GAP = 'a node of an earlier release may have taken turns'
+const GAP = 'turns may be missing'
 
 export const history = command({
   name: 'history',
