@@ -7,7 +7,7 @@
  *
  * node build/benchmarks/entity-reads.js [--quick] [--json] [--only PART]
  *
- * BASELINE is the `dist/src/cli/main.js` of a release from 0.5.0 on.
+ * BASELINE is the `dist/src/cli/main.js` of another release.
  */
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'

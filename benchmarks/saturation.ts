@@ -4,7 +4,7 @@
  *
  * node build/benchmarks/saturation.js [--quick] [--json] [--agents N] [--loads PERCENTS] [--repeats N] [--chart FILE]
  *
- * With BASELINE, the `dist/src/cli/main.js` of a release from 0.6.0 on, that release runs at each step too.
+ * With BASELINE, the `dist/src/cli/main.js` of another release, that release runs at each step too.
  */
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
