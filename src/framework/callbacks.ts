@@ -17,7 +17,7 @@ export interface SchedulerCallbacks {
       masterInfo?: MasterInfo | undefined
       /** Whether the master ends tasks for roles that wait. */
       preempts?: boolean
-      /** Whether such a master obeys `neverPreempts` in a need. */
+      /** COMPAT(0.9.0): its manual tells frameworks to check this before they set `neverPreempts`. */
       preemptionOptional?: boolean
       /** The master's `--nomination-timeout-ms`, unless that is the default. */
       nominationTimeoutMs?: number

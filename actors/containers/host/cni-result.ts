@@ -10,7 +10,7 @@ export interface PluginResult {
     readonly gateway?: string
     readonly interface?: number
   }> | null
-  /** The format of versions before 0.3. */
+  /** The format before CNI 0.3. */
   readonly ip4?: { readonly ip: string } | null
   readonly ip6?: { readonly ip: string } | null
   readonly dns?: Dns | null

@@ -120,7 +120,7 @@ export function pluginInput(
   }
 }
 
-/** Since version 0.4.0, each plugin gets the result of the whole network back when it is left. */
+/** Since CNI 0.4.0, each plugin gets the result of the whole network back when it is left. */
 export function inputForDelete(input: { readonly cniVersion?: string }, result: object): object {
   const isOld = /^0\.[123]\./.test(input.cniVersion ?? '')
   return isOld ? input : { ...input, prevResult: result }
