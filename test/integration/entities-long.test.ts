@@ -1,5 +1,5 @@
 /** `meseta entity`, and saving a state, with the modules of the manual on nodes that are started by hand. */
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -7,10 +7,8 @@ import { connectEntities } from '../../actors/entities/index.ts'
 import { copiedExamples, saveFilesOf } from '../support/examples.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { natsServerFor } from '../support/nats.ts'
-import { release } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
-import { until } from '../support/wait.ts'
 
 const test = suite('commands for entities')
 const broker = natsServerFor(test)
@@ -211,24 +209,6 @@ test("a node refuses another's folder, and does not say that it is up", slow, as
   assert.match(stderr, 'holds the replica of shop, and this node is called other')
   assert.not.match(stdout + stderr, 'is up')
   assert.is.not(code, 0)
-})
-
-test('an older state lists its variables, and is too old to be saved', slow, async () => {
-  const { command } = await release('0.2.0')
-  const args = `start --name old state --work-dir ${join(project, 'old')} --nats ${broker().url}`
-  const old = spawn(process.execPath, [...command, ...args.split(' ')], { stdio: 'ignore' })
-  try {
-    await until(async () => (await attempt('store set a 1 --node old')).code === 0, {
-      what: 'the old state',
-      timeoutMs: 120_000,
-      intervalMs: 200,
-    })
-    for (const verb of ['save', 'restore --force'])
-      await refused(`store ${verb} ${file} --node old`, 1, /release 0.4.0 or earlier/)
-    assert.is(await done('store ls --node old -o name'), 'a\n')
-  } finally {
-    old.kill('SIGKILL')
-  }
 })
 
 test.run()

@@ -90,19 +90,18 @@ onHosts('a route leads to instances on other hosts', slow, async () => {
   await soon('both instances to answer', async () => (await answering()) === 'h2,h3')
 })
 
-onHosts('tasks run on while the nodes are upgraded one by one', slow, async () => {
+onHosts('tasks run on while all nodes are upgraded at once', slow, async () => {
   const processes = () => Promise.all(agents.map((host) => host.run('pgrep --oldest -x busybox')))
   const [before, processesBefore] = [await instances(), await processes()]
-  const upgrade = async (host: Host, unit: string, node: string) => {
+  const unitsOf = (host: Host) =>
+    host === server ? 'meseta-master meseta@scheduler meseta@proxy' : 'meseta-agent'
+  for (const host of hosts.all) await host.run(`systemctl stop ${unitsOf(host)}`)
+  for (const host of hosts.all) {
     await host.install()
-    await host.run(`systemctl daemon-reload && systemctl restart ${unit}`)
-    await meseta(`wait --timeout 5m ${node}`)
-    await soon('both instances to answer', async () => (await answering()) === 'h2,h3')
+    await host.run(`systemctl daemon-reload && systemctl start ${unitsOf(host)}`)
   }
-  await upgrade(server, 'meseta-master', 'm1')
-  await upgrade(server, 'meseta@scheduler', 'scheduler')
-  for (const host of agents) await upgrade(host, 'meseta-agent', host.name)
-  await upgrade(server, 'meseta@proxy', 'proxy')
+  await meseta('wait --timeout 5m m1 scheduler h2 h3 proxy')
+  await soon('both instances to answer', async () => (await answering()) === 'h2,h3')
   const ids = (all: Instance[]) => all.map(({ task_id }) => task_id).sort()
   assert.equal(ids(await soon('the scheduler to answer', instances)), ids(before))
   assert.equal(await processes(), processesBefore)

@@ -246,8 +246,7 @@ asRoot('an upgrade closes all that exists, and running tasks keep their access',
   assert.ok(readableBy(stranger).includes('private-userdata'))
   assert.ok(listable().length > 0)
 
-  for (const name of ['master', 'agent-1', 'agent-2'])
-    await cluster().replace(name, mesetaCommand())
+  await cluster().replaceAll(mesetaCommand())
   await cluster().agentsActive(2)
   await connect()
   await until(() => readableBy(stranger).length === 0, { what: 'closed files' })

@@ -1,8 +1,7 @@
 /** An operator changes the members of running masters, schedulers and states. */
 import { join } from 'node:path'
-import { clusterFor, mesetaCommand } from '../support/cluster.ts'
+import { clusterFor } from '../support/cluster.ts'
 import { meseta, Running } from '../support/meseta.ts'
-import { release } from '../support/released.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
@@ -15,11 +14,10 @@ const nodes = new Map<string, Running>()
 test.after(async () => {
   for (const name of [...nodes.keys()]) await kill(name)
 })
-// One master, called master, of a release that could not change members.
+// One master, called master.
 const cluster = clusterFor(test, {
   agents: 0,
   secured: false,
-  program: (await release('0.1.0')).command,
   masterFlags: { 'lease-ms': 3000 },
 })
 
@@ -48,14 +46,9 @@ async function eventually(pattern: RegExp, ...args: string[]): Promise<void> {
   await until(says, { what, timeoutMs: 120_000, intervalMs: 500 })
 }
 
-test('members do not change while one of them runs an older release', slow, async () => {
+test('one master grows to three', slow, async () => {
   await eventually(/web/, 'quota', 'set', 'web', '--limit', 'cpus:2', '--force')
   start('m2', 'master', '--join', ...lease)
-  await eventually(/CONFLICT.*release on master cannot change members/, 'log', 'add', 'm2')
-})
-
-test('after its upgrade, one master grows to three', slow, async () => {
-  await cluster().replace('master', mesetaCommand())
   start('m3', 'master', '--join', ...lease)
   await eventually(/master,m2 +2\n.*both must be up/s, 'log', 'add', 'm2')
   await eventually(/master,m2,m3 +2\n/, 'log', 'add', 'm3')

@@ -94,10 +94,8 @@ export interface TestCluster {
   kill(name: string): Promise<void>
   /** Restarts a killed member; resolves when it is up. */
   start(name: string): Promise<void>
-  /**
-   * Stops a master or agent like an operator, and starts it with another program on the same data.
-   */
-  replace(name: string, program: readonly string[]): Promise<void>
+  /** Stops all masters and agents like an operator, and starts them with another program on the same data. */
+  replaceAll(program: readonly string[]): Promise<void>
   /** Resolves when this many agents are registered and active. */
   agentsActive(count: number): Promise<void>
   /** Resolves when the log replicas of all masters vote, so that one of them may be lost. */
@@ -289,12 +287,14 @@ class Processes implements TestCluster {
     else await this.#spawn(this.#member(name))
   }
 
-  async replace(name: string, program: readonly string[]): Promise<void> {
-    const member = this.#member(name)
-    const how = await stopInOrder(member)
-    if (how !== undefined) throw new Error(`${name} ended by ${how}`)
-    member.program = program
-    await this.#spawn(member)
+  async replaceAll(program: readonly string[]): Promise<void> {
+    const members = [...this.#members.values()]
+    for (const member of members.toReversed()) {
+      const how = await stopInOrder(member)
+      if (how !== undefined) throw new Error(`${member.name} ended by ${how}`)
+      member.program = program
+    }
+    await Promise.all(members.map((member) => this.#spawn(member)))
   }
 
   async agentsActive(count: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** Earlier releases as programs, to run beside this one. See test/data/release-0.1.0/README.md. */
+/** A release that is too old to run beside this one, as a program. See the README of its folder in test/data. */
 import { execFileSync } from 'node:child_process'
 import { symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
