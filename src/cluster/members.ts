@@ -6,8 +6,9 @@ import { CommandError, usage } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
 import { latestEnsembles } from '../health/ensembles.ts'
 import { pid } from '../runtime/index.ts'
+import { releaseProblem } from '../version.ts'
 import type { ClusterClient } from './connection.ts'
-import { nodesOf } from './nodes.ts'
+import { nodesOf, readNode } from './nodes.ts'
 import { type Answer, look } from './replicas.ts'
 
 export interface LogMembers {
@@ -85,7 +86,7 @@ export async function addMember(
     const hosts = (log: string) => survey.get(log)?.some(({ replica }) => replica.node === node)
     const ids = logs ?? [...survey.keys()].filter(hosts)
     if (ids.length > 0 && ids.every(hosts)) {
-      refuseOldest(survey, ids)
+      await requireNeighbour(client, node)
       const targets = ids.map((log) => logToJoin(membersIn(survey), log, node, beside))
       return changeAll(ask, survey, targets, 'add', request)
     }
@@ -115,7 +116,6 @@ export async function removeMember(
   let survey = await surveyLogs(client, ask)
   if (logs?.some((id) => !membersIn(survey).some(({ log }) => log === id)))
     survey = await surveyLogs(client, ask, { thorough: true })
-  refuseOldest(survey, logs ?? [...survey.keys()], node)
   const all = membersIn(survey).filter(({ log }) => logs?.includes(log) ?? true)
   const silent = logs?.find((id) => !all.some(({ log }) => log === id))
   if (silent !== undefined) throw noSuchLog(silent)
@@ -126,21 +126,11 @@ export async function removeMember(
   return changeAll(ask, survey, targets, 'remove', request)
 }
 
-/** Release 0.1.0 does not even name its members, so their log would seem to be absent. */
-function refuseOldest(
-  survey: ReadonlyMap<string, readonly Answer[]>,
-  logs: readonly string[],
-  only?: string,
-): void {
-  for (const { replica, replicas } of logs.flatMap((log) => survey.get(log) ?? [])) {
-    const { node, status } = replica
-    if (status !== 'no answer' && replicas === undefined && node === (only ?? node))
-      throw tooOld(node)
-  }
-}
-
-function tooOld(node: string): CommandError {
-  return refusal(`the release on ${node} cannot change members; upgrade it first`)
+/** @throws CommandError CONFLICT if the node is too old to join */
+async function requireNeighbour(client: ClusterClient, node: string): Promise<void> {
+  const { version } = await readNode(client, node, 'log replica')
+  const problem = releaseProblem(node, version)
+  if (problem !== undefined) throw refusal(problem)
 }
 
 function logToJoin(
@@ -246,11 +236,7 @@ async function guideOf(
   let fallback: string | undefined
   for (const node of members.toSorted((a, b) => Number(a === subject) - Number(b === subject))) {
     const { replica, ensemble } = await look(ask, log, node)
-    if (replica.status === 'no answer') continue
-    if (ensemble === undefined) {
-      if (node === subject) continue
-      throw tooOld(node)
-    }
+    if (replica.status === 'no answer' || ensemble === undefined) continue
     if (replica.status === 'VOTING') return node
     if (ensemble.replicas.length > 0) fallback ??= node
   }

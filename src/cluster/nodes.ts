@@ -53,7 +53,7 @@ export async function readNode(
   return { ...node, truncated: 0 }
 }
 
-/** All nodes that answer, by name. Only those before 0.4.0, which do not tell their kind, come with their actors. */
+/** All nodes that answer, by name. Only those that are too old to tell their kind come with their actors. */
 export async function briefNodesOf(client: ClusterClient): Promise<NodeInfo[]> {
   const names = await discover(client, { ...patient, first: quick.first, next: quick.next })
   return askEach(names, async (name) => {
@@ -109,6 +109,7 @@ async function discover(
       if (metadata?.cluster === subjects.cluster && metadata.node !== undefined)
         names.add(metadata.node)
     })
+    connection.onStatus(({ type }) => type === 'denied' && end())
     connection.publish(`$SRV.PING.${nodeServiceName}`, encode({}, 'json'), inbox)
   })
   return [...names].sort()

@@ -1,12 +1,14 @@
 /** What the last release offers stays, because programs and scripts rely on it. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { isOlder, oldestNeighbour, version } from '../../src/version.ts'
 import { offered } from '../support/offered.ts'
 import { assert, suite } from '../support/suite.ts'
 import { lastRelease } from '../upgrade/last-release.ts'
 
 const test = suite('releases')
 const tests = resolve(import.meta.dirname, '..')
+const changelog = readFileSync(join(tests, '../docs/CHANGELOG.md'), 'utf8')
 
 function lines(path: string): string[] {
   return readFileSync(join(tests, path), 'utf8')
@@ -15,7 +17,6 @@ function lines(path: string): string[] {
 }
 
 test('every version that the changelog dates has its stores', () => {
-  const changelog = readFileSync(join(tests, '../docs/CHANGELOG.md'), 'utf8')
   const versions = [...changelog.matchAll(/^## (\d+\.\d+\.\d+) \(\d/gm)].map(([, each]) => each)
   assert.ok(versions.includes(lastRelease().version))
   const missing = versions.filter((each) => !existsSync(join(tests, 'data', `release-${each}`)))
@@ -24,9 +25,18 @@ test('every version that the changelog dates has its stores', () => {
 
 test('the upgrade is tested from the last release, whose commit is recorded', () => {
   assert.match(lastRelease().commit, /^[0-9a-f]{8,}$/)
-  for (const date of ['not released', '2030-01-01'])
-    assert.is(lastRelease(`## 0.10.0 (${date})\n## 0.9.0\n## 0.0.1`).version, '0.9.0')
-  assert.throws(() => lastRelease('## 98.1.0\n## 98.0.0'), /Add the commit of 98.0.0/)
+  // The first section describes this tree, unless no change has followed that release yet.
+  const latest = changelog.match(/(?<=^## )\S+/gm)?.slice(0, 2) ?? []
+  assert.ok(latest.includes(lastRelease().version), 'Update test/upgrade/releases.txt.')
+})
+
+test('only the last release may run beside this one', () => {
+  const series = lastRelease().version.replace(/\d+$/, '0')
+  assert.is(oldestNeighbour, series, 'Raise oldestNeighbour, and delete the code marked COMPAT.')
+  const [major, minor] = oldestNeighbour.split('.').map(Number)
+  const mayFollow =
+    isOlder(version, `${major}.${minor + 2}.0`) || version.startsWith(`${major + 1}.0.`)
+  assert.ok(mayFollow, `${oldestNeighbour} is not the release before ${version}.`)
 })
 
 test('every export, command, flag, subject, message, field and error of the last release still exists', async () => {

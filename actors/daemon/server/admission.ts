@@ -19,6 +19,7 @@ import { admitProxy } from '../../../src/security/servers/proxies.ts'
 import type { Server } from '../../../src/security/servers/server.ts'
 import { addressText, agentName, proxyName } from '../../../src/security/servers/server.ts'
 import { addServer, serverListOf } from '../../../src/security/servers/shared-authority.ts'
+import { releaseProblem } from '../../../src/version.ts'
 
 /** @throws CommandError DENIED */
 export function checkToken(
@@ -44,6 +45,8 @@ export async function admit(
   log: (line: string) => void,
 ): Promise<Admission> {
   const { name, agent, server: wanted, returning, known } = request
+  const tooOld = releaseProblem(name, request.release)
+  if (tooOld !== undefined) throw new CommandError('CONFLICT', tooOld, '')
   if (returning !== undefined) return readmit(host, request, returning, log)
   const { generation = 0 } = host.shared
   if (known !== undefined && known.generation > generation)
@@ -63,7 +66,6 @@ export async function admit(
       const logins = draft.authority.issued.filter((each) => each.name === agentName(name))
       revokeAsLost(draft, logins, now)
     }
-    if (wanted !== undefined && request.release === undefined) draft.keys_made_by = undefined
     // The backup lacks the servers that came after it.
     if (known !== undefined && known.generation < generation)
       draft.old_servers = withOldServers(draft.old_servers, known.servers)

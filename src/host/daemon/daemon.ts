@@ -19,19 +19,21 @@ import { serviceManager } from '../node/systemd.ts'
 import { systemBackupPorts } from '../ports/backups.ts'
 import { endTasks } from '../setup/wipe.ts'
 import type { DaemonOptions, DaemonPorts, RunningDaemon } from './context.ts'
+import { passGate } from './gate.ts'
 import { observe, setupOf } from './health.ts'
 import { ProblemLog } from './problem-log.ts'
 import { systemResolver } from './resolver.ts'
 
 const statusMs = 1000
 
-/** @throws CommandError NEEDS_OPERATOR if the host has nothing to run, or this machine is not the host */
+/** @throws CommandError NEEDS_OPERATOR if the host has nothing to run, this machine is not the host, or other nodes are too old */
 export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Promise<void> {
   // Tasks of other users must reach their volumes, whatever the umask of the boot script.
   process.umask(0o022)
   // Audit records must not attribute the daemon's changes to the person who has started it.
   delete process.env.SUDO_USER
   claimHost(host)
+  await passGate(host)
   const { startDaemon } = (await importFile(installedFile('actors/daemon/index'))) as {
     startDaemon(options: DaemonOptions): Promise<RunningDaemon>
   }

@@ -23,7 +23,7 @@ import {
   serversOf,
   withCluster,
 } from '../../cluster/connection.ts'
-import { asNode } from '../../cluster/nodes.ts'
+import { asNode, briefNodesOf } from '../../cluster/nodes.ts'
 import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { findReplicas, lookAtReplicas } from '../../cluster/replica-health.ts'
 import { readWork } from '../../cluster/work-health.ts'
@@ -53,6 +53,7 @@ import { checkAgentDisk, checkDisk, checkSecrecy, checkService, stateDirectories
 import { checkMailboxes } from './mailboxes.ts'
 import { checkNode } from './node.ts'
 import { checkOffers } from './offers.ts'
+import { checkOldNodes, confinedNodes } from './old-nodes.ts'
 import { checkRules } from './rules.ts'
 import { checkServers } from './servers.ts'
 import { checkServices } from './services.ts'
@@ -114,7 +115,9 @@ async function* findAll(options: ConnectionOptions, env: Terminal['env']): Async
       }
       const seen = await look().catch(() => [])
       yield* checkExpiries(await expiriesOf(client, seen.length > 0), Date.now())
-      agents = yield* isAgent ? checkAsAgent(client) : checkCluster(client, seen, !isRefused)
+      agents = yield* isAgent
+        ? checkAsAgent(client)
+        : checkCluster(options, client, seen, !isRefused)
     } finally {
       await client.close()
     }
@@ -229,6 +232,7 @@ async function* checkBroker(
  * @param seen what this command has seen for itself
  */
 async function* checkCluster(
+  options: ConnectionOptions,
   client: ClusterClient,
   seen: readonly AgedReport[],
   mayAskNodes: boolean,
@@ -273,7 +277,11 @@ async function* checkCluster(
   yield* healthFindings(judge(facts), facts)
   if (services) yield* checkServices(services)
   if (documents) yield* await checkBackups(client, documents)
-  yield* await checkMailboxes(client, services ?? [], mayAskNodes)
+  // The broker logs each refusal as an error.
+  const nodes = mayAskNodes ? await briefNodesOf(client) : []
+  const confined = services && documents ? await confinedNodes(options, services, documents) : []
+  yield* checkOldNodes(version_info.version, nodes, confined)
+  yield* await checkMailboxes(client, services ?? [], nodes)
   yield* checkFeatures(agents)
   yield* await checkRules(client)
   yield* checkOffers(frameworks)

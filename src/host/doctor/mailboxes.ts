@@ -1,11 +1,10 @@
 /** Nodes whose full mailboxes have lately dropped messages. */
 import { checker } from '../../../protocol/message.ts'
-import { Overflow, overflowSuffix } from '../../../protocol/node.ts'
+import { type NodeInfo, Overflow, overflowSuffix } from '../../../protocol/node.ts'
 import { ReadFile } from '../../../protocol/operator/index.ts'
 import { GetInstances, type ServiceState } from '../../../protocol/work/index.ts'
 import { counted } from '../../base/counted.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { briefNodesOf } from '../../cluster/nodes.ts'
 import { isPid, nameOf } from '../../runtime/index.ts'
 import { callScheduler } from '../../submit/client.ts'
 import { lookForSandbox } from '../../submit/sandboxes.ts'
@@ -19,20 +18,17 @@ const SERVICES_MAX = 50
 const INSTANCES_MAX = 10
 const checkOverflow = checker('overflow', Overflow)
 
-/** @param mayAskNodes the broker logs each refusal as an error */
+/** @param nodes those that this login sees */
 export async function checkMailboxes(
   client: ClusterClient,
   services: readonly ServiceState[],
-  mayAskNodes: boolean,
+  nodes: readonly NodeInfo[],
 ): Promise<Finding[]> {
   const confined = services.filter(({ logins }) => logins).slice(0, SERVICES_MAX)
-  const ofNodes = async () => (await briefNodesOf(client)).map(({ overflow }) => overflow)
-  const all = await fulfilled([
-    ...(mayAskNodes ? [ofNodes()] : []),
-    ...confined.map(({ name }) => ofInstances(client, name)),
-  ])
+  const inFiles = await fulfilled(confined.map(({ name }) => ofInstances(client, name)))
+  const all = [...nodes.map(({ overflow }) => overflow), ...inFiles.flat()]
   // A task can write anything into its sandbox.
-  const overflows = all.flat().filter((each) => checkOverflow(each) === undefined) as Overflow[]
+  const overflows = all.filter((each) => checkOverflow(each) === undefined) as Overflow[]
   return overflows
     .flatMap(({ count, time_ms, to }): Finding | [] => {
       if (!isPid(to) || time_ms < Date.now() - RECENT_MS) return []

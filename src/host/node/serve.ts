@@ -30,6 +30,7 @@ import type { Log } from '../../runtime/ports.ts'
 import { canIssueRuns } from '../../security/broker/runs.ts'
 import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
 import { refuseCopies, withFormerHostnames } from './copies.ts'
+import { passGate } from './gate.ts'
 import { watchForHangs } from './hang-timeout.ts'
 import { boundHeap } from './heap.ts'
 import {
@@ -205,7 +206,7 @@ async function runNode(
     requireDirectories(module, options)
     refuseCopies(module, options, credentials)
     const children = await childrenOf({ ...hosting, options: withFormerHostnames(module, options) })
-    await requirePlace(hosting, transport)
+    await requirePlace(hosting, transport, login)
     return hostModule(hosting, children)
   }
   const hosted = await Promise.race([start(), ending]).catch((error: unknown) => {
@@ -274,17 +275,25 @@ const duplicateTimeoutMs = 500
 /** After this much more silence, that node counts as dead, ms. */
 const silenceMs = 4000
 
-/** @throws CommandError DUPLICATE_NODE, or START_FAILED with the module's objection */
-async function requirePlace(hosting: HostOptions, transport: Transport): Promise<void> {
+/** How long the gate waits for a node to tell its release, ms. */
+const gateTimeoutMs = 3000
+
+/** @throws CommandError DUPLICATE_NODE, NEEDS_OPERATOR, or START_FAILED with the module's objection */
+async function requirePlace(
+  hosting: HostOptions,
+  transport: Transport,
+  login: string,
+): Promise<void> {
   const { module, options, cluster, name: node } = hosting
   const client = await connectCluster(
-    { nats_url: '', nats_credentials: '', cluster, request_timeout_ms: duplicateTimeoutMs },
+    { nats_url: '', nats_credentials: '', cluster, request_timeout_ms: gateTimeoutMs },
     transport,
   )
   try {
     await refuseDuplicate(client, hosting)
+    await passGate(client, module.name, login)
     const ask = (subject: string, request: object) =>
-      client.request(subject, request).catch(() => undefined)
+      client.request(subject, request, duplicateTimeoutMs).catch(() => undefined)
     const objection = await module.objection?.(options, { cluster, node, ask })
     if (objection !== undefined) throw new CommandError('START_FAILED', objection)
   } finally {

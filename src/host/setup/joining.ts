@@ -3,10 +3,11 @@ import { preemptionFlags } from '../../../protocol/preemption.ts'
 import type { Admission, JoinRequest } from '../../../protocol/servers.ts'
 import { isLater, serverPaths } from '../../../protocol/servers.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
+import { refuseOldNodes } from '../../cluster/old-nodes.ts'
 import { parseJoinToken } from '../../security/servers/join-tokens.ts'
 import { pinsOf } from '../../security/servers/replacement.ts'
 import type { Address } from '../../security/servers/server.ts'
-import { defaultPort, placesOf } from '../../security/servers/server.ts'
+import { addressText, defaultPort, placesOf } from '../../security/servers/server.ts'
 import { parseShared } from '../../security/servers/shared-authority.ts'
 import type { Sources, Values } from '../../settings/settings.ts'
 import type { yesSetting } from '../../settings/shared-settings.ts'
@@ -79,7 +80,10 @@ export async function enrol(
   if (role === 'server') await checkServerNeeds(host, options)
 
   const { server, ca, localAddress } = await meetAny(host, addresses, pin)
-  if (given.start) await requireAnnounced(host, server, ca)
+  const told = await listOf(host, server, { ca })
+  if (told)
+    refuseOldNodes([{ node: `the server at ${addressText(server)}`, version: told.release }])
+  if (given.start) await requireAnnounced(host, server, told?.servers ?? [])
   const address =
     role === 'server'
       ? checkAddress(options.address || host.ports.machine.lastingInPlaceOf(localAddress))
@@ -105,14 +109,7 @@ export async function enrol(
     ...(address !== undefined && { server: { address, port, ...(replace !== '' && { replace }) } }),
   }
   const admission = await askToJoin(host, { server, ca }, body)
-  const lacksLogin = needsProxy && admission.proxy_credentials === undefined
-  if (lacksLogin && asked)
-    throw new CommandError(
-      'CONFLICT',
-      '--proxy: the server runs an older release',
-      'Upgrade the servers first.',
-    )
-  if (lacksLogin)
+  if (needsProxy && admission.proxy_credentials === undefined)
     note(
       'This token admits no proxies, so the proxy keeps its login. After a restore or new keys, join again with the line from: meseta join-token create agent --proxy',
     )

@@ -2,7 +2,6 @@
 import { CommandError } from '../../base/command-error.ts'
 import { type Address, clientPort, isSamePlace, routePort } from '../../security/servers/server.ts'
 import type { Host } from '../files/host.ts'
-import { listOf } from '../files/requests.ts'
 import { accepts, clockAdvice, clocksText, timeOf } from '../ports/https-client.ts'
 
 export interface Obstacle {
@@ -28,8 +27,11 @@ export async function findObstacle(host: Host): Promise<Obstacle | undefined> {
  * A host reaches its servers at the addresses that they announce, whichever it has joined with.
  * @throws CommandError CONFLICT if only another address of a server answers
  */
-export async function requireAnnounced(host: Host, met: Address, ca: string): Promise<void> {
-  const { servers = [] } = (await listOf(host, met, { ca })) ?? {}
+export async function requireAnnounced(
+  host: Host,
+  met: Address,
+  servers: readonly Address[],
+): Promise<void> {
   if (servers.length === 0 || servers.some((each) => isSamePlace(each, met))) return
   const answers = await Promise.all(
     servers.map((each) => host.ports.https.accepts(each.address, each.port)),

@@ -1,0 +1,39 @@
+/** Keeps a node out of a cluster that still has nodes from before the previous release. */
+import type { ClusterClient } from '../../cluster/connection.ts'
+import {
+  type NodeRelease,
+  refuseOldNodes,
+  releaseOfLeader,
+  releasesKnownToLeader,
+  releasesOfNodes,
+} from '../../cluster/old-nodes.ts'
+import { hasOwnAccount, isIssued } from '../../security/broker/tokens.ts'
+import { version } from '../../version.ts'
+
+/**
+ * @param kind the name of the node's module
+ * @param login its credentials; empty if it has none
+ * @throws CommandError NEEDS_OPERATOR
+ */
+export async function passGate(client: ClusterClient, kind: string, login: string): Promise<void> {
+  // The update of a service is what replaces its old nodes.
+  if ('MESETA_SERVICE' in process.env || 'MESETA_JOB' in process.env) return
+  refuseOldNodes(await visibleReleases(client, kind, login))
+}
+
+/** Asks only what the login may ask, because the broker logs each refusal as an error. */
+async function visibleReleases(
+  client: ClusterClient,
+  kind: string,
+  login: string,
+): Promise<NodeRelease[]> {
+  const isLimited = isIssued(login)
+  if (isLimited && hasOwnAccount(login)) return []
+  if (kind === 'master' && isLimited) return releasesKnownToLeader(client)
+  if (kind !== 'agent') return releasesOfNodes(client, kind)
+  const leader = await releaseOfLeader(client)
+  // Thousands of agents may start at once, so they cannot each ask all nodes. A leader of this
+  // release has passed the gate itself, and an agent never registers with one that is too old.
+  if (leader === undefined || leader.version === version) return []
+  return isLimited ? [leader] : releasesOfNodes(client, kind)
+}
