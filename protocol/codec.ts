@@ -18,14 +18,10 @@ import { err, ok, type Result } from './result.ts'
 
 export type { DecodeLimits }
 
-/**
- * `msgpack-floats` is for answers to programs that use this library. Release 0.1 refuses integers
- * beyond 2^53, such as times, but accepts a float64.
- */
-export type Format = 'msgpack' | 'json' | 'msgpack-floats'
+export type Format = 'msgpack' | 'json'
 
 export interface Decoded {
-  readonly format: 'msgpack' | 'json'
+  readonly format: Format
   readonly value: unknown
 }
 
@@ -73,24 +69,12 @@ const mark = [0xef, 0xbb, 0xbf]
  * The format of a payload: JSON if it starts with `{`, optionally after a byte-order mark and white
  * space. An empty payload counts as MessagePack.
  */
-export function formatOf(bytes: Uint8Array): Decoded['format'] {
+export function formatOf(bytes: Uint8Array): Format {
   // MessagePack's small maps, which are nearly all messages.
   if (bytes[0]! >> 4 === 0x8) return 'msgpack'
   let position = mark.every((byte, index) => bytes[index] === byte) ? mark.length : 0
   while (whiteSpace.includes(bytes[position])) position++
   return bytes[position] === openingBrace ? 'json' : 'msgpack'
-}
-
-/**
- * The format for the answer to a payload. Only this library uses reply subjects of this form, and
- * it accepts floats as well as integers.
- * @param reply the reply subject
- */
-export function answerFormat(bytes: Uint8Array, reply: string | undefined): Format {
-  const format = formatOf(bytes)
-  if (reply === undefined) return format
-  const isOwn = /^(?:_INBOX|_REPLY\.[\w-]+)\.(?:[0-9a-f]{12}|[0-9a-f-]{36})\.\d+$/.test(reply)
-  return format === 'msgpack' && isOwn ? 'msgpack-floats' : format
 }
 
 /**
@@ -100,7 +84,7 @@ export function answerFormat(bytes: Uint8Array, reply: string | undefined): Form
 export function encode(value: unknown, format: Format = 'msgpack'): Uint8Array {
   if (format === 'json') return textEncoder.encode(encodeText(value))
   const bytes = packr.pack(value)
-  if (format === 'msgpack') writeIntegers(bytes)
+  writeIntegers(bytes)
   return bytes
 }
 
@@ -136,8 +120,7 @@ function decodeJson(bytes: Uint8Array, limits: DecodeLimits): Result<Decoded> {
 
 /**
  * MessagePack for this program itself, on disk and between its nodes. It is faster than `encode`,
- * and `unpack` restores every number exactly. Whole numbers beyond 32 bits are float64, which all
- * versions can read.
+ * and `unpack` restores every number exactly. Whole numbers beyond 32 bits are float64.
  */
 export function pack(value: unknown): Uint8Array {
   return packr.pack(value)

@@ -5,7 +5,7 @@
  */
 
 import { personOf } from '../../protocol/audit.ts'
-import { answerFormat, decode, decodeLimits, type Format } from '../../protocol/codec.ts'
+import { decode, decodeLimits, type Format, formatOf } from '../../protocol/codec.ts'
 import type { CallFault } from '../../protocol/dropped-calls.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
@@ -50,7 +50,7 @@ const INVALID_OPERATOR_CALL = dropped(undefined, undefined, 'send it as a reques
 const limits = Object.freeze({ ...decodeLimits, bytesMax: sizeLimits.message })
 
 export function serveCall(state: MasterState, raw: RawCall, cx: Context): undefined {
-  const format = answerFormat(raw.data, raw.reply)
+  const format = formatOf(raw.data)
   const answer: Answer = (outcome) => {
     if (!outcome.ok) {
       count(state, 'master/calls_refused')

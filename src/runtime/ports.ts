@@ -116,8 +116,6 @@ export interface Connection {
   /** Maximum size of a payload for this broker, bytes. */
   readonly maxPayload: number
   readonly connected: boolean
-  /** @deprecated Ignored: the runtime never reuses a buffer that it has published. */
-  readonly copies?: boolean
   /**
    * Publishes a buffer, which the caller must not use afterwards. With `reply`, answers and the
    * broker's "no responders" go to subscribers of that subject.

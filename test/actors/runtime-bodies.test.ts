@@ -149,7 +149,7 @@ test('the wire gives what a local copy gives', () => {
   )
 })
 
-test('the wire is the MessagePack that earlier releases read and write', () => {
+test('the wire is plain MessagePack, which other libraries read and write', () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 40 }).filter((each) => each !== '__proto__')
   fc.assert(
     fc.property(anything(text), (value) => {

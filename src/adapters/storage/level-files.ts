@@ -29,7 +29,7 @@ const asideDirectory = /^damaged-(\d+)$/
 const asideMax = 3
 
 interface Closing {
-  /** Changes at every open, by any release, which outdates this record. */
+  /** Changes at every open, which outdates this record. */
   readonly current: string
   /** By name: the size, and for files that LevelDB does not check itself the CRC-32. */
   readonly files: Readonly<Record<string, readonly [size: number, sum?: number]>>

@@ -28,8 +28,8 @@ function pairKey(other: Pid, me: Pid): string {
 
 const CONTROL: ReadonlySet<string> = new Set([LINK, UNLINK, MONITOR, DEMONITOR, EXIT, DOWN])
 
-/** In place of `ask`, it says that the sender knows opening streams (see peers.ts). Earlier releases ignore it. */
-export const KNOWS_OPENING = 1
+/** COMPAT(0.9.0): it keeps the links of an opening stream (see peers.ts) only if they have this in place of `ask`. */
+const KNOWS_OPENING = 1
 
 export function isControl(type: string): boolean {
   return type.startsWith('@') && CONTROL.has(type)

@@ -12,7 +12,6 @@ import { crashed, describe, type ExitReason, KILLED, SHUTDOWN } from './exit.ts'
 import * as links from './links.ts'
 import { checkSpec, warn } from './mistakes.ts'
 import { stopOrder } from './stop-order.ts'
-import { earlierVersion } from './versions.ts'
 
 const SHUTDOWN_MS = 5000
 
@@ -65,8 +64,6 @@ export class Registry {
         spec,
         `${spec.id} needs a "behaviour" (with a u) from table() or statechart()`,
       )
-    const mismatch = earlierVersion(spec.behaviour)
-    if (mismatch !== undefined) return this.#refuse(spec, mismatch)
     const cell = new Cell(node, spec, serial, parent, restarts)
     checkSpec(cell, spec)
     this.#cells.set(cell.id, cell)

@@ -1,6 +1,6 @@
 /**
- * The trace contexts of a frame's envelopes. Release 0.8 refuses an envelope or a header with a further element. So
- * the contexts travel in one more envelope at the end of the frame, a `@down` of no monitor, which that release ignores.
+ * The trace contexts of a frame's envelopes. They travel in one more envelope at the end of the frame, a `@down` of no
+ * monitor, so that a frame without them pays nothing.
  *
  * Its body has the index and the context of each envelope whose context differs from the one before. In
  * `[2, A, 5, null]`, the envelopes 2 to 4 have the context A, and the others have none.

@@ -44,7 +44,7 @@ const PEERS_MAX = 65_536
 const BEAT_PEERS_MAX = 500
 /**
  * With more linked peers than this, heartbeats are most of an idle node's work, so both sides leave out every second
- * one. Two still fit into the time for which a peer may be silent, also on releases that do not know of this.
+ * one. Two still fit into the time for which a peer may be silent.
  */
 const CROWD = 2000
 /**
@@ -54,7 +54,7 @@ const CROWD = 2000
  */
 const FORMER_MAX = 64
 
-/** The numbers of opening streams are multiples of this. Releases before 0.4 see only that they are higher. */
+/** The numbers of opening streams are multiples of this. */
 const OPENING = 2 ** 20
 
 /** The id on which a node itself is addressed. */
@@ -88,8 +88,6 @@ export interface Peer extends Address, Ties<Cell> {
   spokeMs: number
   /** The last actor there whose link was ignored, as long as its node does not know of the break. */
   unlinked?: Pid | undefined
-  /** Whether its release knows opening streams. */
-  knowsOpening?: boolean
   /** Whether its last heartbeat said that it has a crowd of peers. */
   isCrowded: boolean
   /** Whether it got a heartbeat in the last round. */
@@ -335,7 +333,6 @@ export class Peers {
       this.#break(peer, 'incarnation')
       this.#sender.discard(peer)
     }
-    peer.knowsOpening = false
     peer.incarnation = incarnation
     peer.seen = 0
     peer.received = 0
@@ -350,8 +347,6 @@ export class Peers {
     for (let index = 0; index < length; index++) {
       const envelope = reader.read(content[index])
       const trace = traces?.at(index)
-      if (envelope.ask === links.KNOWS_OPENING && links.isControl(envelope.type))
-        peer.knowsOpening = true
       const stale = header.seen !== peer.stream && !isKept(peer, header)
       if (id === NODE_ID) {
         repeat ||= stale || envelope.ask !== 0
@@ -462,8 +457,8 @@ function isOpening(stream: number): boolean {
 }
 
 /** Whether the peer will keep the links of this frame when it hears of the current stream. */
-function isKept({ stream, knowsOpening }: Peer, { seen }: Header): boolean {
-  return knowsOpening === true && seen === 0 && isOpening(stream)
+function isKept({ stream }: Peer, { seen }: Header): boolean {
+  return seen === 0 && isOpening(stream)
 }
 
 function isRequest({ type, ask }: WireEnvelope): boolean {

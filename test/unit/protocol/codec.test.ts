@@ -2,7 +2,6 @@
 
 import { Packr } from 'msgpackr'
 import {
-  answerFormat,
   callLimits,
   type Decoded,
   decode,
@@ -277,17 +276,6 @@ test('a map of many spliced fields has the right header', () => {
 
 test('only plain objects can be pre-encoded as fields', () => {
   assert.throws(() => encodeFields([1]), /plain object/)
-})
-
-test('times are float64 in answers to programs that use this library, since release 0.1 refuses integers', () => {
-  const time = { nanoseconds: 1_797_576_985_113 * 1e6 }
-  const call = encode({ type: 'GET_AGENTS' })
-  const typeOfTime = (reply: string) => encode(time, answerFormat(call, reply)).at(-9)
-  for (const own of ['_INBOX.5198345cb4ec.7', `_INBOX.${crypto.randomUUID()}.12`])
-    assert.is(typeOfTime(own), 0xcb, own)
-  for (const other of ['_INBOX.5JGQ0R2TZWXOK8Y1H5M4CD.5JGQ0R2TZWXOK8Y1H5M4GZ', '_R_.yUrG3x.9BMqPZ'])
-    assert.is(typeOfTime(other), 0xcf, other)
-  assert.is(answerFormat(encode({}, 'json'), '_INBOX.5198345cb4ec.7'), 'json')
 })
 
 test.run()

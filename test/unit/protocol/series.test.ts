@@ -7,7 +7,7 @@ const test = suite('a series of documents')
 
 const hex = (bytes) => Buffer.from(bytes).toString('hex')
 
-for (const format of ['json', 'msgpack', 'msgpack-floats']) {
+for (const format of ['json', 'msgpack']) {
   const agree = (documents, series = seriesEncoder()) =>
     assert.equal(
       documents.map((each) => series(each, format)).map(hex),
