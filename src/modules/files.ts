@@ -1,8 +1,8 @@
 /**
  * What agents get for the entry file of a module: its code, and what that needs at run time.
  *
- * The same project must make the same files in every release, or applying it would restart its service. So the tracer only
- * adds what the program would lack. What cannot be added gets a warning, and is never a reason to refuse the module.
+ * The tracer only adds what the program would lack. What cannot be added gets a warning, and is never a reason to refuse
+ * the module.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative } from 'node:path'
@@ -38,7 +38,6 @@ const LIMITS = `the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB and ${FILES_COUNT_
 const PRIVATE_REMEDY = '. If an agent needs it, use secrets, or add it to module_include'
 /** These start a worker only for a transport of pino. */
 const FOR_TRANSPORTS = /^(?:pino|thread-stream)$/
-/** A change of this pattern changes the files of running services, and so restarts them. */
 const USES_TRANSPORT = /\btargets?\s*:|\btransport\s*[(:,]/
 
 /** @throws Error if the module cannot be bundled */
@@ -161,7 +160,7 @@ class Collection {
       const why = withheld.get(path)
       const problem = why
         ? `${why}${PRIVATE_REMEDY}`
-        : await this.#problemOfAdding(path, () => how(path), reference.isNew ? file : undefined)
+        : await this.#problemOfAdding(path, () => how(path), reference.isStrict ? file : undefined)
       if (problem !== undefined && !this.#document.provides(relative(this.#assembled().root, path)))
         this.#document.warn(
           `does not get ${shown(path)}, which ${basename(file)} uses: it ${problem}`,

@@ -1,6 +1,6 @@
 /**
- * Finds the files that code names by a literal, relative path. The tracer cannot take this over: it finds other files, and
- * the files of a module are its version.
+ * Finds the files that code names by a literal, relative path. These are always sent, a private one with a warning, while
+ * the tracer leaves private files behind.
  */
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -14,10 +14,7 @@ export interface NamedFile {
   readonly isWorker: boolean
 }
 
-/**
- * It also matches imports of types, and in a text, which may be the code of a worker.
- * A change of this pattern changes the files of running services, and so restarts them.
- */
+/** It also matches imports of types, and in a text, which may be the code of a worker. */
 const RELATIVE = /\b(?:from|import|require|URL)\s*\(?\s*(['"`])(?<path>\.{1,2}\/[^'"`\n]+)\1/g
 const BESIDE = [
   /\bURL\(\s*(['"`])(?<path>[^'"`\n]+)\1\s*,\s*import\.meta\.url/g,

@@ -31,7 +31,7 @@ const MAY_USE_DISK = new RegExp(
   `${USES_LOCATION.source}|\\brequire\\.resolve\\b|\\bcreateRequire\\b`,
 )
 const MAY_COMPUTE_LOAD = /(?<![.\w$'"`])(?:require|import)\(\s*[^'"`\s)]/
-/** These two also read comments. A change of them changes the files of running services, and so restarts them. */
+/** These two also read comments. */
 const IMPORT = /\b(?:from|import|require)\s*\(?\s*(['"`])[^'"`\n]*\1/g
 const FILE_NAME = /(?<=['"`])(?:\.?\/)?[\w-][\w./-]{0,100}\.\w{1,8}(?=['"`])/g
 /** Code mentions these names, but means the files of other packages. */

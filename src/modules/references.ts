@@ -39,8 +39,11 @@ export interface Reference {
     | 'computed'
   readonly path: string
   readonly isCertain: boolean
-  /** Older commands do not send it. No running service depends on it, so it must bring no private file along. */
-  readonly isNew?: boolean
+  /**
+   * Whether it stays behind if it would bring a private file along. Otherwise only a private file that it names itself
+   * stays behind, and code is sent with a warning: a project may start a worker from a folder that git ignores.
+   */
+  readonly isStrict?: boolean
 }
 
 /** nft takes time, and in other code it finds only absolute paths, which mean the agent's files. */
@@ -64,8 +67,8 @@ export async function referencesOf(file: string, running: RunningFile): Promise<
   const known = [...exact, ...scanned.map(({ path }) => certain('data', path))]
   const walked = [...pathsIn(facts, file), ...requiresIn(facts, false)]
   const found = (await needsSettingsToCompile(file, settings))
-    ? withNew([], [...known, ...walked])
-    : withNew(known, walked)
+    ? withStrict([], [...known, ...walked])
+    : withStrict(known, walked)
   const opened = new Set(pathsOf(found, 'data'))
   const matchedModules = [
     ...pathsOf(patterns, 'require', 'import').filter(isAbsolute),
@@ -86,7 +89,7 @@ export async function referencesOf(file: string, running: RunningFile): Promise<
 
 /** The references of a file in a package. Nobody writes into its folders, so all that a pattern matches is certain. */
 export async function referencesInPackage(file: string, facts: CodeFacts): Promise<Reference[]> {
-  return withNew(await traced(file, true), requiresIn(facts, true))
+  return withStrict(await traced(file, true), requiresIn(facts, true))
 }
 
 /** There are none if the file cannot be read, and a warning says so. */
@@ -122,7 +125,7 @@ function uncertain(kind: Reference['kind'], path: string): Reference {
   return { kind, path, isCertain: false }
 }
 
-/** As one with a decorated parameter does. Older commands find nothing in it. */
+/** As one with a decorated parameter does. All references of such a file are strict. */
 async function needsSettingsToCompile(file: string, settings = settingsOf(file)): Promise<boolean> {
   if (!settings.experimentalDecorators) return false
   return compiled(file, {}).then(
@@ -131,9 +134,9 @@ async function needsSettingsToCompile(file: string, settings = settingsOf(file))
   )
 }
 
-function withNew(known: readonly Reference[], walked: readonly Reference[]): Reference[] {
+function withStrict(known: readonly Reference[], walked: readonly Reference[]): Reference[] {
   const all = new Map<string, Reference>()
-  const added = walked.map((each) => ({ ...each, isNew: true }))
+  const added = walked.map((each) => ({ ...each, isStrict: true }))
   for (const each of [...known, ...added]) {
     const key = `${each.kind} ${each.path}`
     if (!all.get(key)?.isCertain) all.set(key, each)
@@ -141,7 +144,7 @@ function withNew(known: readonly Reference[], walked: readonly Reference[]): Ref
   return [...all.values()]
 }
 
-/** Code that goes on without a file runs today, and must not restart for it. */
+/** A file that the code can go without gets only a warning. */
 function pathsIn({ paths }: CodeFacts, file: string): Reference[] {
   return paths.flatMap(({ path: given, use, timing }) => {
     const isSpecifier = use === 'load' || use === 'resolve'

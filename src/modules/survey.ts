@@ -180,8 +180,7 @@ async function load(
   if (!ANY_TYPESCRIPT.test(path)) return { contents: withAttributes(source) }
   const settings = settingsFor(path)
   const code = await compiled(path, settings)
-  if (/^var __decorat/m.test(code))
-    throw new Error('older agents compile decorators without their settings')
+  if (/^var __decorat/m.test(code)) throw new Error('decorators are always bundled')
   if (isEsModule(source) && (await needsCommonJs(code))) throw new Error('it must be converted')
   Object.assign(file, { code, settings })
   return { contents: withAttributes(code) }

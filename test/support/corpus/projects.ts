@@ -1,4 +1,4 @@
-/** Projects of many kinds. `test/data/corpus.json` has what release 0.7.0 sent for each. */
+/** Projects of many kinds. `test/data/corpus.json` has the files that agents get for each. */
 import {
   type Files,
   needyPackagesFrom,
@@ -18,8 +18,6 @@ export interface CorpusProject {
   readonly fields?: string
   /** What it prints on an agent. */
   readonly prints: string | RegExp
-  /** The files that it needs, and did not get from that release. */
-  readonly lacked?: readonly string[]
 }
 
 const tsconfig = (compilerOptions: object) => ({
@@ -35,7 +33,6 @@ const rates = {
   'node_modules/rates/package.json': '{}',
   'node_modules/rates/index.js': 'exports.vat = 19',
 }
-const ratesFiles = ['node_modules/rates/index.js', 'node_modules/rates/package.json']
 const injected = `const inject = (..._where: unknown[]) => {}
   export class Till { constructor(@inject readonly name: string) {} }
   `
@@ -114,7 +111,7 @@ const withRealPackages: Record<string, CorpusProject> = {
   },
 }
 
-const complete: Record<string, CorpusProject> = {
+const withOwnFiles: Record<string, CorpusProject> = {
   'one file': { files: { 'main.mjs': `console.log('one')` }, prints: 'one' },
   'an ordinary project': {
     files: {
@@ -231,16 +228,12 @@ const complete: Record<string, CorpusProject> = {
     files: { 'main.cjs': `console.log(typeof (() => require('rates')))`, ...rates },
     prints: 'function',
   },
-}
-
-const incomplete: Record<string, CorpusProject> = {
   'createRequire, called at once': {
     files: {
       'main.mjs': `${node}console.log(createRequire(import.meta.url)('rates').vat)`,
       ...rates,
     },
     prints: '19',
-    lacked: ratesFiles,
   },
   'a decorated parameter beside createRequire': {
     files: {
@@ -250,7 +243,6 @@ const incomplete: Record<string, CorpusProject> = {
       ...rates,
     },
     prints: '19',
-    lacked: ratesFiles,
   },
   'a file that is read inside a template': {
     files: {
@@ -258,8 +250,7 @@ const incomplete: Record<string, CorpusProject> = {
       'prices.csv': '900',
     },
     prints: 'price 900',
-    lacked: ['prices.csv'],
   },
 }
 
-export const corpus = { ...withRealPackages, ...complete, ...incomplete }
+export const corpus = { ...withRealPackages, ...withOwnFiles }

@@ -1,6 +1,5 @@
 /** Packs a project of the corpus. */
-import { createHash } from 'node:crypto'
-import { cpSync, readFileSync, realpathSync } from 'node:fs'
+import { cpSync, realpathSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { installedDependencies } from '../../../src/modules/layout.ts'
 import { packModule } from '../packed-module.ts'
@@ -17,11 +16,5 @@ export async function packProject({ files, packages = [], fields }: CorpusProjec
     cpSync(folder, join(root, relative(repository, folder)), { recursive: true })
     for (const [, needed] of installedDependencies(folder)) folders.add(needed)
   }
-  const versions = [join(repository, 'node_modules', 'esbuild'), ...folders].map(
-    (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version,
-  )
-  const packed = await packModule(Object.keys(files)[0]!, files, fields, root)
-  /** The versions of esbuild and the real packages, on which the digest depends too. */
-  const inputs = createHash('sha256').update(versions.join()).digest('hex').slice(0, 12)
-  return { ...packed, inputs }
+  return packModule(Object.keys(files)[0]!, files, fields, root)
 }

@@ -4,7 +4,6 @@ import {
   type Files,
   needyPackagesFrom,
   needyReport,
-  ordinaryProject,
   padFromPnpm,
   project,
   usesNeedyPackages,
@@ -34,12 +33,6 @@ test('packages get the files and modules that they use, from npm and pnpm, and n
       assert.not.match(said, 'warning')
       if (main !== 'main.ts') assert.is((await pack(main, files)).sha256, sha256)
     }
-})
-
-test('a bundle that lacks nothing keeps the version that release 0.6.0 gave it', async () => {
-  const main = `import { report } from 'DOT/report'\nexport default report`
-  const { sha256 } = await pack('src/main.ts', { ...ordinaryProject, 'src/main.ts': main })
-  assert.is(sha256, '98fb5baade0b5521f18f313229d22453ff1ba8d4eef7cb32d25017515b88c5af')
 })
 
 test('a package that cannot be traced is named, and can be sent whole', async () => {

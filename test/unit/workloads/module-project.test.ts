@@ -17,8 +17,8 @@ test('an ordinary project runs without its folder, and has the same version wher
   assert.is((await pack('src/main.ts', files)).sha256, sha256)
 })
 
-test('a module that needs no bundle keeps the version that release 0.5.0 gave it', async () => {
-  const { paths, sha256 } = await pack('main.ts', {
+test('a module that needs no bundle is sent as its own files', async () => {
+  const { paths } = await pack('main.ts', {
     ...padFromPnpm,
     'main.ts': `import type { Size } from 'DOT/a/types.js'
       import { Named, name } from 'DOT/a'
@@ -31,7 +31,6 @@ test('a module that needs no bundle keeps the version that release 0.5.0 gave it
     'private.ts': '',
   })
   assert.equal(paths, ['a/types.ts', 'a.ts', 'main.ts'])
-  assert.is(sha256, 'a9bbf1be347da3e9d7171b13dabd8075950028c73c79ec048e65af3ddcdffcc5')
 })
 
 test('what Node itself can load is sent as it is', async () => {
