@@ -6,8 +6,9 @@
  *
  * The code is bundled, because a command that reads a thousand small files takes a second to start.
  * Code shared by several entry points is in files of its own, so that a program and the node that
- * hosts it have one instance of everything. Packages are not bundled, except TypeBox, which has
- * most of those files, and `jsonc-parser`. The command also gets bundles of its own; see `bundle.mjs`.
+ * hosts it have one instance of everything. Packages are not bundled, except TypeBox and
+ * `@exodus/bytes`, which have most of those files, and `jsonc-parser`. The command also gets bundles
+ * of its own; see `bundle.mjs`.
  */
 import { spawnSync } from 'node:child_process'
 import {
@@ -97,7 +98,7 @@ async function bundle() {
       // Below `src`, where `src/installed.ts` expects it.
       chunkNames: 'src/chunks/[hash]',
       plugins: [
-        { name: 'typebox', setup: bundleTypebox },
+        { name: 'packages', setup: bundlePackages },
         { name: 'tests', setup: keepPlaceOfTests },
         includePerl(root),
         includeJsonc(root),
@@ -112,13 +113,15 @@ async function bundle() {
       plugins: [{ name: 'command-line', setup: importCommandLine }],
     }),
   ])
-  const licenses = Object.entries({ typebox: 'license', 'jsonc-parser': 'LICENSE.md' }).map(
-    ([name, file]) => {
-      const license = join(out, 'src', 'chunks', `${name}.license`)
-      copyFileSync(join(root, 'node_modules', name, file), license)
-      return license
-    },
-  )
+  const licenses = [
+    ['typebox', 'typebox/license'],
+    ['exodus-bytes', '@exodus/bytes/LICENSE'],
+    ['jsonc-parser', 'jsonc-parser/LICENSE.md'],
+  ].map(([name, path]) => {
+    const license = join(out, 'src', 'chunks', `${name}.license`)
+    copyFileSync(join(root, 'node_modules', path), license)
+    return license
+  })
   const onDemand = join(out, 'src', 'chunks', 'on-demand.cjs')
   copyFileSync(join(root, 'src', 'adapters', 'on-demand.cjs'), onDemand)
   const written = results.flatMap(outputsOf)
@@ -266,6 +269,8 @@ function isProgram(path) {
  */
 function keepPlaceOfTests({ onLoad, esbuild }) {
   onLoad({ filter: /[\\/](test|docs)[\\/].*\.ts$/ }, async ({ path }) => {
+    // The checkout itself may lie below a folder with such a name.
+    if (!/^(test|docs)[\\/]/.test(relative(root, path))) return undefined
     const text = readFileSync(path, 'utf8')
     if (!text.includes('import.meta.')) return { contents: text, loader: 'ts' }
     // `define` leaves strings alone, in which tests keep the programs of users.
@@ -286,14 +291,14 @@ function importCommandLine({ onResolve }) {
   }))
 }
 
-function bundleTypebox({ onResolve }) {
+function bundlePackages({ onResolve }) {
   // The registry of formats stays in the package, because programs add formats for their own
   // messages.
   onResolve({ filter: /^typebox\/format$|\/format\/index\.mjs$/ }, () => ({
     path: 'typebox/format',
     external: true,
   }))
-  onResolve({ filter: /^typebox(\/|$)/ }, ({ path }) => ({
+  onResolve({ filter: /^(typebox|@exodus\/bytes)(\/|$)/ }, ({ path }) => ({
     path: fileURLToPath(import.meta.resolve(path)),
   }))
 }
