@@ -1,4 +1,5 @@
 /** Agents as a master sees them. */
+import { version } from '../../src/version.ts'
 import {
   DiskAged,
   Ping,
@@ -421,7 +422,7 @@ test('an agent whose hostname has changed is refused and shut down', async () =>
   const agent = await m.agent('a1')
   const { probe, id } = agent
   const info = { hostname: 'elsewhere', id: { value: id } }
-  const body = { agent_info: info, version: '0.1.0', tasks: [], executors: [], frameworks: [] }
+  const body = { agent_info: info, version, tasks: [], executors: [], frameworks: [] }
   const outcome = await probe.ask(MASTER, ReregisterAgent, body)
   assert.is(outcome.ok ? '' : outcome.error.code, 'NOT_ACCEPTED')
   assert.is(agent.got(ShutdownAgent).length, 1)

@@ -1,3 +1,4 @@
+import { version } from '../../src/version.ts'
 import { RegisterAgent } from '../../protocol/agent.ts'
 import { MASTER, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -17,7 +18,7 @@ for (const [name, info, former, isAdmitted] of newcomers) {
     await agent.die()
     const probe = await m.world.probe(agent.node, 'agent-1')
     const agent_info = { hostname: 'other', ...info }
-    const body = { agent_info, version: '0.3.0', former_hostnames: [...former] }
+    const body = { agent_info, version, former_hostnames: [...former] }
     assert.is((await probe.ask(MASTER, RegisterAgent, body)).ok, isAdmitted)
     const { agents } = (await m.operate({ type: 'GET_AGENTS' })).get_agents
     assert.equal([agents.length, agents[0].agent_info.hostname], [1, isAdmitted ? 'other' : 'a1'])

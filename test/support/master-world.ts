@@ -3,6 +3,7 @@
  * probes on nodes of their own. Frameworks and operators are plain connections to the broker, like
  * any client.
  */
+import { version } from '../../src/version.ts'
 import Value from 'typebox/value'
 import masterModule, { type MasterOptions } from '../../actors/master/index.ts'
 import {
@@ -222,7 +223,7 @@ export class TestAgent {
   }
 
   register() {
-    const body = { agent_info: this.info, version: '0.1.0', resource_version: this.resourceVersion }
+    const body = { agent_info: this.info, version, resource_version: this.resourceVersion }
     return this.probe.ask(MASTER, RegisterAgent, body)
   }
 
@@ -251,7 +252,7 @@ export class TestAgent {
   ) {
     const { info: agent_info, resourceVersion: resource_version } = this
     const work = { tasks, executors, frameworks }
-    const body = { agent_info, version: '0.1.0', resource_version, ...work, ...more }
+    const body = { agent_info, version, resource_version, ...work, ...more }
     const ask = () => this.probe.ask(MASTER, ReregisterAgent, body, { timeoutMs: 1000 })
     const first = await ask()
     return first.ok || first.error.code !== 'DISCONNECTED' ? first : ask()

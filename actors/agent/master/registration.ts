@@ -18,6 +18,7 @@ import type { Leader } from '../../../protocol/leader.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { PauseUpdates, ResumeUpdates } from '../../../protocol/updates.ts'
 import type { AskError, Context, ExitNotice, Outcome, Pid } from '../../../src/runtime/index.ts'
+import { releaseProblem } from '../../../src/version.ts'
 import { detector } from '../../detector/index.ts'
 import { adoptPolicy } from '../access/policy.ts'
 import { putAgent } from '../disk/checkpoints.ts'
@@ -113,6 +114,13 @@ function leads(state: AgentState, epoch: number, cx: Context): boolean {
 export const registration: AgentHandlers = {
   LEADER_FOUND(state, leader, cx) {
     if (leader.epoch < state.epoch) return
+    // An old master that has come back may win an election.
+    const { hostname, version } = leader.master_info
+    const tooOld = version && releaseProblem(`the leading master on ${hostname}`, version)
+    if (tooOld) {
+      cx.log('error', tooOld)
+      return forgetLeader(state, cx)
+    }
     state.leader = leader
     state.epoch = leader.epoch
     if (state.phase === 'RUNNING') cx.raise({ type: 'DISCONNECT' })

@@ -4,6 +4,7 @@ import { failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { type Context, deepFreeze, nameOf, type Pid } from '../../../src/runtime/index.ts'
+import { releaseProblem } from '../../../src/version.ts'
 import { type AgentRegistration, addAgents, newAgentId, removeAgent } from '../books/agents.ts'
 import { announce } from '../books/events.ts'
 import { internReport, type Report } from '../books/interning.ts'
@@ -33,6 +34,7 @@ export function registerAgent(
   said: Payload<typeof RegisterAgent>,
   cx: Context,
 ): void {
+  if (refuseOldRelease(said, cx)) return
   const pid = cx.from
   const report = internReport(state.interned, said)
   const pending = state.admissions.pending.get(pid)
@@ -171,6 +173,18 @@ function* arrivals(
  */
 function isAnswerEnough(known: Agent, resourceVersion: string | undefined): boolean {
   return known.resourceVersion === resourceVersion || known.tasks.size + known.operations.size === 0
+}
+
+/** Whether the agent is too old. It is not shut down, so its tasks outlive its upgrade. */
+export function refuseOldRelease(
+  { agent_info, version }: Pick<Payload<typeof RegisterAgent>, 'agent_info' | 'version'>,
+  cx: Context,
+): boolean {
+  const reason = releaseProblem(`the agent on ${agent_info.hostname}`, version)
+  if (reason === undefined) return false
+  cx.log('warn', reason)
+  cx.refuse(failure('NOT_ACCEPTED', { reason }))
+  return true
 }
 
 /** Refuses an agent and shuts it down, because a retry would not help. */

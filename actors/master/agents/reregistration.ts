@@ -43,7 +43,7 @@ import { missingOperations } from '../tasks/operations.ts'
 import { isEndOfFormer, repeatAcknowledgement } from '../tasks/statuses.ts'
 import { refuseOldCopy } from './disk-ages.ts'
 import { startPings } from './health.ts'
-import { leaveIfDown, refuseAgent, registered } from './registration.ts'
+import { leaveIfDown, refuseAgent, refuseOldRelease, registered } from './registration.ts'
 
 type Return = Payload<typeof ReregisterAgent>
 
@@ -52,6 +52,7 @@ type Return = Payload<typeof ReregisterAgent>
  * repeat it.
  */
 export function reregisterAgent(state: MasterState, said: Return, cx: Context): void {
+  if (refuseOldRelease(said, cx)) return
   const report = internReport(state.interned, said)
   const id = report.agent_info.id?.value
   if (id === undefined) {
