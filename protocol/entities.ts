@@ -151,8 +151,9 @@ export const MailStored = message(
 )
 
 export const stuckKinds = ['unreadable', 'set-aside', 'failing', 'old-mail', 'given-up'] as const
-/** These are about a whole type. */
-export const noticeKinds = ['discarded', 'unhosted'] as const
+/** These are about a whole type, or about `ALL_TYPES`. */
+export const noticeKinds = ['discarded', 'unhosted', 'unreadable-state'] as const
+export const ALL_TYPES = '*'
 
 export const Stuck = Type.Object({
   to: EntityAddress,

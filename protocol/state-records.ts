@@ -88,7 +88,7 @@ const Entry = Type.Object({
 export interface Entry {
   readonly epoch: number
   readonly record: Record
-  /** When it was written. Absent up to release 0.7. */
+  /** When it was written. Absent in logs of formats before 8. */
   readonly ms?: number
 }
 

@@ -31,8 +31,9 @@ const NamedValue = Type.Object({ name: Name, value: Bytes })
 
 export const Variable = Type.Object({
   version: Version,
-  /** Absent if the version is ''. */
+  /** Absent if the version is '', and if it is unreadable. */
   value: Type.Optional(Bytes),
+  is_unreadable: Type.Optional(Type.Boolean()),
 })
 export type Variable = Static<typeof Variable>
 
@@ -81,11 +82,11 @@ export const ListVariables = message(
     after: Bound,
     before: Bound,
     limit: Type.Optional(Type.Integer({ minimum: 1 })),
-    /** Asks for the number of names with the prefix, in place of the names. Releases up to 0.5 ignore it. */
+    /** Asks for the number of names with the prefix, in place of the names. */
     counts: Type.Optional(Type.Boolean()),
-    /** With `counts`, also asks for `room`. Releases up to 0.7 ignore it. */
+    /** With `counts`, also asks for `room`. */
     measures: Type.Optional(Type.Boolean()),
-    /** Without `counts`, also asks for `restored`. Releases up to 0.8 ignore it. */
+    /** Without `counts`, also asks for `restored`. */
     tells_restore: Type.Optional(Type.Boolean()),
   }),
   Type.Object({
@@ -101,7 +102,11 @@ export const ListVariables = message(
 export const FetchVariables = message(
   'FETCH_VARIABLES',
   'Several variables as of one moment, in the order of their names in the request. Beyond 2 MiB, only the first ones.',
-  Type.Object({ names: Names }),
+  Type.Object({
+    names: Names,
+    /** Marks an unreadable variable with `is_unreadable`, instead of refusing all with LOG_POSITION. */
+    allows_unreadable: Type.Optional(Type.Boolean()),
+  }),
   Type.Object({ variables: Type.Array(Variable) }),
 )
 
@@ -142,6 +147,13 @@ export const SnapshotVariables = message(
   }),
 )
 
+/**
+ * The variables whose values the log lacks, with the first names. They keep their versions until somebody sets or
+ * removes them. Fetching one fails with LOG_POSITION, whose detail `variable` has its name.
+ */
+export const Unreadable = Type.Object({ count: Type.Integer(), names: Type.Array(Type.String()) })
+export type Unreadable = Static<typeof Unreadable>
+
 /** Backups read the log itself, which gives one point in time and does not disturb the writer. */
 export const LocateState = message(
   'LOCATE_STATE',
@@ -159,6 +171,9 @@ export const LocateState = message(
     elections: Type.Optional(Type.Integer()),
     /** With `confirms_server`: the node that serves a replicated state, if it has just answered this one. */
     server: Type.Optional(Type.String()),
+    unreadable: Type.Optional(Unreadable),
+    /** Why the state cannot read its log to the end, and so serves nothing. */
+    fault: Type.Optional(Type.String()),
   }),
 )
 

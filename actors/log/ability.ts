@@ -48,7 +48,7 @@ export function askOtherVoters(
   const reports = new Map<string, Reply<typeof Positions>>()
   for (const node of nodes.filter((each) => each !== cx.node)) {
     cx.ask(replicaOf({ id }, node), Positions, {}, options, (outcome) => {
-      if (!outcome.ok || outcome.value.ensemble === undefined) return
+      if (!outcome.ok) return
       reports.set(node, outcome.value)
       if (tallyOf(outcome.value.ensemble, reports, isVoter).verdict === 'ACCEPTED') found()
     })

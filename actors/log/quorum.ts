@@ -38,7 +38,7 @@ function wrong(problem: string): MesetaError {
 
 /** What a replica says, with the generations that it knows. */
 export interface Answer {
-  /** Older releases leave them out of some answers, which then count unchecked. */
+  /** Without them, the answer counts unchecked, as for a replica that is about to be added. */
   readonly generations?: Generations
 }
 

@@ -8,8 +8,9 @@
  * registrar: the change may or may not be in the log, and only a new election can tell.
  */
 import { failure } from '../../protocol/errors.ts'
-import { Append, Positions, Read, SkipEpochs } from '../../protocol/log.ts'
+import { Append, Positions, SkipEpochs } from '../../protocol/log.ts'
 import { registrarMessages } from '../../protocol/registrar.ts'
+import { readRun } from '../../src/framework/log-reading.ts'
 import {
   apply,
   type Change,
@@ -171,7 +172,7 @@ function read(
     then()
     return
   }
-  cx.ask(state.replica, Read, { from, to }, { timeoutMs: READ_TIMEOUT_MS }, (outcome) => {
+  readRun(cx, state.replica, { from, to }, READ_TIMEOUT_MS, (outcome) => {
     if (!outcome.ok) throw new Error(`could not read the log: ${outcome.error.message}`)
     const { entries, next } = outcome.value
     for (const { position, data } of entries) {
@@ -185,7 +186,7 @@ function read(
 
 /**
  * The first write of an epoch proves that no other node writes. It also records the capabilities
- * that a registry of an older version lacks.
+ * that a stored registry may lack.
  */
 function begin(state: RegistrarState, epoch: number, held: ReplyTo | undefined, cx: Context): void {
   state.contents.epoch = epoch

@@ -3,7 +3,8 @@
  * never wrong, only behind. A node that becomes the writer therefore reads only what it has not seen yet.
  */
 import { LRUCache } from 'lru-cache'
-import { RESTORING } from '../../protocol/state.ts'
+import type { Failure } from '../../protocol/errors.ts'
+import { RESTORING, type Unreadable } from '../../protocol/state.ts'
 import { applySplice, type Entry, recordsOf, type Single } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { Garbage, UNKNOWN_MS } from './garbage.ts'
@@ -16,6 +17,12 @@ export interface Variable {
   readonly bytes: number
   /** The differences to that snapshot, in order. */
   readonly diffs?: { readonly positions: readonly number[]; readonly bytes: number }
+  /**
+   * The log has a difference, at `position`, but no snapshot before it. The log begins at the oldest snapshot
+   * that is still needed, which may lie between a former snapshot of this variable and its differences. Then a
+   * later snapshot or the removal follows. If none does, the value is lost: see `Unreadable`.
+   */
+  readonly isIncomplete?: true
 }
 
 /** Maximum size of the values in memory. Others are read from the log on request. */
@@ -24,6 +31,8 @@ const CACHE_BYTES = 64 * mebibyte
 const RECORD_BYTES = 64
 /** How exactly the size of a part of the log is known. */
 const MARK_BYTES = 64 * 1024
+/** How many unreadable variables a report names. */
+const NAMED_MAX = 100
 
 export class Catalog {
   /** In the order of their last snapshots, oldest first. */
@@ -34,19 +43,15 @@ export class Catalog {
     maxSize: CACHE_BYTES,
     sizeCalculation: ({ length }) => length + 1,
   })
-  /**
-   * Positions of differences whose snapshot is truncated, by variable. The log begins at the oldest
-   * snapshot that is still needed, which may lie between a former snapshot of another variable and its
-   * differences. A later snapshot of that variable, or its removal, must follow.
-   */
-  readonly incomplete = new Map<string, number>()
+  /** The names of the variables that are incomplete, or whose entries have not given a value. */
+  readonly unreadable = new Set<string>()
+  /** Why the catalog cannot take the next entry. */
+  fault: Failure | undefined
   /** The first position of the log, and the first one that the catalog has not taken. */
   begin: number
   next: number
   /** The size of the last snapshots of all variables. */
   liveBytes = 0
-  /** Nodes of releases before 0.5 cannot read a log with batches, so compaction never writes the first one. */
-  hasBatches = false
   /** The position at which the last restore has ended, if the catalog has taken that. */
   restored = 0
   /** The highest epoch so far: see protocol/state-records.ts. */
@@ -61,7 +66,13 @@ export class Catalog {
     this.#marks = [[begin, 0]]
   }
 
-  /** @param caches whether to keep the values in memory. Never for batch values: their authors keep them */
+  /** Whether the log still has every variable. That holds at its end, unless something else has truncated it. */
+  get isInLog(): boolean {
+    const [oldest] = this.variables.values()
+    return oldest === undefined || oldest.position >= this.begin
+  }
+
+  /** @param caches whether to keep the new values in memory */
   take(
     position: number,
     bytes: number,
@@ -75,14 +86,13 @@ export class Catalog {
     if (epoch < this.#epoch) this.garbage.note(position, ms)
     if (epoch < this.#epoch) return
     this.#epoch = epoch
-    const isBatch = record.type === 'BATCH'
-    this.hasBatches ||= isBatch
     for (const single of recordsOf(record)) {
-      const value = caches && !isBatch ? this.#valueAfter(single) : undefined
+      const value = caches ? this.#valueAfter(single) : undefined
       // Without a value in memory, the next change is a snapshot.
       if (value instanceof Uint8Array) this.values.set(single.name, value)
-      else this.values.delete(single.name)
-      if (this.#apply(position, single)) this.garbage.note(position, ms)
+      else if (!this.#isRewrite(single)) this.values.delete(single.name)
+      if (this.#makesGarbage(single)) this.garbage.note(position, ms)
+      this.#apply(position, single)
     }
   }
 
@@ -110,32 +120,50 @@ export class Catalog {
     return record.type === 'DIFF' && before && applySplice(before, record.splice)
   }
 
-  /** Returns whether a value is gone. Compaction writes a variable again with the same version. */
-  #apply(position: number, record: Single): boolean {
+  /** Compaction writes a variable again with the same version. */
+  #isRewrite(record: Single): boolean {
+    return record.type !== 'EXPUNGE' && this.variables.get(record.name)?.version === record.version
+  }
+
+  #makesGarbage(record: Single): boolean {
+    const isNew = record.type === 'SNAPSHOT' && !this.variables.has(record.name)
+    return !isNew && !this.#isRewrite(record)
+  }
+
+  #apply(position: number, record: Single): void {
     const { name } = record
     const before = this.variables.get(name)
-    if (record.type === 'DIFF') {
-      if (before === undefined) this.incomplete.set(name, position)
-      else {
-        const { positions = [], bytes = 0 } = before.diffs ?? {}
-        const added = record.splice.insert.length
-        const diffs = { positions: [...positions, position], bytes: bytes + added }
-        this.variables.set(name, { ...before, version: record.version, diffs })
-      }
-      return true
+    if (record.type === 'DIFF' && before !== undefined && !before.isIncomplete) {
+      const { positions = [], bytes = 0 } = before.diffs ?? {}
+      const added = record.splice.insert.length
+      const diffs = { positions: [...positions, position], bytes: bytes + added }
+      this.variables.set(name, { ...before, version: record.version, diffs })
+      return
     }
-    this.incomplete.delete(name)
-    if (record.type === 'EXPUNGE' && name === RESTORING) this.restored = position
     if (before !== undefined) {
       this.variables.delete(name)
+      this.unreadable.delete(name)
       this.liveBytes -= RECORD_BYTES + name.length + before.bytes
     }
-    if (record.type === 'SNAPSHOT') {
-      const bytes = record.value.length
-      this.variables.set(name, { version: record.version, position, bytes })
-      this.liveBytes += RECORD_BYTES + name.length + bytes
-      if (before === undefined) this.names.add(name)
-    } else if (before !== undefined) this.names.delete(name)
-    return record.type === 'EXPUNGE' || (before?.version ?? record.version) !== record.version
+    if (record.type === 'EXPUNGE') {
+      if (name === RESTORING) this.restored = position
+      if (before !== undefined) this.names.delete(name)
+      return
+    }
+    const { version } = record
+    const variable: Variable =
+      record.type === 'SNAPSHOT'
+        ? { version, position, bytes: record.value.length }
+        : { version, position, bytes: 0, isIncomplete: true }
+    this.variables.set(name, variable)
+    if (variable.isIncomplete) this.unreadable.add(name)
+    this.liveBytes += RECORD_BYTES + name.length + variable.bytes
+    if (before === undefined) this.names.add(name)
   }
+}
+
+/** For a catalog that has reached the end of the log. Undefined if it can read all of its variables. */
+export function unreadableIn({ unreadable }: Catalog): Unreadable | undefined {
+  if (unreadable.size === 0) return undefined
+  return { count: unreadable.size, names: [...unreadable].slice(0, NAMED_MAX) }
 }

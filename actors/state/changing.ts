@@ -59,7 +59,9 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
     }
     state.adding -= added
     state.heardMs = cx.monotonic()
-    state.catalog.take(outcome.value.position, data.length, { epoch, record, ms }, true)
+    // The authors of a batch keep its values themselves.
+    const caches = record.type !== 'BATCH'
+    state.catalog.take(outcome.value.position, data.length, { epoch, record, ms }, caches)
     for (const name of names) changing.delete(name)
     then.run()
     for (const { run } of waiting) run()

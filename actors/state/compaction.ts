@@ -23,17 +23,18 @@ const BYTES_RATIO = 2
 /** One step truncates at least this many positions or bytes. */
 const STEP_LENGTH = 256
 const STEP_BYTES = 4 * mebibyte
-/** One step rewrites at most this many variables, if they can share entries. */
-const STEP_BATCHED = 2_048
+/** One step rewrites at most this many variables. */
+const STEP_VARIABLES = 2_048
 /** Beyond this ratio, requests may write only so many bytes during each step, which moves several times as many. */
 const BEHIND_RATIO = 2.2
 const BEHIND_STEP_BYTES = mebibyte / 2
-/** Obsolete values of an unknown age are purged at most this long after a start, when an upgrade is probably over. */
+/** Obsolete values of an unknown age are purged at most this long after a start. */
 const UNKNOWN_AGE_MS = 600_000
 /** How soon a purge goes on that a reader or a failure has stopped. */
 const PURGE_RETRY_MS = 60_000
 /** Node's timers last at most 24 days. */
 const TIMER_MS_MAX = 20 * 86_400_000
+const NO_CHANGE = { at: 0, remove: 0, insert: new Uint8Array() }
 
 /** When the log must be purged. Infinite if it holds nothing obsolete. */
 function purgeDueMs({ catalog, purgeMs, startedMs }: StateActor, nowMs: number): number {
@@ -119,7 +120,7 @@ function truncate(state: StateActor, to: number, cx: Context): void {
 function rewriteOldest(state: StateActor, cx: Context): void {
   const current = inTerm(state)
   const { catalog, changing } = state
-  const oldest = pageOf(catalog.variables, sizeOf, catalog.hasBatches ? STEP_BATCHED : STEP_LENGTH)
+  const oldest = pageOf(catalog.variables, sizeOf, STEP_VARIABLES)
   const isUntouched = ([name, variable]: Named) =>
     catalog.variables.get(name) === variable && !changing.has(name)
   // The end of that change leads here again.
@@ -131,14 +132,18 @@ function rewriteOldest(state: StateActor, cx: Context): void {
   readValues(state, oldest, cx, {
     done(values) {
       if (!current()) return
-      const snapshots = oldest.flatMap((named, index) =>
-        isUntouched(named)
-          ? { name: named[0], version: named[1].version, value: values[index]! }
-          : [],
-      )
-      const records = catalog.hasBatches
-        ? batchesOf(snapshots)
-        : snapshots.map((snapshot) => ({ type: 'SNAPSHOT', ...snapshot }) as const)
+      const snapshots: Snapshot[] = []
+      const markers: Record[] = []
+      for (const [index, named] of oldest.entries()) {
+        const [name, { version, isIncomplete }] = named
+        const value = values[index]
+        if (!isUntouched(named)) continue
+        if (value !== undefined) snapshots.push({ name, version, value })
+        // An empty difference keeps the name and the version until an operator decides.
+        else if (isIncomplete) markers.push({ type: 'DIFF', name, version, splice: NO_CHANGE })
+        else return fail()
+      }
+      const records = [...batchesOf(snapshots), ...markers]
       let left = records.length + 1
       const run = () => {
         if (--left === 0) endStep(state, 'done', cx)

@@ -2,7 +2,7 @@
 
 /** The changes of this long a time count as one. */
 const SPAN_MS = 3_600_000
-/** The time of entries that releases up to 0.7 have written. */
+/** Stands for the time of a stored entry that has none. */
 export const UNKNOWN_MS = 0
 
 export class Garbage {

@@ -1,9 +1,10 @@
 /** How a state becomes the writer: it is elected, and reads the rest of the log into its catalog. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import { Elect, Positions, Read } from '../../protocol/log.ts'
+import { Elect, isTruncatedRead, Positions } from '../../protocol/log.ts'
 import { decodeRecord } from '../../protocol/state-records.ts'
+import { readRun } from '../../src/framework/log-reading.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { Catalog } from './catalog.ts'
+import { Catalog, unreadableIn } from './catalog.ts'
 import { purgeIfDue } from './compaction.ts'
 import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 
@@ -51,13 +52,24 @@ function load(state: StateActor, last: number, cx: Context): void {
     beginAt(state, outcome.value.begin, cx)
     readTo(state, last, cx, (error) => {
       if (!current()) return
-      const problem = error ?? missingSnapshot(state)
-      if (problem !== undefined) return close(state, problem, cx)
-      state.phase = 'open'
-      for (const { run } of state.queue.splice(0)) run()
-      purgeIfDue(state, cx)
+      // A replica may learn of the former writer's last truncation only now.
+      if (error !== undefined && isTruncatedRead(error)) return load(state, last, cx)
+      if (error !== undefined) return close(state, error, cx)
+      if (state.catalog.isInLog) return open(state, cx)
+      cx.log('warn', 'the log was truncated beyond a variable, so the state reads all of it again')
+      state.catalog = new Catalog()
+      load(state, last, cx)
     })
   })
+}
+
+function open(state: StateActor, cx: Context): void {
+  const unreadable = unreadableIn(state.catalog)
+  if (unreadable !== undefined)
+    cx.log('error', 'the log lacks the values of some variables: set or remove them', unreadable)
+  state.phase = 'open'
+  for (const { run } of state.queue.splice(0)) run()
+  purgeIfDue(state, cx)
 }
 
 /** Keeps the catalog near the end of the log while other nodes write, so that this one can take over at once. */
@@ -103,25 +115,21 @@ function readTo(state: StateActor, to: number, cx: Context, then: (error?: Failu
     return
   }
   const range = { from: catalog.next, to }
-  cx.ask(state.replica, Read, range, { timeoutMs: READ_TIMEOUT_MS }, (outcome) => {
+  readRun(cx, state.replica, range, READ_TIMEOUT_MS, (outcome) => {
     if (!current()) return then()
     if (!outcome.ok) return then(failureOf(outcome.error))
     for (const { position, data } of outcome.value.entries) {
       const entry = decodeRecord(data)
       if (!entry.ok) {
         const reason = `the entry is not a change of a variable: ${entry.error}`
-        return then(failure('LOG_POSITION', { log: state.writer, position, reason }))
+        catalog.fault = failure('LOG_POSITION', { log: state.writer, position, reason })
+        return then(catalog.fault)
       }
-      catalog.take(position, data.length, entry.value, state.phase === 'opening')
+      // A state that follows is large, and its users read few of the values in its batches.
+      const isWanted = !state.follows || entry.value.record.type !== 'BATCH'
+      catalog.take(position, data.length, entry.value, state.phase === 'opening' && isWanted)
     }
     catalog.next = outcome.value.next
     readTo(state, to, cx, then)
   })
-}
-
-function missingSnapshot({ catalog, writer }: StateActor): Failure | undefined {
-  const [first] = catalog.incomplete
-  if (first === undefined) return undefined
-  const reason = `the entry before the change of ${first[0]} is missing`
-  return failure('LOG_POSITION', { log: writer, position: first[1], reason })
 }

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/state.ts'
 import type { Handlers } from '../../src/runtime/index.ts'
 import type { Catalog } from './catalog.ts'
-import { pageOf, sizeOf } from './reading.ts'
+import { pageOf, sizeOf, type Values } from './reading.ts'
 import { measureDisk, roomOf } from './room.ts'
 import { Request } from './serving.ts'
 import type { Named, StateActor } from './state.ts'
@@ -36,17 +36,24 @@ export const queries: Handlers<StateActor, Queries> = {
     })
   },
 
-  FETCH_VARIABLES(state, { names }, cx) {
+  FETCH_VARIABLES(state, { names, allows_unreadable }, cx) {
     const request = new Request(state, cx)
     request.whenSettled([], () => {
       const all = names.map((name) => [name, state.catalog.variables.get(name)] as const)
       const exists = (each: (typeof all)[number]): each is Named => each[1] !== undefined
       const page = pageOf(all, (each) => (exists(each) ? sizeOf(each) : 0), names.length)
-      request.read(page.filter(exists), (values) => ({
-        variables: page.map(([, variable]) =>
-          variable ? { version: variable.version, value: values.shift()! } : { version: '' },
-        ),
-      }))
+      const answerOf = (values: Values) => {
+        const found = values.values()
+        const variables = page.map(([, variable]) => {
+          if (variable === undefined) return { version: '' }
+          const { version } = variable
+          const { value } = found.next()
+          return value === undefined ? { version, is_unreadable: true } : { version, value }
+        })
+        return { variables }
+      }
+      if (allows_unreadable) request.readPartly(page.filter(exists), answerOf)
+      else request.read(page.filter(exists), answerOf)
     })
   },
 

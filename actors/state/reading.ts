@@ -1,6 +1,6 @@
 /** Values: from memory, or read again from their positions in the log. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import { Read } from '../../protocol/log.ts'
+import { isTruncatedRead } from '../../protocol/log.ts'
 import {
   applySplice,
   bytesOf,
@@ -10,8 +10,9 @@ import {
   type Stored,
 } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
+import { readRun } from '../../src/framework/log-reading.ts'
 import type { Context } from '../../src/runtime/index.ts'
-import { failureOf, type Named, type StateActor } from './state.ts'
+import { close, failureOf, inTerm, type Named, type StateActor } from './state.ts'
 
 const READ_TIMEOUT_MS = 10_000
 /** Number of entries that one request reads at a time. */
@@ -19,8 +20,11 @@ const READS_MAX = 8
 /** The values of one answer, except that the first one may be larger. */
 const PAGE_BYTES = 2 * mebibyte
 
+/** A value is undefined if the log lacks it. */
+export type Values = ReadonlyArray<Uint8Array | undefined>
+
 export interface Reader {
-  readonly done: (values: Uint8Array[]) => void
+  readonly done: (values: Values) => void
   readonly fail: (error: Failure) => void
 }
 
@@ -47,7 +51,8 @@ export function readValues(
   cx: Context,
   reader: Reader,
 ): void {
-  const { catalog, replica, readers } = state
+  const { catalog, replica, readers, epoch } = state
+  const current = inTerm(state)
   const cached = variables.map(([name, variable]) =>
     catalog.variables.get(name) === variable ? catalog.values.get(name) : undefined,
   )
@@ -65,21 +70,27 @@ export function readValues(
   }
   const finish = () => {
     const values = variables.map((named, index) => cached[index] ?? fold(named, records))
-    const lost = variables[values.indexOf(undefined)]
-    if (lost !== undefined) {
-      const reason = `the entry does not contain the value of ${lost[0]}`
-      return fail(failure('LOG_POSITION', { log: replica, position: lost[1].position, reason }))
-    }
+    for (const [index, [name, variable]] of variables.entries())
+      if (values[index] === undefined && catalog.variables.get(name) === variable)
+        catalog.unreadable.add(name)
     readers.delete(records)
-    reader.done(values as Uint8Array[])
+    reader.done(values)
+  }
+  // This writer truncates nothing that a reader needs, so another one has.
+  const overtaken = () => {
+    const details = { log: state.writer, epoch, reason: 'another writer has truncated the log' }
+    const error = failure('LOG_NOT_WRITER', details)
+    if (current()) close(state, error, cx)
+    fail(error)
   }
   const readNext = () => {
     const position = unread.pop()
     if (position === undefined) return
     const range = { from: position, to: position }
-    cx.ask(replica, Read, range, { timeoutMs: READ_TIMEOUT_MS }, (outcome) => {
+    readRun(cx, replica, range, READ_TIMEOUT_MS, (outcome) => {
       if (left < 0) return
-      if (!outcome.ok) return fail(failureOf(outcome.error))
+      if (!outcome.ok)
+        return isTruncatedRead(outcome.error) ? overtaken() : fail(failureOf(outcome.error))
       pick(outcome.value.entries[0]?.data, records.get(position)!)
       if (--left === 0) finish()
       else readNext()

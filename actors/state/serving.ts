@@ -1,11 +1,12 @@
 /** The steps that requests to a state share: they wait for their variables, and answer once that is safe. */
+import { type Failure, failure } from '../../protocol/errors.ts'
 import type { Record } from '../../protocol/state-records.ts'
 import type { Context, ReplyTo } from '../../src/runtime/index.ts'
 import { append } from './changing.ts'
 import { compactIfNeeded, mustWaitForCompaction } from './compaction.ts'
 import { whenConfirmed } from './confirming.ts'
 import { whenOpen } from './opening.ts'
-import { readValues } from './reading.ts'
+import { readValues, type Values } from './reading.ts'
 import type { Named, Operation, StateActor } from './state.ts'
 
 /** Before a request is served, reports from replicas are requested again if they are older than this. */
@@ -52,13 +53,28 @@ export class Request<Answer> {
     whenConfirmed(this.#state, { run, fail: this.fail }, this.#cx)
   }
 
-  /** Answers with the values of variables. They are read while a quorum confirms that they are current. */
-  read(variables: readonly Named[], answerOf: (values: Uint8Array[]) => Answer): void {
-    let [left, found] = [2, [] as Uint8Array[]]
+  /** Answers with the values of variables, or refuses if the log lacks one. */
+  read(variables: readonly Named[], answerOf: (values: readonly Uint8Array[]) => Answer): void {
+    this.#whenRead(variables, (values) => {
+      const lost = variables[values.indexOf(undefined)]
+      if (lost === undefined) this.#cx.answer(this.#held, answerOf(values as Uint8Array[]))
+      else this.fail(unreadable(this.#state, lost))
+    })
+  }
+
+  /** The same, but an unreadable value is undefined. */
+  readPartly(variables: readonly Named[], answerOf: (values: Values) => Answer): void {
+    this.#whenRead(variables, (values) => this.#cx.answer(this.#held, answerOf(values)))
+  }
+
+  /** Reads the values while a quorum confirms that they are current. */
+  #whenRead(variables: readonly Named[], then: (values: Values) => void): void {
+    let left = 2
+    let found: Values = []
     const run = () => {
-      if (--left === 0) this.#cx.answer(this.#held, answerOf(found))
+      if (--left === 0) then(found)
     }
-    const done = (values: Uint8Array[]) => {
+    const done = (values: Values) => {
       found = values
       run()
     }
@@ -75,4 +91,9 @@ export class Request<Answer> {
     const bytes = append(this.#state, record, this.#cx, { run, fail: this.fail })
     if (this.#state.compacting) this.#state.compacting.writtenBytes += bytes
   }
+}
+
+function unreadable({ replica }: StateActor, [name, { position }]: Named): Failure {
+  const reason = `the value of ${name} is lost. Set or remove it with "meseta store", or restore a backup`
+  return failure('LOG_POSITION', { log: replica, position, reason, variable: name })
 }

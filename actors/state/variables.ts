@@ -10,6 +10,7 @@ import { failure } from '../../protocol/errors.ts'
 import { Demoted } from '../../protocol/log.ts'
 import { LocateState, stateMessages } from '../../protocol/state.ts'
 import { type ChildSpec, child, parsePid, pid, table } from '../../src/runtime/index.ts'
+import { unreadableIn } from './catalog.ts'
 import { changes } from './changes.ts'
 import { follow, replicaEnded } from './opening.ts'
 import { queries } from './queries.ts'
@@ -76,7 +77,15 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
       const progress = hasCaughtUp
         ? { usage: countedVariables(state) / Math.max(1, variablesMax) }
         : { is_behind: true }
-      cx.reply({ log: parsePid(replica).id, ...(follows && { ...progress, elections }) })
+      // Only the writer knows that no later entry completes a variable.
+      const unreadable = state.phase === 'open' ? unreadableIn(state.catalog) : undefined
+      const { fault } = state.catalog
+      cx.reply({
+        log: parsePid(replica).id,
+        ...(follows && { ...progress, elections }),
+        ...(unreadable && { unreadable }),
+        ...(fault && { fault: fault.message }),
+      })
     },
 
     DEMOTED(state, { epoch, reason }, cx) {

@@ -1,6 +1,7 @@
 /** Between readers and a replica. */
 import Type from 'typebox'
-import { message } from '../message.ts'
+import { type Details, type Failure, failure } from '../errors.ts'
+import { message, type Payload, type Reply } from '../message.ts'
 import { Bytes, Uint64 } from '../schema.ts'
 import { Ensemble, Generations, Status } from './values.ts'
 
@@ -24,12 +25,10 @@ export const Positions = message(
     /** Highest position that this replica has any record of. */
     end: Uint64,
     promised: Uint64,
-    /** Absent from older releases. */
-    generations: Type.Optional(Generations),
-    /** Nodes of all replicas. Absent from older versions. */
-    replicas: Type.Optional(Type.Array(Type.String())),
-    /** Absent from releases that cannot change members. */
-    ensemble: Type.Optional(Ensemble),
+    generations: Generations,
+    /** The nodes of `ensemble`. */
+    replicas: Type.Array(Type.String()),
+    ensemble: Ensemble,
     /**
      * The replica cannot use its disk, and keeps trying. Meanwhile it is RETURNING and has no vote. Its
      * positions match an empty log, and its members come from its settings.
@@ -46,14 +45,44 @@ export const Positions = message(
   }),
 )
 
-/** Reader -> replica. LOG_POSITION if a part of the range is truncated or not learned. */
+/**
+ * Reader -> replica. The answer is an unbroken run of positions that starts at `from`, whatever the
+ * writer truncates meanwhile. Otherwise the read fails with LOG_POSITION: a part of the range is not
+ * learned, or `from` is truncated. In the second case, the detail `begin` says where the log begins
+ * now. A reader that has built a state from earlier entries must discard it and start there, because
+ * the missed entries may have removed a part of that state.
+ */
 export const Read = message(
   'READ',
-  'The appended entries of a range (`to` included), as many as fit. Each answer covers at least one position.',
+  'The appended entries of a range (`to` included), as many as fit. Each answer is an unbroken run of at least one position.',
   Type.Object({ from: Uint64, to: Uint64 }),
   Type.Object({
     entries: Type.Array(Type.Object({ position: Uint64, data: Bytes })),
+    /** How many positions of the run hold no appended entry. COMPAT(0.9.0): its replicas omit it. */
+    skipped: Type.Optional(Uint64),
     /** Where to continue reading; `to + 1` at the end. */
     next: Uint64,
   }),
 )
+
+export function truncatedRead(log: string, position: number, begin: number): Failure {
+  return failure('LOG_POSITION', { log, position, reason: `the log begins at ${begin}`, begin })
+}
+
+/** Whether a read has failed because the log now begins later. */
+export function isTruncatedRead({ code, details }: { code: string; details?: unknown }): boolean {
+  return code === 'LOG_POSITION' && (details as Details | undefined)?.begin !== undefined
+}
+
+/** Whether an answer to `Read` accounts for each position that it covers, once and in order. */
+export function isUnbroken(
+  { from, to }: Payload<typeof Read>,
+  { entries, skipped, next }: Reply<typeof Read>,
+): boolean {
+  const isOrdered = entries.every(
+    ({ position }, index) =>
+      position > (entries[index - 1]?.position ?? from - 1) && position < next,
+  )
+  const isCounted = skipped === undefined || entries.length + skipped === next - from
+  return from < next && next <= to + 1 && isOrdered && isCounted
+}

@@ -7,17 +7,15 @@ import { Ballot, Ensemble, Entry, Generations, Status, Votes } from './values.ts
 export const RecoverReply = Type.Object({
   status: Status,
   /** How far all replicas have voted, including the sender, as other replicas reported. */
-  votes: Type.Optional(Votes),
+  votes: Votes,
   /** From a VOTING replica only: its first position that is not truncated, and its highest one in use. */
   begin: Type.Optional(Uint64),
   end: Type.Optional(Uint64),
-  /** Its promise for all positions, if it is VOTING. Since 0.7.0 also if it is RETURNING. */
+  /** Its promise for all positions, if it is VOTING or RETURNING. */
   promised: Type.Optional(Uint64),
   ballot: Type.Optional(Ballot),
-  /** Older releases report them only while VOTING. */
-  generations: Type.Optional(Generations),
-  /** Absent from older releases. */
-  ensemble: Type.Optional(Ensemble),
+  generations: Generations,
+  ensemble: Ensemble,
 })
 export type RecoverReply = Static<typeof RecoverReply>
 
@@ -30,8 +28,7 @@ export const Recover = message(
     generation: Uint64,
     replicas: Type.Integer({ minimum: 1 }),
     quorum: Type.Integer({ minimum: 1 }),
-    /** Absent from older releases. */
-    ensemble: Type.Optional(Ensemble),
+    ensemble: Ensemble,
     /** A quorum of that ensemble was voting a moment ago. */
     quorate: Type.Optional(Type.Boolean()),
   }),

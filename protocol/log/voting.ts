@@ -97,8 +97,7 @@ export const Canvass = message(
   Type.Object({ holder: Type.String(), version }),
   Type.Object({
     status: Status,
-    /** Absent from older releases. */
-    generations: Type.Optional(Generations),
+    generations: Generations,
     /** The holder of the lease, if there is one and it is known. */
     holder: Type.Optional(Type.String()),
     /** 0: the replica would grant it; otherwise the time until the other lease ends, ms. */

@@ -9,6 +9,7 @@ import { mapOf, Uint32 } from '../schema.ts'
 /** How the numbers of several nodes combine. `max` is for percentages, and `sum` for numbers of things. */
 export const nodeProblems = {
   'state-nearly-full': 'max',
+  'state-unreadable': 'max',
   'storage-nearly-full': 'max',
   'entities-unreadable': 'sum',
   'entities-set-aside': 'sum',

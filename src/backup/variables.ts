@@ -1,6 +1,6 @@
 /** Reads and replaces all variables of a state. Their values are opaque. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { CatchUp, Positions, Read } from '../../protocol/log.ts'
+import { CatchUp, Positions } from '../../protocol/log.ts'
 import {
   ExpungeVariable,
   FetchVariable,
@@ -17,6 +17,7 @@ import {
 } from '../../protocol/state-records.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
+import { readRange } from '../framework/log-reading.ts'
 import { type Pid, pid } from '../runtime/index.ts'
 import type { Replica } from './replicas.ts'
 
@@ -59,9 +60,8 @@ async function replay(ask: Ask, replica: Pid): Promise<Variables> {
   /** Undefined: the snapshot before a difference is truncated, so a later record must replace it. */
   const values = new Map<string, Stored | undefined>()
   let epoch = 0
-  for (let next = begin; next <= learned; ) {
-    const part = await ask(replica, Read, { from: next, to: learned }, timeoutMs)
-    for (const { position, data } of part.entries) {
+  for await (const part of readRange(ask, replica, { from: begin, to: learned }, timeoutMs)) {
+    for (const { position, data } of part) {
       const entry = decodeRecord(data)
       if (!entry.ok) throw unreadable(replica, `entry ${position} is invalid: ${entry.error}`)
       if (entry.value.epoch < epoch) continue
@@ -69,7 +69,6 @@ async function replay(ask: Ask, replica: Pid): Promise<Variables> {
       for (const record of recordsOf(entry.value.record))
         if (!record.name.startsWith(LEASE_PREFIX)) apply(values, record)
     }
-    next = part.next
   }
   for (const [name, value] of values) {
     if (value === undefined) throw unreadable(replica, `the value of ${name} is incomplete`)

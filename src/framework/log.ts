@@ -1,8 +1,11 @@
 /** A replicated log, for programs. Guide: docs/develop/log.md. */
-import { Append, CatchUp, Elect, Positions, Read, Resign, Truncate } from '../../protocol/log.ts'
+import { Append, CatchUp, Elect, Positions, Resign, Truncate } from '../../protocol/log.ts'
 import { pid } from '../runtime/index.ts'
 import { connectAsker } from './asking.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'
+import { type LogEntry, readRange } from './log-reading.ts'
+
+export type { LogEntry }
 
 export interface LogConnectOptions extends ClusterOptions {
   /** Node whose replica is used for reading and writing. */
@@ -14,11 +17,6 @@ export interface LogConnectOptions extends ClusterOptions {
    * first.
    */
   readonly timeoutMs?: number
-}
-
-export interface LogEntry {
-  readonly position: number
-  readonly data: Uint8Array
 }
 
 /** The only writer of the log. A later election replaces it, and its next change is refused. */
@@ -44,6 +42,7 @@ export interface LogClient {
   bounds(): Promise<{ readonly first: number; readonly last: number }>
   /**
    * The entries of a range, including both ends, in parts. Positions without an entry are left out.
+   * If the writer truncates an entry before it is read, this fails with the CallError LOG_POSITION.
    */
   read(from: number, to: number): AsyncGenerator<LogEntry>
   /** Elects this client as the writer. */
@@ -65,11 +64,7 @@ export async function connectLog(options: LogConnectOptions): Promise<LogClient>
       return { first, last }
     },
     async *read(from, to) {
-      for (let next = from; next <= to; ) {
-        const part = await ask(replica, Read, { from: next, to }, timeoutMs)
-        yield* part.entries
-        next = part.next
-      }
+      for await (const part of readRange(ask, replica, { from, to }, timeoutMs)) yield* part
     },
     async write() {
       const { epoch, position } = await ask(writer, Elect, {}, timeoutMs)

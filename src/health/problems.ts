@@ -36,6 +36,7 @@ export const severities = {
   'no-proxy': 'critical',
   'route-down': 'critical',
   'service-down': 'critical',
+  'state-unreadable': 'critical',
   'data-unrestored': 'warning',
   'state-nearly-full': 'warning',
   'storage-nearly-full': 'warning',

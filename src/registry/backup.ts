@@ -3,12 +3,13 @@
  * configuration.
  */
 import Type, { type Static } from 'typebox'
-import { CatchUp, Positions, Read } from '../../protocol/log.ts'
+import { CatchUp, Positions } from '../../protocol/log.ts'
 import { checker } from '../../protocol/message.ts'
 import { Registry } from '../../protocol/registrar.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { parseJsonText } from '../base/input/json-text.ts'
 import type { Ask } from '../framework/asking.ts'
+import { readRange } from '../framework/log-reading.ts'
 import { pid } from '../runtime/index.ts'
 import { type Contents, emptyContents, toRegistry } from './index.ts'
 import { type Problems, readEntry, refuseProblems } from './records.ts'
@@ -62,13 +63,11 @@ export async function readRegistry(
       const { begin, learned: position } = await ask(replica, Positions, {})
       const contents = emptyContents()
       const problems: Problems = new Map()
-      for (let next = begin; next <= position; ) {
-        const part = await ask(replica, Read, { from: next, to: position }, completeMs)
-        for (const { data, position: at } of part.entries) {
+      for await (const part of readRange(ask, replica, { from: begin, to: position }, completeMs)) {
+        for (const { data, position: at } of part) {
           const records = readEntry(contents, data, problems)
           if (!records.ok) throw new Error(`entry ${at} of the registry ${records.error}`)
         }
-        next = part.next
       }
       refuseProblems(problems)
       const backup = backupOf(contents, { cluster, position, nowMs: now.getTime() })

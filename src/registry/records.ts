@@ -36,10 +36,8 @@ const Records = Type.Array(
 const Entry = Type.Object({
   epoch: Type.Integer({ minimum: 1 }),
   changes: Records,
-  /** Releases before 0.4.0 overlook these, so they can still lead. */
   usage: Type.Optional(Records),
   schedulers: Type.Optional(Records),
-  /** Releases before 0.7.0 overlook these. They lead without the grants, and drop them when they compact. */
   offerGrants: Type.Optional(Records),
 })
 type Entry = Static<typeof Entry>

@@ -9,7 +9,6 @@ import {
   SnapshotVariables,
   StoreVariable,
 } from '../../protocol/state.ts'
-import { decodeRecord } from '../../protocol/state-records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { type Context, pid } from '../../src/runtime/index.ts'
 import { bytes, type Cluster, cluster, numbered, text } from '../support/log-cluster.ts'
@@ -233,28 +232,21 @@ test('the log stays in proportion to the variables while many requests overwrite
   await c.w.stop()
 })
 
-test('compaction writes no batch into a log that has none, so earlier releases can read it', async () => {
+test('a variable that compaction has moved is still served from memory', async () => {
   const c = await states(1)
   const a = await client(c)
   for (const name of numbered(5))
     await a.ask(StoreVariable, { name, value: bytes(name), version: '' })
   const written = (await c.positions('a')).end
-  for (let count = 0, version = ''; count < 20; count++) {
-    const value = new Uint8Array(mebibyte).fill(count)
-    ;({ version } = await a.ask(StoreVariable, { name: 'hot', value, version }))
-  }
-  const { begin, learned } = await c.positions('a')
-  assert.ok(begin > written)
-  const probe = await c.probe('a')
-  const types = new Set<string>()
-  for (let from = begin; from <= learned; ) {
-    const read = await probe.ask(pid('log', 'a'), Read, { from, to: learned })
-    assert.ok(read.ok)
-    for (const entry of read.value.entries.map(({ data }) => decodeRecord(data)))
-      types.add(entry.ok ? entry.value.record.type : entry.error)
-    from = read.value.next
-  }
-  assert.equal([[...types], await a.get(...numbered(5))], [['SNAPSHOT'], numbered(5)])
+  await a.churn()
+  await c.w.advance(1_000)
+  assert.ok((await c.positions('a')).begin > written)
+  let reads = 0
+  c.nodes.get('a')!.intercept(({ type }) => {
+    if (type === Read.name) reads++
+    return 'deliver'
+  })
+  assert.equal([await a.get(...numbered(5)), reads], [numbered(5), 0])
   await c.w.stop()
 })
 

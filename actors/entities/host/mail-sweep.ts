@@ -12,9 +12,9 @@
  */
 import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
-import { MAIL_PREFIX, mailboxOf, nameOf, receiverOfMail } from '../store/record.ts'
+import { MAIL_PREFIX, mailboxOf, nameOf, receiverOfMail, VALUE_IS_LOST } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
-import { type Mail, Mailbox } from './mailbox.ts'
+import { type Hold, type Mail, Mailbox } from './mailbox.ts'
 import { BACKLOG_MAX, PAGE_LENGTH, RETRY_MS, Sweep, type SweepHost } from './sweeps.ts'
 
 /**
@@ -30,6 +30,8 @@ const MAIL_BYTES_MAX = 16 * mebibyte
 const READ_MS = 1_000
 /** However slow the reads are, a read asks for up to this many messages. */
 const READ_LENGTH_MIN = 32
+/** A message whose value is lost names no sender, so no other message can wait behind it. */
+const UNREADABLE: Hold = { type: 'a message', sender: '', reason: VALUE_IS_LOST, blocks: 'none' }
 
 /** Creates the sweep over all mail. The host starts each pass with `request()`. */
 export function mailSweep(host: SweepHost): Sweep {
@@ -151,7 +153,8 @@ class MailReader {
     const { cx } = host
     const names = wanted.slice(0, this.#length).map(({ name }) => name)
     const startMs = cx.monotonic()
-    cx.ask(host.state, FetchVariables, { names }, stateOptions, (outcome) => {
+    const request = { names, allows_unreadable: true }
+    cx.ask(host.state, FetchVariables, request, stateOptions, (outcome) => {
       const isFast = outcome.ok && cx.monotonic() - startMs < READ_MS
       const length = isFast ? 2 * this.#length : Math.floor(this.#length / 4)
       this.#length = Math.max(READ_LENGTH_MIN, Math.min(length, PAGE_LENGTH))
@@ -165,8 +168,9 @@ class MailReader {
       }
       const { variables } = outcome.value
       const batches = new Map<Mailbox, Mail[]>()
-      for (const [index, { version, value }] of variables.entries()) {
+      for (const [index, { version, value, is_unreadable }] of variables.entries()) {
         const { name, mailbox } = wanted[index]!
+        if (is_unreadable) mailbox.hold(name, UNREADABLE, cx.monotonic())
         // Since the listing, the message may have been taken, or its receiver may have moved.
         if (value === undefined || !host.owns(mailbox.address)) continue
         if (!batches.has(mailbox)) batches.set(mailbox, [])

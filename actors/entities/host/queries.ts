@@ -19,7 +19,14 @@ import type { Hosted } from '../define/turn.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import { emptyHistory, parseHistoryCursor, readHistory } from '../store/history.ts'
 import type { Attempt } from '../store/receipts.ts'
-import { decodeRecord, ENTITY_PREFIX, idProblem, isRemoved, nameOf } from '../store/record.ts'
+import {
+  decodeRecord,
+  ENTITY_PREFIX,
+  idProblem,
+  isRemoved,
+  nameOf,
+  VALUE_IS_LOST,
+} from '../store/record.ts'
 import { indexPrefix } from '../store/state-index.ts'
 import { type Storage, stateOptions } from '../store/storage.ts'
 import { pathProblem, statePaths } from '../xstate/outline.ts'
@@ -78,6 +85,7 @@ export class Query {
     const name = nameOf({ entity: this.#type.label, id: query.id })
     this.#host.storage.fetch([ENTITY_PREFIX + name], (found) => {
       if (typeof found === 'string') this.#fail(found)
+      else if (found[0]!.is_unreadable) this.#fail(VALUE_IS_LOST)
       else this.#end(historyIn(found[0]!.value, name, this.#type, after))
     })
   }
@@ -118,7 +126,8 @@ export class Query {
         this.#host.storage.fetch(names, (records) => {
           if (typeof records === 'string') return this.#fail(records)
           for (const [index, name] of names.entries()) {
-            if (isRemoved(records[index]!.value)) continue
+            const { value, is_unreadable } = records[index]!
+            if (!is_unreadable && isRemoved(value)) continue
             if (entities.length === limit)
               return this.#answer({ entities, next: entities.at(-1)!.id })
             entities.push({ id: name.slice(folder.length) })

@@ -14,21 +14,19 @@
  *   that an entity has deleted must leave the disks within the option `purgeMs`.
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
-import { FetchVariables, type Variable } from '../../../protocol/state.ts'
+import { FetchVariables } from '../../../protocol/state.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { Hosted } from '../define/turn.ts'
 import { hasOldAnswers, withoutExpired } from '../store/old-answers.ts'
 import {
   addressOf,
-  decodeRecord,
   ENTITY_PREFIX,
   type EntityRecord,
-  emptyRecord,
   type FailingRun,
   nameOf,
 } from '../store/record.ts'
 import { isIndexOutdated } from '../store/state-index.ts'
-import { type Loaded, stateOptions } from '../store/storage.ts'
+import { type Loaded, loadedOf, stateOptions } from '../store/storage.ts'
 import { amendment } from '../store/writing.ts'
 import { HORIZON_MS } from './alarm.ts'
 import { keepFailing } from './attempts.ts'
@@ -148,7 +146,7 @@ export class RecordSweep {
         this.#read(unread.slice(done), then),
       )
     }
-    cx.ask(state, FetchVariables, { names }, stateOptions, (outcome) => {
+    cx.ask(state, FetchVariables, { names, allows_unreadable: true }, stateOptions, (outcome) => {
       if (!outcome.ok) return rest(0)
       const found = outcome.value.variables.map(
         (variable, index): Found => [addressOf(unread[index]!), loadedOf(variable)],
@@ -291,14 +289,5 @@ export class RecordSweep {
       this.#willRetry = false
       this.request()
     })
-  }
-}
-
-/** Decodes a variable. A damaged record gives an `error`, so its entity is listed as unreadable. */
-function loadedOf({ version, value }: Variable): Loaded {
-  try {
-    return { version, record: value ? decodeRecord(value) : emptyRecord(0), pages: [] }
-  } catch (error) {
-    return { version, record: emptyRecord(0), pages: [], error }
   }
 }

@@ -11,6 +11,7 @@
  */
 import { pack } from '../../../protocol/codec.ts'
 import {
+  ALL_TYPES,
   DISCARD,
   type EntityAddress,
   ListStuck,
@@ -22,6 +23,7 @@ import {
   CommitVariables,
   FetchVariable,
   FetchVariables,
+  LocateState,
   NAMES_MAX,
   RESTORING,
 } from '../../../protocol/state.ts'
@@ -46,7 +48,7 @@ import {
   totalsOf,
 } from '../store/given-up.ts'
 import { namesIn, reasonOfUnhosted, unhostedIn } from '../store/listing.ts'
-import { MAIL_PREFIX, messageIdOf, nameOf } from '../store/record.ts'
+import { MAIL_PREFIX, messageIdOf, nameOf, VALUE_IS_LOST } from '../store/record.ts'
 import { type MessageOutcome, messagesAt, release } from '../store/stored-messages.ts'
 
 /**
@@ -97,14 +99,19 @@ async function list(
       gaps.push(`${node}: ${(error as Error).message}`)
     }
   }
+  // A state that cannot read its log answers no other request. `notices` has the reason.
+  if ((await service.state.ask(LocateState, {})).fault !== undefined)
+    return { items, gaps: [...gaps, 'the state cannot be read'] }
   const names = await namesIn(service.state, GIVEN_UP_PREFIX, (name) => isWanted(givenUpItem(name)))
   for (let done = 0; done < names.length; ) {
     const page = names.slice(done, done + NAMES_MAX)
-    const { variables } = await service.state.ask(FetchVariables, { names: page })
+    const request = { names: page, allows_unreadable: true }
+    const { variables } = await service.state.ask(FetchVariables, request)
     // The replicated state may answer only the first names of a page. The next round asks for the
     // others.
     done += variables.length
-    for (const [index, { value }] of variables.entries()) {
+    for (const [index, { value, is_unreadable }] of variables.entries()) {
+      if (is_unreadable) items.push({ ...givenUpItem(page[index]!), reason: VALUE_IS_LOST })
       // The message was retried or discarded since the listing.
       if (value === undefined) continue
       const { event, reason } = decodeGivenUp(value)
@@ -153,9 +160,19 @@ function shown(event: Uint8Array): Pick<StuckItem, 'event'> {
 /**
  * The problems of whole types: given-up messages that were discarded for lack of room, and stored
  * entities whose type no node hosts. Messages that somebody discarded on purpose are no problem.
+ * What the state itself cannot read comes first, and concerns all types.
  */
 async function notices({ state, labels }: ServiceAccess): Promise<TypeNotice[]> {
+  const { fault, unreadable } = await state.ask(LocateState, {})
+  const ofState = { type: ALL_TYPES, kind: 'unreadable-state' } as const
+  if (fault !== undefined) return [{ ...ofState, count: 1, reason: fault }]
   const found: TypeNotice[] = []
+  if (unreadable !== undefined) {
+    const { count, names } = unreadable
+    const others = count > names.length ? `, and ${count - names.length} more` : ''
+    const reason = `the state has lost the values of ${names.join(', ')}${others}`
+    found.push({ ...ofState, count, reason })
+  }
   for (const { label, cause, count } of totalsOf(await namesIn(state, DISCARDED_PREFIX))) {
     const reason = `the state has discarded ${counted(count, 'given-up message')} for lack of room`
     if (cause === 'room') found.push({ type: label, kind: 'discarded', count, reason })

@@ -379,3 +379,6 @@ function folderOf({ entity, id }: EntityAddress): string {
 export function sortable(number: number): string {
   return String(Math.ceil(number)).padStart(DIGITS, '0')
 }
+
+/** The reason for a variable that the replicated state marks as unreadable. */
+export const VALUE_IS_LOST = 'the state has lost its content'

@@ -30,6 +30,7 @@ import {
   type Key,
   nameOf,
   pageName,
+  VALUE_IS_LOST,
 } from './record.ts'
 
 /** The time-out is longer than the replicated state keeps trying, so its own error comes first. */
@@ -147,23 +148,18 @@ export class Storage {
   load(address: EntityAddress, then: (loaded: Loaded | string) => void): void {
     this.fetch([ENTITY_PREFIX + nameOf(address)], (found) => {
       if (typeof found === 'string') return then(found)
-      const { version, value } = found[0]!
-      const unreadable = (error: unknown) => ({ version, record: emptyRecord(0), pages: [], error })
-      let record: EntityRecord
-      try {
-        record = value === undefined ? emptyRecord(0) : decodeRecord(value)
-      } catch (error) {
-        return then(unreadable(error))
-      }
+      const loaded = loadedOf(found[0]!)
+      if (loaded.error !== undefined) return then(loaded)
+      const { version, record } = loaded
       const [first, next] = record.pages
       const names = Array.from({ length: next - first }, (_, at) => pageName(address, first + at))
       this.fetch(names, (stored) => {
         if (typeof stored === 'string') return then(stored)
         let pages: Key[][]
         try {
-          pages = stored.map((page) => (page.value === undefined ? [] : decodePage(page.value)))
+          pages = stored.map(contentOf).map((page) => (page === undefined ? [] : decodePage(page)))
         } catch (error) {
-          return then(unreadable(error))
+          return then(unreadable(version, error))
         }
         then({ version, record, pages })
       })
@@ -201,7 +197,8 @@ export class Storage {
   #sendFetch(wanted: Array<readonly [string, Fetched]>): void {
     const names = wanted.map(([name]) => name)
     this.#fetches++
-    this.#cx.ask(this.#state, FetchVariables, { names }, stateOptions, (outcome) => {
+    const request = { names, allows_unreadable: true }
+    this.#cx.ask(this.#state, FetchVariables, request, stateOptions, (outcome) => {
       this.#fetches--
       // The replicated state may answer only the first names, if their values are large. The other
       // names go back to the front of the queue. A failure goes to all names.
@@ -304,4 +301,25 @@ export class Storage {
  */
 function expectsRecord({ expected }: Change): boolean {
   return expected.at(-1)?.name.startsWith(ENTITY_PREFIX) === true
+}
+
+/** An entity's record as it was fetched, without its pages. */
+export function loadedOf(variable: Variable): Loaded {
+  const { version } = variable
+  try {
+    const value = contentOf(variable)
+    return { version, record: value ? decodeRecord(value) : emptyRecord(0), pages: [] }
+  } catch (error) {
+    return unreadable(version, error)
+  }
+}
+
+function unreadable(version: string, error: unknown): Loaded {
+  return { version, record: emptyRecord(0), pages: [], error }
+}
+
+/** Undefined if the variable does not exist. @throws Error if it is unreadable */
+function contentOf({ value, is_unreadable }: Variable): Uint8Array | undefined {
+  if (is_unreadable) throw new Error(VALUE_IS_LOST)
+  return value
 }

@@ -118,15 +118,17 @@ export async function* messagesAt(
 ): AsyncGenerator<Array<Required<StoredMessage>>> {
   for (let done = 0; done < names.length; ) {
     const page = names.slice(done, done + PAGE_LENGTH)
-    const { variables } = await state.ask(FetchVariables, { names: page })
+    const { variables } = await state.ask(FetchVariables, { names: page, allows_unreadable: true })
     // The replicated state may answer only the first names. The next page begins with the others.
     done += variables.length
     yield variables.flatMap(({ version, value }, index) => {
-      if (value === undefined) return []
+      if (version === '') return []
       const variable = { name: page[index]!, version }
-      return variable.name.startsWith(GIVEN_UP_PREFIX)
-        ? { to: parseGivenUp(variable.name).to, event: decodeGivenUp(value).event, variable }
-        : { to: receiverOfMail(variable.name), event: value, variable }
+      // A message whose value is lost counts as empty, so that an operator can discard it.
+      if (!variable.name.startsWith(GIVEN_UP_PREFIX))
+        return { to: receiverOfMail(variable.name), event: value ?? EMPTY, variable }
+      const event = value === undefined ? EMPTY : decodeGivenUp(value).event
+      return { to: parseGivenUp(variable.name).to, event, variable }
     })
   }
 }

@@ -54,14 +54,10 @@ export const changeHandlers: Handlers<ReplicaState, readonly [typeof ChangeMembe
 }
 
 function proceed(step: Step, cx: Context): void {
-  const { change, node, ensemble, health, refuse } = step
+  const { change, node, ensemble, refuse } = step
   const { replicas } = ensemble
-  const isOld = (name: string) => health.has(name) && health.get(name)?.ensemble === undefined
-  const old = [...new Set([...replicas, node])].filter(isOld)
   if (replicas.includes(node) === (change === 'add')) finish(step, cx)
-  else if (old.length > 0) {
-    refuse(`the release on ${old.join(', ')} cannot change members; upgrade it first`)
-  } else if (change === 'remove') {
+  else if (change === 'remove') {
     if (replicas.length === 1) refuse('it is the last member')
     else choose(step, { change, node }, cx)
   } else if (hasQuorum(step, ensemble, 'the log has no quorum', 'absent')) {

@@ -39,8 +39,8 @@ export function askOthers(
         })
       }
       const answer = outcome.ok ? outcome.value : undefined
-      if (answer?.ensemble !== undefined) hearMembers(state, answer.ensemble, { node: other }, cx)
-      then(other, isSame(ensemble, answer?.ensemble) ? answer : undefined, outstanding)
+      if (answer !== undefined) hearMembers(state, answer.ensemble, { node: other }, cx)
+      then(other, answer && isSame(ensemble, answer.ensemble) ? answer : undefined, outstanding)
     })
   }
 }
@@ -106,6 +106,7 @@ export function compareMembers(state: ReplicaState, cx: Context): void {
       if (isQuorum && status === 'VOTING') inherit(state, tally.accepts, cx)
     }
     askOthers(state, cx, timing.requestMs, count)
-    count(args.node, { status, generations: replica.generations }, otherMembers(state).length)
+    const { votes, generations } = replica
+    count(args.node, { status, votes, generations, ensemble }, otherMembers(state).length)
   })
 }

@@ -19,9 +19,9 @@ export function isAlone({ replicas }: Ensemble, node: string): boolean {
   return replicas.length === 1 && replicas[0] === node
 }
 
-/** Whether both are the same version of one log. Older releases name none, and have version 0. */
-export function isSame(own: Ensemble, other: Ensemble | undefined): boolean {
-  return own.version === (other?.version ?? 0) && own.origin?.id === other?.origin?.id
+/** Whether both are the same version of one log. */
+export function isSame(own: Ensemble, other: Ensemble): boolean {
+  return own.version === other.version && own.origin?.id === other.origin?.id
 }
 
 export function haveSameNames(a: readonly string[], b: readonly string[]): boolean {

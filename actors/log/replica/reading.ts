@@ -1,9 +1,15 @@
 /** Answers of a replica about its learned entries, for readers and other replicas. */
 import { failure } from '../../../protocol/errors.ts'
-import type { Entry, Fetch, Positions, Read } from '../../../protocol/log.ts'
+import {
+  type Entry,
+  type Fetch,
+  type Positions,
+  type Read,
+  truncatedRead,
+} from '../../../protocol/log.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
-import { decodeRecord, recordKey } from './records.ts'
+import { decodeBody, recordKey } from './records.ts'
 import { learnedTo } from './replica.ts'
 import { membersOf, type ReplicaState } from './state.ts'
 
@@ -35,16 +41,22 @@ export const reading: Handlers<ReplicaState, Messages> = {
     const refuse = (position: number, reason: string) =>
       cx.refuse(failure('LOG_POSITION', { log: args.id, position, reason }))
     if (to < from) return refuse(from, `the range ends at ${to}`)
-    if (from < replica.begin) return refuse(from, `the log begins at ${replica.begin}`)
+    if (from < replica.begin) return cx.refuse(truncatedRead(args.id, from, replica.begin))
     if (to > replica.end) return refuse(to, `the log ends at ${replica.end}`)
     const [gap] = replica.learned.gaps(from, to)
     if (gap !== undefined) return refuse(gap[0], 'this replica has not learned the entry')
     const held = cx.hold()
-    readLearned(state, cx, from, to, (found, next) => {
+    readLearned(state, cx, from, to, (found) => {
+      if (found.length === 0)
+        return cx.deny(held, truncatedRead(args.id, from, state.replica.begin))
       const entries = found.flatMap(({ position, body }) =>
         body.type === 'APPEND' ? [{ position, data: body.data }] : [],
       )
-      cx.answer(held, { entries, next })
+      cx.answer(held, {
+        entries,
+        skipped: found.length - entries.length,
+        next: from + found.length,
+      })
     })
   },
 
@@ -66,13 +78,16 @@ export const reading: Handlers<ReplicaState, Messages> = {
   },
 }
 
-/** Reads learned positions, as many as fit. `next` is the first one that was not read. */
+/**
+ * Reads an unbroken run of learned positions that starts at `from`, as many as fit. If a truncation
+ * overtakes the read, the run ends before the first removed position, and so may be empty.
+ */
 function readLearned(
   state: ReplicaState,
   cx: Context,
   from: number,
   to: number,
-  then: (found: Entry[], next: number) => void,
+  then: (found: Entry[]) => void,
 ): void {
   const read = async () => {
     const store = storeOf(state)
@@ -84,9 +99,9 @@ function readLearned(
       const last = Math.min(to, next + Math.min(fitting || CHUNK_FIRST, CHUNK_MAX) - 1)
       const stored = new Map(await store.range(recordKey(next), recordKey(last + 1)))
       for (; next <= last && bytes < ANSWER_BYTES_MAX; next++) {
-        const record = decodeRecord(next, stored.get(recordKey(next)))
-        if (!record.ok) return { found, next, fault: record.error }
-        const body = record.value.body ?? { type: 'NOP' }
+        const decoded = decodeBody(next, stored.get(recordKey(next)))
+        if (!decoded.ok) return { found, next, fault: decoded.error }
+        const body = decoded.value
         if (body.type === 'APPEND') bytes += body.data.length
         found.push({ position: next, body })
       }
@@ -98,9 +113,9 @@ function readLearned(
     cx.job(read, (outcome) => {
       if (!outcome.ok) return unreadable(state, cx, outcome.error)
       const { found, next, fault } = outcome.value
-      // A truncation may have overtaken the read. Entries that it removed are not damaged.
+      // An entry that a truncation has removed meanwhile is not damaged.
       if (fault !== undefined && next >= state.replica.begin) markCorrupt(state, cx, fault)
-      else then(found, Math.max(next, Math.min(to + 1, state.replica.begin)))
+      else then(found)
     }),
   )
 }

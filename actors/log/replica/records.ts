@@ -114,21 +114,16 @@ export function reclaimBefore(store: ChecksummedStore, first: number): void {
   if (first > 0) store.reclaim(PREFIX, recordKey(first))
 }
 
-/** The record of a position; an error if there is none. */
-export function decodeRecord(
-  position: number,
-  value: Uint8Array | undefined,
-): Result<StoredRecord> {
+/** The body in the stored record of a learned position. The error is a sentence. */
+export function decodeBody(position: number, value: Uint8Array | undefined): Result<Body> {
   if (value === undefined) return err(`${recordKey(position)} is missing`)
-  return ok(unpack(value) as StoredRecord)
+  const { body } = unpack(value) as StoredRecord
+  return body === undefined ? err(`${recordKey(position)} holds no body`) : ok(body)
 }
 
 /** A learned body. @throws DiskError */
 export async function readBody(store: Store, position: number): Promise<Result<Body>> {
-  const record = decodeRecord(position, await store.get(recordKey(position)))
-  if (!record.ok) return record
-  const { body } = record.value
-  return body === undefined ? err(`${recordKey(position)} holds no body`) : ok(body)
+  return decodeBody(position, await store.get(recordKey(position)))
 }
 
 export interface Loaded {

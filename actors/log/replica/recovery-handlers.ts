@@ -27,14 +27,13 @@ export const recoveryHandlers: Handlers<
   readonly [typeof Recover, typeof Initialize]
 > = {
   RECOVER(state, { node, generation, replicas, quorum, ensemble: theirs, quorate }, cx) {
-    if (theirs !== undefined) hearMembers(state, theirs, { node, quorate }, cx)
+    hearMembers(state, theirs, { node, quorate }, cx)
     const ensemble = membersOf(state)
     const isShared = isSame(ensemble, theirs)
-    const isJoining = theirs?.replicas.includes(node) === false
+    const isJoining = !theirs.replicas.includes(node)
     const isOne = isJoining || ensemble.replicas.includes(node)
     const fits = isOne && replicas === ensemble.replicas.length && quorum === ensemble.quorum
-    // A replica of an older release could not tell that the answer is about other members.
-    if (isShared ? !fits : theirs === undefined) {
+    if (isShared && !fits) {
       cx.refuse(failure('LOG_ENSEMBLE', { node, replicas, quorum }))
       return
     }

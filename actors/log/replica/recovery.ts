@@ -47,17 +47,17 @@ export function decide(survey: Survey): Decision {
   const voting = tallyOf(ensemble, answers, isVoter)
   if (voting.verdict !== 'ACCEPTED') return initialize(survey)
   const voters = voting.accepts
-  const generations = latestGenerations(voters.map((voter) => voter.generations ?? {}))
+  const generations = latestGenerations(voters.map((voter) => voter.generations))
   const known = generations[node] ?? 0
   // If it has already voted with this generation, it was complete then, and its disk was later
   // replaced by an older copy.
-  const hasVoted = voters.some(({ votes }) => isVote(votes?.[node], generation))
+  const hasVoted = voters.some(({ votes }) => isVote(votes[node], generation))
   if (generation === 0 || known > generation || hasVoted) {
     return { type: 'ANNOUNCE', generation: Math.max(known, generation) + 1 }
   }
   // The whole quorum must have recorded the generation before it reported its knowledge.
   const isTold = (answer: RecoverReply) =>
-    isVoter(answer) && answer.generations?.[node] === generation
+    isVoter(answer) && answer.generations[node] === generation
   const { verdict, accepts: told } = tallyOf(ensemble, answers, isTold)
   if (verdict !== 'ACCEPTED') return { type: 'WAIT' }
   const ballot = latestBallot(told.flatMap(({ ballot }) => ballot ?? []))

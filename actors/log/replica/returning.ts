@@ -42,11 +42,12 @@ export function verifyOwnVotes(
     cx.log('info', 'log replica is VOTING', { before: 'RETURNING', end: replica.end })
     cx.raise({ type: 'VOTING' })
   }
-  agreeing.count(args.node, { status: replica.status, generations: replica.generations }, hasVotes)
+  const { votes, generations } = replica
+  agreeing.count(args.node, { status: replica.status, votes, generations, ensemble }, hasVotes)
   // All others were removed while it was away.
   if (replica.status === 'RETURNING' && agreeing.verdict === 'ACCEPTED') vote()
   askOthers(state, cx, timing.returnAttemptMs, (other, answer, outstanding) => {
-    const own = answer?.votes?.[args.node]
+    const own = answer?.votes[args.node]
     if (own !== undefined) lookBack(state, own, other, cx)
     if (replica.status !== 'RETURNING' || ensemble !== membersOf(state)) return
     agreeing.count(other, answer, hasVotes)

@@ -52,9 +52,7 @@ function askLocal(state: WriterState, cx: Context): void {
   const local = replicaOf(args, args.node)
   const fail = (why: string) => stepDown(state, cx, `the replica on this node ${why}`)
   cx.ask(local, Positions, {}, { timeoutMs: timing.requestMs }, (outcome) => {
-    if (outcome.ok && outcome.value.ensemble !== undefined) {
-      followMembers(state, outcome.value.ensemble, outcome.value.status, cx)
-    }
+    if (outcome.ok) followMembers(state, outcome.value.ensemble, outcome.value.status, cx)
     if (!current()) return
     if (!outcome.ok) {
       const { code, message } = outcome.error
@@ -167,7 +165,7 @@ export function confirm(
   const { args, coordinator } = state
   const { proposal, ensemble } = coordinator
   const tally = new Tally<Report>(ensemble)
-  const isShared = (report: Report) => (report.ensemble?.version ?? 0) === ensemble.version
+  const isShared = (report: Report) => report.ensemble.version === ensemble.version
   const agrees = (report: Report) =>
     report.promised <= proposal && isShared(report) && isVoter(report)
   let isChanging = false

@@ -6,6 +6,7 @@
  */
 import { setup } from 'xstate'
 import { ChangeMembers, Initialize, Positions } from '../../../protocol/log.ts'
+import type { Reply } from '../../../protocol/message.ts'
 import { ListVariables, LocateState, stateMessages } from '../../../protocol/state.ts'
 import {
   type ChildSpec,
@@ -64,6 +65,8 @@ const WAKE_MS = 3_600_000
 
 type Args = Parameters<typeof settingsOf>[0]
 
+type Damage = Pick<Reply<typeof LocateState>, 'unreadable' | 'fault'>
+
 interface Keeper {
   readonly settings: Settings
   readonly problems: ProblemReport
@@ -80,6 +83,8 @@ interface Keeper {
   reports: Reports
   /** Those that this node has won, as of the last survey. */
   elections: number
+  /** What the servers could not read in the last survey. */
+  damage: Damage
   /** Its disk is known to hold no other state. */
   belongs: boolean
   why: string
@@ -118,7 +123,8 @@ const behaviour = statechart<Keeper, typeof messages, Args>({
       ]),
     ),
     LOCATE_STATE(keeper, { confirms_server }, cx) {
-      const answer = { log: LOG_ID, name: keeper.settings.name, elections: keeper.elections }
+      const { settings, elections, damage } = keeper
+      const answer = { log: LOG_ID, name: settings.name, elections, ...damage }
       if (confirms_server) confirmServer(keeper, answer, cx)
       else cx.reply(answer)
     },
@@ -142,6 +148,7 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
     answered: undefined,
     reports: new Map(),
     elections: 0,
+    damage: {},
     belongs: false,
     why: '',
     isBusy: false,
@@ -173,9 +180,15 @@ function survey(keeper: Keeper, cx: Context): void {
   const reports = new Map<string, Report>()
   const behind = new Set<string>()
   const confirmed = new Map<string, string>()
+  const damage: Damage = {}
   let outstanding = 2 * asked.size
   const heard = () => {
-    if (--outstanding === 0) conclude(keeper, reports, behind, confirmed, cx)
+    if (--outstanding > 0) return
+    keeper.damage = damage
+    keeper.problems.update({
+      'state-unreadable': damage.unreadable?.count ?? (damage.fault ? 1 : 0),
+    })
+    conclude(keeper, reports, behind, confirmed, cx)
   }
   // This runs while the survey still waits, so it does not delay the replacement of a dead server.
   const preferred = keeper.members.filter((each) => each <= (keeper.choice ?? ''))
@@ -209,6 +222,8 @@ function survey(keeper: Keeper, cx: Context): void {
       heardFrom(each, outcome.ok)
     })
     cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
+      if (outcome.ok && outcome.value.unreadable) damage.unreadable = outcome.value.unreadable
+      if (outcome.ok && outcome.value.fault) damage.fault = outcome.value.fault
       if (outcome.ok && each === node) keeper.elections = outcome.value.elections ?? 0
       if (outcome.ok ? outcome.value.is_behind : !isBusy(each, outcome)) behind.add(each)
       else if (outcome.ok && each === node && replicas.includes(node))

@@ -10,7 +10,7 @@ import type { Settings } from './settings.ts'
 
 export interface Report {
   readonly status: Status
-  readonly ensemble?: Ensemble | undefined
+  readonly ensemble: Ensemble
 }
 
 /** Of the replicas that answer, by node. */
@@ -30,7 +30,7 @@ export type Step =
 /** The latest members that any replica with data knows. */
 export function latestEnsemble(reports: Reports): Ensemble | undefined {
   const known = [...reports.values()].flatMap(({ status, ensemble }) =>
-    status === 'EMPTY' ? [] : (ensemble ?? []),
+    status === 'EMPTY' ? [] : ensemble,
   )
   return known.sort((a, b) => b.version - a.version)[0]
 }
@@ -39,7 +39,7 @@ export function latestEnsemble(reports: Reports): Ensemble | undefined {
 export function votersOf(reports: Reports): string[] {
   const { version, replicas = [] } = latestEnsemble(reports) ?? {}
   const votes = (report?: Report) =>
-    report?.status === 'VOTING' && report.ensemble?.version === version
+    report?.status === 'VOTING' && report.ensemble.version === version
   return replicas.filter((node) => votes(reports.get(node))).sort()
 }
 

@@ -1,7 +1,12 @@
 /** `meseta store`: named variables in a replicated log. */
 import { readFileSync } from 'node:fs'
 import Type from 'typebox'
-import { ExpungeVariable, FetchVariable, StoreVariable } from '../../../protocol/state.ts'
+import {
+  ExpungeVariable,
+  FetchVariable,
+  FetchVariables,
+  StoreVariable,
+} from '../../../protocol/state.ts'
 import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
@@ -132,6 +137,12 @@ const rm = command({
     }),
 })
 
+/** Also of a variable whose value is lost, so that it can be replaced. */
+async function versionOf(state: RemoteState, name: string): Promise<string> {
+  const { variables } = await state.ask(FetchVariables, { names: [name], allows_unreadable: true })
+  return variables[0]!.version
+}
+
 /** Changes the given version or, if none is given, the current one. */
 async function change(
   state: RemoteState,
@@ -139,7 +150,7 @@ async function change(
   given: string | undefined,
   make: (version: string) => Promise<{ readonly changed: boolean; readonly version: string }>,
 ): Promise<string> {
-  let expected = given ?? (await state.ask(FetchVariable, { name })).version
+  let expected = given ?? (await versionOf(state, name))
   for (let attempt = 1; ; attempt++) {
     const { changed, version } = await make(expected)
     if (changed) return version

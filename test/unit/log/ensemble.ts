@@ -411,7 +411,7 @@ export class Walk {
         if (status !== 'VOTING') return { status }
         replicas.noteGeneration(other.replica, node.name, generation)
         this.#commit(other)
-        return { status, begin, end, promised, generations: other.replica.generations }
+        return { status, begin, end, promised, votes: {}, generations: other.replica.generations }
       },
       (from, reply: RecoverReply) => {
         answers.set(from, reply)

@@ -253,6 +253,7 @@ const voting = (more: Partial<RecoverReply> = {}): RecoverReply => ({
   end: 0,
   promised: 0,
   generations: {},
+  votes: {},
   ...more,
 })
 

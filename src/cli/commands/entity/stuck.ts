@@ -1,6 +1,6 @@
 /** `meseta entity stuck`, and the commands that act on its list. */
 import Type from 'typebox'
-import { noticeKinds, type Stuck, stuckKinds } from '../../../../protocol/entities.ts'
+import { ALL_TYPES, noticeKinds, type Stuck, stuckKinds } from '../../../../protocol/entities.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
 import { jsonOf } from '../../../base/json-of.ts'
@@ -60,7 +60,7 @@ export const stuck = command({
   about:
     'An entity can be unreadable or set aside. A timer, message or promise can keep failing. Mail can wait for another version or for room, ' +
     'and a message can be given up. With -o json, a given-up message has its body. ' +
-    'Two notices are about a whole type: messages were discarded for lack of room, or no node hosts its stored entities. With -o json or -o name, they go to standard error, unless --kind selects them.',
+    'Notices follow the list: messages of a type were discarded for lack of room, no node hosts its stored entities, or the state cannot read its own variables. With -o json or -o name, they go to standard error, unless --kind selects them.',
   examples: [
     ['meseta entity stuck --service shop', 'all of one service'],
     ['meseta entity stuck order --kind given-up -o json', 'with their bodies'],
@@ -85,7 +85,7 @@ export const stuck = command({
             // Scripts take an empty list for good news, and a notice may stay for good.
             if (noticeKinds.some((kind) => kind === options.kind))
               return terminal.out(render(noticeListing, notices))
-            for (const { type, reason } of notices) terminal.note(`${type}: ${reason}.`)
+            for (const { type, reason } of notices) terminal.note(`${type}: ${oneLine(reason)}.`)
             return terminal.out(render(listing, rows))
           }
           const tables = notices.length > 0 ? [render(noticeListing, notices)] : []
@@ -177,6 +177,9 @@ function withStuck(
     (id ?? to.id) === to.id &&
     (options.kind ?? kind) === kind &&
     (options.message ?? message) === message
+  const isWanted = (notice: TypeNotice) =>
+    [ALL_TYPES, type ?? notice.type].includes(notice.type) &&
+    (options.kind ?? notice.kind) === notice.kind
   return reaching(options, async (reach) => {
     const all = await hostedTypes(reach)
     const find = (label: string) => findType(reach, label, terminal.env.MESETA_SERVICE)
@@ -194,11 +197,11 @@ function withStuck(
       for (const gap of gaps) terminal.note(`The list may be incomplete: ${oneLine(gap)}.`)
       for (const item of items.filter(matches)) rows.push({ ...item, service, repairs })
       for (const notice of id === undefined ? await repairs.notices() : [])
-        if ((type ?? notice.type) === notice.type && (options.kind ?? notice.kind) === notice.kind)
-          notices.push({ ...notice, service })
+        if (isWanted(notice)) notices.push({ ...notice, service })
     }
     // This reports a mistyped name.
-    if (type !== undefined && !isHosted && rows.length + notices.length === 0) await find(type)
+    const isKnown = isHosted || rows.length > 0 || notices.some((notice) => notice.type === type)
+    if (type !== undefined && !isKnown) await find(type)
     const keyOf = ({ service, to }: Row) => `${service} ${to.entity} ${to.id}`
     return use(
       rows.sort((a, b) => keyOf(a).localeCompare(keyOf(b))),
@@ -255,6 +258,8 @@ const nextSteps: Readonly<Record<StuckItem['kind'] | Notice['kind'], string>> = 
     'those messages are gone. To keep later ones, retry or discard given-up messages sooner, or set keepGivenUp for the type.',
   unhosted:
     'if its label has changed, change it back. If the type is no longer needed, host it once more and remove its entities.',
+  'unreadable-state':
+    'discard the messages and remove the entities that are listed, and set or remove other variables with "meseta store". Or restore a backup.',
 }
 
 const noticeListing: Listing<Notice> = {
@@ -266,7 +271,7 @@ const noticeListing: Listing<Notice> = {
     { title: 'TYPE', value: ({ type }) => type },
     { title: 'KIND', value: ({ kind }) => kind },
     { title: 'COUNT', value: ({ count }) => String(count), right: true },
-    { title: 'WHY', value: ({ reason }) => reason },
+    { title: 'WHY', value: ({ reason }) => oneLine(reason) },
   ],
 }
 

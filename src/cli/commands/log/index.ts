@@ -1,18 +1,11 @@
 import { unpack } from '../../../../protocol/codec.ts'
-import {
-  Append,
-  CatchUp,
-  Elect,
-  Initialize,
-  Positions,
-  Read,
-  Resign,
-} from '../../../../protocol/log.ts'
+import { Append, CatchUp, Elect, Initialize, Positions, Resign } from '../../../../protocol/log.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { asNode } from '../../../cluster/nodes.ts'
 import { type Replica, replicasOf, requireOneLog } from '../../../cluster/replicas.ts'
 import type { Ask } from '../../../framework/asking.ts'
+import { readRange } from '../../../framework/log-reading.ts'
 import { pid } from '../../../runtime/index.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings, watchSettings } from '../../../settings/shared-settings.ts'
@@ -97,13 +90,9 @@ const read = clusterCommand({
       const first = Math.max(begin, from < 0 ? last - limit + 1 : from)
       const end = Math.min(last, first + limit - 1)
       const entries: Entry[] = []
-      for (let next = first; next <= end; ) {
-        const part = await ask(replica, Read, { from: next, to: end })
-        for (const { position, data } of part.entries) {
+      for await (const part of readRange(ask, replica, { from: first, to: end }))
+        for (const { position, data } of part)
           entries.push({ position, bytes: data.length, ...contentOf(data) })
-        }
-        next = part.next
-      }
       terminal.out(renderListing(entryListing, entries, options.output, terminal))
     }),
 })
