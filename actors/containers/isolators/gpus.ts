@@ -15,7 +15,7 @@ import { type ContainerPaths, setupPath } from '../paths.ts'
 import { destroyProgram, hostCommand, runAgain } from '../programs.ts'
 import { readFirst } from '../record.ts'
 
-export interface GpusConfig extends Pick<Gpus, 'cards' | 'claims'> {
+export interface GpusConfig extends Pick<Gpus, 'devices' | 'cards' | 'claims'> {
   readonly count: number
   /** What keeps it to its cards. Absent: only its variables. */
   readonly by?: 'image' | 'devices'
@@ -32,13 +32,14 @@ const changes = new Map<string, Promise<void>>()
 export const gpus: Isolator<GpusConfig> = {
   name: 'gpus',
   plan({ resources: list, container, isExecutor }, { gpus: own }) {
-    const { cards, claims, isolation } = own
+    const { devices, cards, claims, isolation } = own
     const count = amountIn(list, 'gpus')
     // Without devices, the operator has named GPUs in `--resources`, and they are only counted.
     if (cards.length === 0 || (count === 0 && isolation === 'none')) return ok(undefined)
     const hasImage = container?.mesos?.image !== undefined
     const by = hasImage ? 'image' : isolation === 'devices' ? isolation : undefined
     return ok({
+      devices,
       cards,
       claims,
       count,
@@ -114,7 +115,7 @@ async function cardsOf(config: GpusConfig, run: ContainerPaths, disk: Disk): Pro
 
 async function claim(config: GpusConfig, count: number, run: ContainerPaths, disk: Disk) {
   if (count === 0) return []
-  const all = config.cards.map(({ device }) => basename(device))
+  const all = config.devices.map((device) => basename(device))
   const names = await claimExclusive(all, count, config.claims, run, disk)
   if (names.length < count) throw new Error(`only ${names.length} of ${count} GPUs are free`)
   return named(config, names)
