@@ -11,7 +11,7 @@ import { cluster, sleeper } from '../support/two-teams.ts'
 const test = suite('frameworks of members')
 const reserving = principalOfTask({ role: 'shop', user: 'nobody', reserves: true })
 
-test('the name of a login says whether it may reserve, and is no role for an older master', () => {
+test('the name of a login says whether it may reserve, and that mark is no role', () => {
   assert.equal(taskOfPrincipal(reserving), { role: 'shop', user: 'nobody', reserves: true })
   assert.ok(roleNameError(reserving.split(':')[1] ?? ''))
 })

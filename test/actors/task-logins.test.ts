@@ -20,7 +20,7 @@ async function cluster(options = {}) {
       issuer: issuerOf(1),
       logins: [],
       loaded: undefined,
-      /** Servers of release 0.6.0 do not. */
+      /** A server does so only while its list is recent. */
       reportsLeases: false,
       /** Reports what it has loaded, and loads the answer. */
       async ask() {

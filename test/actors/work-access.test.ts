@@ -133,7 +133,7 @@ test('a service belongs to its creator, also after a change by another login and
   const { w, apply, refusal } = await secured({ teardown_frameworks: only('framework_principals') })
   await apply('dev', { service: { mine: idle() } })
   await apply('ops', { service: { mine: idle({ cpus: 1 }), theirs: idle() } })
-  // As all those that 0.2.0 stored, it has no owner.
+  // It has no owner, like one that was stored before there were logins.
   await apply(undefined, { service: { old: idle({ count: 1 }) } })
   await w.crash('s1')
   await w.boot('s1')
