@@ -34,7 +34,6 @@ export type {
   ListOptions,
   MachineHandle,
   MachineSet,
-  MachineSetWith,
   MessageSet,
   MessageSetWith,
   OutageListeners,

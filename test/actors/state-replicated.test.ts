@@ -8,8 +8,10 @@ import {
   STATE_STORAGE_MB,
   StoreVariable,
 } from '../../protocol/state.ts'
+import { memoryPorts } from '../../src/adapters/index.ts'
+import type { Fault } from '../../src/adapters/memory/faults.ts'
 import { type ChildSpec, type Node, pid } from '../../src/runtime/index.ts'
-import { type Fault, memoryPorts, type Probe, type World, world } from '../../src/testing/index.ts'
+import { type Probe, type World, world } from '../../src/testing/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('a replicated state')

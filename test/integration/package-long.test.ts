@@ -92,7 +92,7 @@ test(
     import * as runtime from 'meseta/runtime'
     import * as framework from 'meseta/framework'
     import { message } from 'meseta/protocol'
-    import state from 'meseta/state'
+    import { state } from 'meseta/state'
     import { log } from 'meseta/log'
     const same = all.startNode === runtime.startNode && all.Driver === framework.Driver
     console.log(same, typeof message, state.name, typeof log)`
@@ -103,7 +103,7 @@ test(
 
     const typed = readFileSync(join(root, 'test', 'types', 'entities.ts'), 'utf8')
       .replace("'../../actors/entities/index.ts'", "'meseta/entities'")
-      .replace("'../../protocol/index.ts'", "'meseta/protocol'")
+      .replace("'../../protocol/library.ts'", "'meseta/protocol'")
       .replace("'../../src/runtime/library.ts'", "'meseta/runtime'")
       .replace("'../../src/runtime/xstate.ts'", "'meseta/xstate'")
     writeFileSync(join(project, 'typed.ts'), typed)

@@ -23,7 +23,7 @@ export async function offered(): Promise<string[]> {
   return [...new Set(lines)].sort()
 }
 
-function entryPoints(): string[] {
+export function entryPoints(): string[] {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   return Object.entries<string | { default: string }>(manifest.exports).flatMap(
     ([name, target]) => {

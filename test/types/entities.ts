@@ -6,7 +6,7 @@ import {
   entities,
   entity,
 } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/index.ts'
+import { message } from '../../protocol/library.ts'
 import { Type } from '../../src/runtime/library.ts'
 import { assign, setup } from '../../src/runtime/xstate.ts'
 

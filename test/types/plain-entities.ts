@@ -15,7 +15,7 @@ import {
   type HistoryEntry,
   type WithHistory,
 } from '../../actors/entities/index.ts'
-import { message, type Payload, type Reply } from '../../protocol/index.ts'
+import { message, type Payload, type Reply } from '../../protocol/library.ts'
 import { Type } from '../../src/runtime/library.ts'
 
 type OrderEvent = { type: 'PAY'; cents: number; note?: string } | { type: 'CANCEL' }

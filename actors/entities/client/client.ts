@@ -43,7 +43,6 @@ import type {
   EntityHandle,
   EntitySet,
   MachineHandle,
-  MachineSetWith,
   MessageSetWith,
   WithHistory,
 } from './handles.ts'
@@ -85,7 +84,7 @@ export function entitiesOf<S extends Signature>(
   via: Via,
   type: MachineType<S>,
   options?: EntitiesOfOptions,
-): MachineSetWith<S, WithHistory>
+): EntitySet<MachineHandle<S> & WithHistory, S['path']>
 export function entitiesOf<Ms extends readonly Message[], State, View = State>(
   via: Via,
   type: EntityType<Ms, State, View>,

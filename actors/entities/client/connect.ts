@@ -12,7 +12,7 @@ import { type ActorsConnectOptions, connectActors } from '../../../src/framework
 import type { EntityType } from '../define/definition.ts'
 import type { MachineType, Signature } from '../define/plain-types.ts'
 import { entitiesOf } from './client.ts'
-import type { Entities, MachineSetWith, MessageSetWith, WithHistory } from './handles.ts'
+import type { Entities, EntitySet, MachineHandle, MessageSetWith, WithHistory } from './handles.ts'
 
 export interface EntitiesClient<Ms extends readonly Message[], State>
   extends Entities<Ms, State>,
@@ -42,7 +42,7 @@ export interface Closable {
 export function connectEntities<S extends Signature>(
   type: MachineType<S>,
   options?: ActorsConnectOptions,
-): Promise<MachineSetWith<S, WithHistory> & Closable>
+): Promise<EntitySet<MachineHandle<S> & WithHistory, S['path']> & Closable>
 export function connectEntities<Ms extends readonly Message[], State, View = State>(
   type: EntityType<Ms, State, View>,
   options?: ActorsConnectOptions,

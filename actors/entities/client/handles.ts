@@ -183,12 +183,6 @@ export type MessageSet<Ms extends readonly Message[], State, View = State> = Ent
   EntityHandle<Ms, State> & Watchable<View>
 >
 
-/** A `MachineSet` whose handles have the members of `More` too, such as `WithHistory`. */
-export type MachineSetWith<S extends Signature, More> = EntitySet<
-  MachineHandle<S> & More,
-  S['path']
->
-
 /** A `MessageSet` whose handles have the members of `More` too. */
 export type MessageSetWith<Ms extends readonly Message[], State, View, More> = EntitySet<
   EntityHandle<Ms, State> & Watchable<View> & More
@@ -197,7 +191,7 @@ export type MessageSetWith<Ms extends readonly Message[], State, View, More> = E
 /** The set for a type of entity. `entitiesOf` returns a `ClientOf<Type, WithHistory>`. */
 export type ClientOf<Type extends EntityType, More = unknown> =
   Type extends MachineType<infer S>
-    ? MachineSetWith<S, More>
+    ? EntitySet<MachineHandle<S> & More, S['path']>
     : Type extends EntityType<infer Ms, infer State, infer View>
       ? MessageSetWith<Ms, State, View, More>
       : never
