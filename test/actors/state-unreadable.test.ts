@@ -14,9 +14,10 @@ import {
   SnapshotVariables,
   StoreVariable,
 } from '../../protocol/state.ts'
+import { memoryPorts } from '../../src/adapters/index.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { pid } from '../../src/runtime/index.ts'
-import { memoryPorts, type World, world } from '../../src/testing/index.ts'
+import { type World, world } from '../../src/testing/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { bytes, text } from '../support/log-cluster.ts'
 import { changeOfRemoved, writeBehindState } from '../support/log-tampering.ts'
