@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { build } from 'esbuild'
-import { includePerl } from '../../src/packages/bundle.mjs'
+import { includeJsonc, includePerl } from '../../src/packages/bundle.mjs'
 
 const project = resolve(import.meta.dirname, '..', '..')
 
@@ -47,6 +47,7 @@ export async function bundle(
     },
     plugins: [
       includePerl(project),
+      includeJsonc(project),
       { name: 'sources', setup: ({ onLoad }) => onLoad({ filter: /\.ts$/ }, load) },
     ],
     logLevel: 'error',
