@@ -8,6 +8,7 @@ import { type MemoryLog, memoryLog } from './memory/memory-log.ts'
 import { type MemoryProcesses, memoryProcesses } from './memory/memory-processes.ts'
 import { type MemoryStorage, memoryStorage } from './memory/memory-store.ts'
 import { type Seed, stream } from './memory/seeded-random.ts'
+import { drawStepMs, Timing } from './memory/timing.ts'
 import { type SystemProcesses, systemProcesses } from './processes/system-processes.ts'
 import { systemDisk } from './storage/disk.ts'
 import { levelStorage } from './storage/level-store.ts'
@@ -57,10 +58,12 @@ export interface MemoryPortsOptions {
   readonly clock: Clock
   readonly seed: Seed
   /** The in-memory network, usually one for all nodes of a test: `memoryBroker({clock})`. */
-  readonly broker: { transport(owner: string): Transport }
+  readonly broker: { transport(owner: string, login?: string, timing?: Timing): Transport }
   /** Hostname, owner of its connections, and name of its random streams. Default: `host`. */
   readonly name?: string
   readonly host?: Omit<MemoryHostOptions, 'hostname'>
+  /** The longest time that one step of a call takes. Default 0: calls return at once. */
+  readonly ioMs?: number
 }
 
 /** The in-memory ports of one simulated host, with controls for tests. */
@@ -71,6 +74,7 @@ export interface MemoryPorts extends Ports {
   readonly host: MemoryHost
   readonly http: MemoryHttp
   readonly log: MemoryLog
+  readonly timing: Timing
   /**
    * The node's process dies: pending calls never return, but disk, stores and processes live on.
    */
@@ -86,22 +90,27 @@ export interface MemoryPorts extends Ports {
  * Disk, stores, processes and facts of one simulated host. A restarted node gets the same object.
  */
 export function memoryPorts(options: MemoryPortsOptions): MemoryPorts {
-  const { clock, seed, broker, name = 'host' } = options
+  const { clock, seed, broker, name = 'host', ioMs = 0 } = options
+  if (!(Number.isFinite(ioMs) && ioMs >= 0))
+    throw new RangeError(`ioMs must be a number of milliseconds, at least 0, not ${ioMs}`)
+  const steps = stream(seed, 'steps', name)
+  const timing = new Timing(clock, ioMs > 0 ? () => drawStepMs(steps, ioMs) : undefined)
   const crashRandom = stream(seed, 'crash', name)
-  const disk = memoryDisk({ clock })
-  const storage = memoryStorage({ clock })
-  const processes = memoryProcesses({ clock, disk })
-  const host = memoryHost({ ...options.host, hostname: name })
+  const disk = memoryDisk({ clock, timing })
+  const storage = memoryStorage({ clock, timing })
+  const processes = memoryProcesses({ clock, disk, timing })
+  const host = memoryHost({ ...options.host, hostname: name }, timing)
   return {
     clock,
     random: stream(seed, 'node', name),
-    transport: broker.transport(name),
+    transport: broker.transport(name, undefined, timing),
     disk,
     storage,
     processes,
     host,
-    http: memoryHttp(),
+    http: memoryHttp(timing),
     log: memoryLog(),
+    timing,
     openTracer: (log) => openTelemetry({ log, flushes: false }),
     endProcess() {
       disk.endProcess()

@@ -34,6 +34,11 @@ export interface WorldOptions {
   readonly broker?: Partial<Omit<MemoryBrokerOptions, 'clock'>>
   /** Whether `advance` and `run` leave out the heartbeats and checks of long idle spans. Default true. */
   readonly skipsIdleTime?: boolean
+  /**
+   * Lets calls to disks, stores, processes and sockets take time, so that they overlap and end in
+   * any order. Each step of a call takes at most this long. Default 0: they return at once.
+   */
+  readonly ioMs?: number
 }
 
 export type WorldNodeOptions = Partial<Omit<NodeOptions, 'name'>> & {
@@ -143,7 +148,8 @@ export function world(options: WorldOptions = {}): World {
         if (left.length > 0) throw new Error(`actors left on ${node.name}: ${left.join(', ')}`)
       }
       running.clear()
-      await clock.settle()
+      // A stopped actor does not wait for its store to close.
+      await self.until(() => [...hosts.values()].every(({ timing }) => !timing.isBusy))
       const { timers, deferred } = clock.pending()
       if (timers + deferred > 0)
         throw new Error(`left on the clock: ${timers} timers, ${deferred} deferred turns`)
@@ -153,7 +159,7 @@ export function world(options: WorldOptions = {}): World {
   function hostOf(name: string, host?: MemoryPortsOptions['host']): MemoryPorts {
     const known = hosts.get(name)
     if (known !== undefined) return known
-    const ports = memoryPorts(defined({ clock, seed, broker, name, host }))
+    const ports = memoryPorts(defined({ clock, seed, broker, name, host, ioMs: options.ioMs }))
     hosts.set(name, ports)
     return ports
   }

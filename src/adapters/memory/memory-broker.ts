@@ -24,6 +24,7 @@ import {
   MemoryConnection,
 } from './memory-connection.ts'
 import { SubjectTree, subjectMatches } from './subject-tree.ts'
+import { Timing } from './timing.ts'
 
 export interface MemoryBrokerOptions {
   readonly clock: Clock
@@ -75,8 +76,11 @@ export interface Denial {
  */
 export interface MemoryBroker
   extends Pick<Faults, 'drop' | 'delay' | 'duplicate' | 'partition' | 'isolate'> {
-  /** @param login a name to log in with, like a user with a separate account */
-  transport(owner: string, login?: string): Transport
+  /**
+   * @param login a name to log in with, like a user with a separate account
+   * @param timing of the way to the broker, for connecting, subscribing and flushing
+   */
+  transport(owner: string, login?: string, timing?: Timing): Transport
   /**
    * Breaks the route between two brokers of a cluster: owners connected to one do not see the
    * subscriptions at the other, and vice versa.
@@ -136,16 +140,17 @@ class Broker extends Faults implements MemoryBroker, BrokerSide {
     this.resubscribeMs = options.resubscribeMs ?? 5_000
   }
 
-  transport(owner: string, login?: string): Transport {
+  transport(owner: string, login?: string, timing = new Timing(this.clock)): Transport {
     return {
       connect: async (): Promise<Connection> => {
+        if (timing.takesTime) await timing.step()
         if (this.#isAway(owner)) {
           throw new TransportError(
             'CONNECT_FAILED',
             `${owner} is cut off from the in-memory broker`,
           )
         }
-        const connection = new MemoryConnection(owner, this, login)
+        const connection = new MemoryConnection(owner, this, timing, login)
         this.#connections.add(connection)
         return connection
       },

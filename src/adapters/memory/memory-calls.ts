@@ -3,6 +3,7 @@
 import { sleep } from '../../base/time.ts'
 import { type Clock, DiskError } from '../../runtime/ports.ts'
 import { requireAbsolute } from '../storage/disk.ts'
+import { never, type Timing } from './timing.ts'
 
 /** A call, as the fault plan sees it. */
 export type DiskOperation =
@@ -26,19 +27,18 @@ export interface DiskFaults {
    * clean.
    */
   readonly fail?: (operation: DiskOperation, path: string) => 'IO' | 'NO_SPACE' | undefined
-  /** Duration of a call in ms. Absent or 0: it returns in the same turn. */
+  /** Duration of a call in ms, besides the steps of its host's `Timing`. */
   readonly latencyMs?: (operation: DiskOperation, path: string) => number
 }
 
-/** The result of a call whose process has died. */
-export const never = (): Promise<never> => new Promise(() => undefined)
-
 export class DiskCalls {
+  readonly timing: Timing
   readonly #clock: Clock
   #faults: DiskFaults = {}
   #incarnation = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timing: Timing) {
+    this.timing = timing
     this.#clock = clock
   }
 
@@ -54,6 +54,7 @@ export class DiskCalls {
   /** The process dies: its pending calls stop and never return. */
   endProcess(): void {
     this.#incarnation += 1
+    this.timing.endProcess()
   }
 
   /**
@@ -71,10 +72,33 @@ export class DiskCalls {
     const latencyMs = this.#faults.latencyMs?.(operation, path) ?? 0
     if (latencyMs > 0) await sleep(this.#clock, latencyMs / 2)
     if (incarnation !== this.#incarnation) return never()
-    this.requireLuck(operation, path, onFault)
-    const result = effect()
+    const attempt = () => {
+      this.requireLuck(operation, path, onFault)
+      return effect()
+    }
+    const result = this.timing.takesTime ? await this.timing.call(attempt) : attempt()
     if (latencyMs > 0) await sleep(this.#clock, latencyMs / 2)
     return incarnation === this.#incarnation ? result : never()
+  }
+
+  /** The same for a call that needs several system calls. `parts` yields between two of them. */
+  runInParts<T>(operation: DiskOperation, path: string, parts: Generator<void, T>): Promise<T> {
+    if (this.timing.takesTime) return this.#runSlowly(operation, path, parts)
+    return this.run(operation, path, () => {
+      let part = parts.next()
+      while (!part.done) part = parts.next()
+      return part.value
+    })
+  }
+
+  async #runSlowly<T>(
+    operation: DiskOperation,
+    path: string,
+    parts: Generator<void, T>,
+  ): Promise<T> {
+    let part = await this.run(operation, path, () => parts.next())
+    while (!part.done) part = await this.timing.late(() => parts.next())
+    return part.value
   }
 
   /** @throws DiskError according to the current faults */

@@ -13,6 +13,7 @@ import {
   TransportError,
 } from '../../runtime/ports.ts'
 import { checkPublication, checkSubscription } from '../nats/subject.ts'
+import type { Timing } from './timing.ts'
 
 /** A subscription as the broker knows it. */
 export interface Interest {
@@ -66,6 +67,7 @@ export class MemoryConnection implements Connection {
   readonly login: string | undefined
   readonly interests = new Set<Interest>()
   readonly #broker: BrokerSide
+  readonly #timing: Timing
   readonly #listeners: Array<(status: ConnectionStatus) => void> = []
   #state: 'connected' | 'disconnected' | 'closed' = 'connected'
   /** Counts the connections to the broker. Messages of an earlier one are lost. */
@@ -80,10 +82,11 @@ export class MemoryConnection implements Connection {
   /** Delayed messages by publisher, in order. */
   readonly #lines = new Map<MemoryConnection, { due: number; waiting: Waiting[] }>()
 
-  constructor(owner: string, broker: BrokerSide, login?: string) {
+  constructor(owner: string, broker: BrokerSide, timing: Timing, login?: string) {
     this.owner = owner
     this.login = login
     this.#broker = broker
+    this.#timing = timing
   }
 
   get maxPayload(): number {
@@ -127,16 +130,19 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** Passes everything to the broker at once, without a turn of the clock. */
+  /** Passes everything to the broker. Without a timing, that takes no turn of the clock. */
   async flush(): Promise<void> {
+    const session = this.#session
+    if (this.#timing.takesTime) await this.#timing.step()
     this.#requireOpen()
-    if (!this.connected) {
+    if (!this.connected || session !== this.#session) {
       throw new TransportError(
         'CONNECTION_CLOSED',
         'the connection was lost before the broker confirmed what was published',
       )
     }
     this.#handOver()
+    if (this.#timing.takesTime) await this.#timing.step()
     if (this.#untold.length === 0) return
     // Refusals are reported before this resolves, but not during the call.
     await undefined
@@ -269,9 +275,19 @@ export class MemoryConnection implements Connection {
   }
 
   #send(command: Command): void {
-    if (this.#outgoing.length === 0) this.#deferInSession(() => this.#handOver())
+    if (this.#outgoing.length === 0) this.#deferInSession(() => this.#transmit())
     this.#outgoing.push(command)
     if (command.type === 'publish') this.#outgoingBytes += command.data.length + messageOverhead
+  }
+
+  /**
+   * A subscription takes a step to reach the broker, and what follows it waits. The way of other
+   * messages is part of the broker's latency.
+   */
+  #transmit(): void {
+    if (!this.#timing.takesTime || !this.#outgoing.some(({ type }) => type === 'subscribe'))
+      this.#handOver()
+    else void this.#timing.step().then(() => this.#handOver())
   }
 
   #handOver(): void {

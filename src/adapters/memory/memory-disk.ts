@@ -23,12 +23,19 @@ import {
   type Owner,
 } from './memory-tree.ts'
 import { Volume } from './memory-volume.ts'
+import { Timing } from './timing.ts'
 
 export type { DiskFaults } from './memory-calls.ts'
 
+export interface MemoryDiskOptions {
+  readonly clock: Clock
+  /** Default: calls take no time. */
+  readonly timing?: Timing
+}
+
 /** An empty disk of 1 TiB. It exists as long as this object, across `crash`. */
-export function memoryDisk({ clock }: { readonly clock: Clock }): MemoryDisk {
-  return new MemoryDisk(clock)
+export function memoryDisk({ clock, timing = new Timing(clock) }: MemoryDiskOptions): MemoryDisk {
+  return new MemoryDisk(clock, timing)
 }
 
 export class MemoryDisk implements Disk {
@@ -37,9 +44,9 @@ export class MemoryDisk implements Disk {
   readonly #volume: Volume
   #tree = new MemoryTree()
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timing: Timing) {
     this.#clock = clock
-    this.#calls = new DiskCalls(clock)
+    this.#calls = new DiskCalls(clock, timing)
     this.#volume = new Volume(clock)
   }
 
@@ -88,20 +95,11 @@ export class MemoryDisk implements Disk {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return this.#calls.run('read', path, () => {
-      const { content } = this.#tree.file(path)
-      return content.read(0, content.size)
-    })
+    return this.#calls.runInParts('read', path, this.#readFile(path))
   }
 
   writeFile(path: string, data: Uint8Array, mode?: number): Promise<void> {
-    const copy = data.slice()
-    return this.#calls.run('write', path, () => {
-      const file = this.#fileToWrite(path)
-      this.#volume.truncate(file, 0)
-      this.#volume.write(file, path, 0, copy)
-      if (mode !== undefined) file.permissions = mode
-    })
+    return this.#calls.runInParts('write', path, this.#writeFile(path, data.slice(), mode))
   }
 
   /**
@@ -134,9 +132,15 @@ export class MemoryDisk implements Disk {
   }
 
   list(path: string): Promise<string[]> {
-    return this.#calls.run('list', path, () =>
-      [...this.#tree.directory(path).entries.keys()].sort(),
-    )
+    return this.#calls.run('list', path, () => this.listElsewhere(path))
+  }
+
+  /**
+   * The names in a directory, as another process of the host finds them now.
+   * @throws DiskError
+   */
+  listElsewhere(path: string): string[] {
+    return [...this.#tree.directory(path).entries.keys()].sort()
   }
 
   makeDirectory(path: string, mode?: number): Promise<void> {
@@ -153,10 +157,7 @@ export class MemoryDisk implements Disk {
   }
 
   removeTree(path: string): Promise<void> {
-    return this.#calls.run('removeTree', path, () => {
-      const node = this.#tree.find(path, false)
-      if (node !== undefined) this.#remove(path, node)
-    })
+    return this.#calls.runInParts('removeTree', path, this.#removeTree(path))
   }
 
   symlink(target: string, path: string): Promise<void> {
@@ -204,6 +205,37 @@ export class MemoryDisk implements Disk {
     return this.#calls.run('stat', path, () => {
       return { total: this.#volume.capacity, free: this.#volume.free }
     })
+  }
+
+  /** Node reads at most the size that it has found first, unless that was 0. */
+  *#readFile(path: string): Generator<void, Uint8Array> {
+    const { content } = this.#tree.file(path)
+    const { size } = content
+    yield
+    return content.read(0, size || content.size)
+  }
+
+  /** A reader may find the file empty, and so may the next process. */
+  *#writeFile(path: string, data: Uint8Array, mode: number | undefined): Generator<void, void> {
+    const file = this.#fileToWrite(path)
+    this.#volume.truncate(file, 0)
+    yield
+    this.#volume.write(file, path, 0, data)
+    if (mode !== undefined) file.permissions = mode
+  }
+
+  /** A reader may find a part of the tree, and so may the next process. */
+  *#removeTree(path: string): Generator<void, void> {
+    const found = this.#tree.find(path, false)
+    // Without time, a power failure also keeps or loses the tree as a whole.
+    if (found?.kind === 'directory' && this.#calls.timing.takesTime) {
+      for (const name of [...found.entries.keys()]) {
+        yield* this.#removeTree(`${path}/${name}`)
+        yield
+      }
+    }
+    const node = this.#tree.find(path, false)
+    if (node !== undefined) this.#remove(path, node)
   }
 
   #fileToWrite(path: string): FileNode {

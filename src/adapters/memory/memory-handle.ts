@@ -18,6 +18,7 @@ export class MemoryHandle implements FileHandle {
   #open = true
   /** Changes keep their order even if their latencies differ. */
   readonly #inOrder = inOrder()
+  readonly #reads = new Set<Promise<unknown>>()
 
   constructor(calls: DiskCalls, volume: Volume, file: FileNode, path: string, mode: FileMode) {
     this.#calls = calls
@@ -29,7 +30,7 @@ export class MemoryHandle implements FileHandle {
   }
 
   read(position: number, length: number): Promise<Uint8Array> {
-    return this.#call('read', () => this.#file.content.read(position, length))
+    return this.#read('read', () => this.#file.content.read(position, length))
   }
 
   write(position: number, data: Uint8Array): Promise<void> {
@@ -49,7 +50,7 @@ export class MemoryHandle implements FileHandle {
   }
 
   size(): Promise<number> {
-    return this.#call('stat', () => this.#file.content.size)
+    return this.#read('stat', () => this.#file.content.size)
   }
 
   sync(): Promise<void> {
@@ -65,8 +66,23 @@ export class MemoryHandle implements FileHandle {
 
   close(): Promise<void> {
     return this.#inOrder(async () => {
+      if (this.#calls.timing.takesTime) await this.#awaitReads()
       this.#open = false
     })
+  }
+
+  /** Node closes a file only after the operations that are under way. */
+  async #awaitReads(): Promise<void> {
+    await Promise.allSettled(this.#reads)
+    await this.#calls.timing.step()
+  }
+
+  #read<T>(operation: DiskOperation, effect: () => T): Promise<T> {
+    const read = this.#call(operation, effect)
+    const forget = () => this.#reads.delete(read)
+    this.#reads.add(read)
+    read.then(forget, forget)
+    return read
   }
 
   async #change(operation: FileChange, effect: () => void): Promise<void> {

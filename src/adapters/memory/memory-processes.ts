@@ -17,9 +17,9 @@ import {
 import { formatIdentity, type Identity, suffixes } from '../../runtime/process-record.ts'
 import { requirePid } from '../processes/process-table.ts'
 import { type Exit, shellStatus } from '../processes/start-process.ts'
-import { never } from './memory-calls.ts'
 import type { MemoryDisk } from './memory-disk.ts'
 import { type Behaviour, standardBehaviour } from './scripted-commands.ts'
+import { never, Timing } from './timing.ts'
 
 export type { Behaviour } from './scripted-commands.ts'
 
@@ -29,6 +29,8 @@ export interface MemoryProcessesOptions {
   readonly clock: Clock
   /** Where scripted output and records are written. */
   readonly disk: MemoryDisk
+  /** Default: starts and notices of exits take no time. */
+  readonly timing?: Timing
 }
 
 interface RunningProcess {
@@ -75,7 +77,7 @@ interface Entry extends RunningProcess {
 }
 
 export function memoryProcesses(options: MemoryProcessesOptions): MemoryProcesses {
-  const { clock, disk } = options
+  const { clock, disk, timing = new Timing(clock) } = options
   const table = new Map<number, Entry>()
   const scripts: Array<(spawned: SpawnOptions) => Behaviour | ProcessError['code'] | undefined> = []
   let nextPid = 1000
@@ -220,39 +222,55 @@ export function memoryProcesses(options: MemoryProcessesOptions): MemoryProcesse
       endLater(entry, onTerminate.afterMs, { code: onTerminate.exitCode, signal: null })
   }
 
-  function handle(entry: Entry, told: (outcome: Exit) => Exit): ProcessHandle {
-    const born = incarnation
+  /** @param born the incarnation of the node that gets the handle */
+  function handle(entry: Entry, born: number, told: (outcome: Exit) => Exit): ProcessHandle {
     const exited = new Promise<Exit>((resolve) => {
       entry.waiters.push((outcome) => {
-        if (born === incarnation) resolve(told(outcome))
+        if (born !== incarnation) return
+        if (timing.takesTime) void timing.step().then(() => resolve(told(outcome)))
+        else resolve(told(outcome))
       })
     })
     return { pid: entry.pid, startTime: entry.startTime, exited }
   }
 
+  function launch(spawned: SpawnOptions, caller: number): ProcessHandle {
+    const { record, stdoutPath } = spawned
+    const identity = newIdentity()
+    if (record !== undefined) claim(record, identity)
+    // Not earlier, because its script considers the process started.
+    const behaviour = record === undefined ? behaviourOf(spawned) : recordedBehaviour(spawned)
+    if (behaviour.stdout !== undefined && stdoutPath !== undefined)
+      disk.writeElsewhere(stdoutPath, new TextEncoder().encode(behaviour.stdout), 'append')
+    const entry = start(spawned, behaviour, undefined, identity)
+    if (record === undefined) return handle(entry, caller, (outcome) => outcome)
+    const used = spawned.measure && behaviour.usage && { usage: behaviour.usage }
+    return handle(entry, caller, (outcome) => ({
+      code: shellStatus(outcome),
+      signal: null,
+      ...used,
+    }))
+  }
+
   return {
     async spawn(spawned) {
-      const { record, cwd, stdoutPath } = spawned
+      const { record, cwd } = spawned
       const boot = boots
+      const caller = incarnation
       if ((await disk.stat(cwd)) === undefined)
         throw new ProcessError('NOT_FOUND', `working directory ${cwd} does not exist`)
+      // A launcher carries out a request even if the node has died since.
+      if (timing.takesTime && record !== undefined) await timing.stepElsewhere()
       // The host may have died in the meantime. Then nothing is started, and nobody is told.
       if (boot !== boots) return never()
-      const identity = newIdentity()
-      if (record !== undefined) claim(record, identity)
-      // Not earlier, because its script considers the process started.
-      const behaviour = record === undefined ? behaviourOf(spawned) : recordedBehaviour(spawned)
-      if (behaviour.stdout !== undefined && stdoutPath !== undefined)
-        disk.writeElsewhere(stdoutPath, new TextEncoder().encode(behaviour.stdout), 'append')
-      const entry = start(spawned, behaviour, undefined, identity)
-      if (record === undefined) return handle(entry, (outcome) => outcome)
-      const used = spawned.measure && behaviour.usage && { usage: behaviour.usage }
-      return handle(entry, (outcome) => ({ code: shellStatus(outcome), signal: null, ...used }))
+      if (!timing.takesTime) return launch(spawned, incarnation)
+      const launched = timing.late(() => launch(spawned, caller))
+      return caller === incarnation ? launched : launched.then(never, never)
     },
     async adopt(pid, startTime) {
       const entry = table.get(pid)
       if (entry === undefined || entry.startTime !== startTime) return undefined
-      return handle(entry, () => ({ code: null, signal: null }))
+      return handle(entry, incarnation, () => ({ code: null, signal: null }))
     },
     kill(pid, signal, group) {
       requirePid(pid)
@@ -275,10 +293,12 @@ export function memoryProcesses(options: MemoryProcessesOptions): MemoryProcesse
     running: () => [...table.values()].map(({ pid, pgid, options }) => ({ pid, pgid, options })),
     endProcess() {
       incarnation += 1
+      timing.endProcess()
     },
     crash() {
       incarnation += 1
       boots += 1
+      timing.endProcess()
       for (const entry of table.values()) {
         clock.clearTimeout(entry.timer)
         entry.over()

@@ -4,6 +4,9 @@
  * Durable data is in a `StoreImage` that outlives the node, so that a restarted node finds it. A
  * crash keeps a prefix of the pending commits, each of them whole, because LevelDB's log is
  * sequential.
+ *
+ * As in `classic-level`, a read takes its snapshot when it is called. With a `Timing` its result
+ * comes later, maybe after later reads and commits. A commit is visible before it resolves.
  */
 import {
   type Clock,
@@ -15,7 +18,7 @@ import {
 } from '../../runtime/ports.ts'
 import { type CommitGroup, CommitQueue } from '../storage/commit-queue.ts'
 import { compareKeys } from '../storage/key-order.ts'
-import { never } from './memory-calls.ts'
+import { never, Timing } from './timing.ts'
 
 /** Number of recently changed keys whose previous values are kept. */
 const formerMax = 64
@@ -164,6 +167,8 @@ export interface MemoryStorageOptions {
   readonly clock: Clock
   /** Duration of one write with its fsync, called each time. Default: 0. */
   readonly commitMs?: () => number
+  /** Default: nothing else takes time. */
+  readonly timing?: Timing
 }
 
 export interface MemoryStorage extends Storage {
@@ -217,6 +222,7 @@ export interface Backup {
 
 /** Stores by path, in memory. They exist as long as this object, across `crash`. */
 export function memoryStorage(options: MemoryStorageOptions): MemoryStorage {
+  const { clock, commitMs = () => 0, timing = new Timing(clock) } = options
   const images = new Map<string, StoreImage>()
   const failing = new Set<string>()
   const unreadable = new Set<string>()
@@ -252,18 +258,19 @@ export function memoryStorage(options: MemoryStorageOptions): MemoryStorage {
           throw new DiskError('IO', path, `cannot read store ${path}: injected fault`)
       },
     }
-    const store = new MemoryStore(path, image, options, requireLuck)
+    const store = new MemoryStore(path, image, { clock, commitMs, timing }, requireLuck)
     opened.add(store)
     return store
   }
 
   return {
-    open: async (path) => openImage(path, imageAt(path)),
+    open: (path) => timing.call(() => openImage(path, imageAt(path))),
     async replace(path, begin) {
       const former = imageAt(path)
       if (former.held) throw new Error('a store that is open cannot be replaced')
       const next = new StoreImage()
       const store = openImage(path, next)
+      if (timing.takesTime) await timing.step()
       await begin(store)
       await store.close()
       next.changes += former.changes
@@ -271,11 +278,13 @@ export function memoryStorage(options: MemoryStorageOptions): MemoryStorage {
       images.set(path, next)
       images.set(`${path}/damaged-${next.replaced}`, former)
       images.delete(`${path}/damaged-${next.replaced - asideMax}`)
+      if (timing.takesTime) await timing.step()
       return `${path}/damaged-${next.replaced}`
     },
     crash(random) {
       for (const store of opened) store.crash(random)
       opened.clear()
+      timing.endProcess()
     },
     failNextCommit(path) {
       failing.add(path)
@@ -327,45 +336,46 @@ interface Luck {
 
 class MemoryStore implements Store {
   readonly #image: StoreImage
-  readonly #options: MemoryStorageOptions
+  readonly #options: Required<MemoryStorageOptions>
   readonly #requireLuck: Luck
   readonly #commits: CommitQueue
+  readonly #reads = new Set<Promise<unknown>>()
   #underWay: CommitGroup = []
+  #closed: Promise<void> | undefined
   #crashed = false
 
-  constructor(path: string, image: StoreImage, options: MemoryStorageOptions, requireLuck: Luck) {
+  constructor(
+    path: string,
+    image: StoreImage,
+    options: Required<MemoryStorageOptions>,
+    requireLuck: Luck,
+  ) {
     this.#image = image
     this.#options = options
     this.#requireLuck = requireLuck
     this.#commits = new CommitQueue(path, (group) => this.#write(group))
   }
 
-  async get(key: string): Promise<Uint8Array | undefined> {
-    if (this.#crashed) return never()
-    this.#commits.requireUsable()
-    this.#requireLuck.toRead()
-    return this.#image.get(key)
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.#read(() => this.#image.get(key))
   }
 
-  async range(
+  range(
     from: string,
     to: string,
     limit = Number.POSITIVE_INFINITY,
   ): Promise<Array<readonly [string, Uint8Array]>> {
-    if (this.#crashed) return never()
-    this.#commits.requireUsable()
-    this.#requireLuck.toRead()
-    return this.#image.range(from, to, limit)
+    return this.#read(() => this.#image.range(from, to, limit))
   }
 
   commit(operations: readonly StoreOperation[]): Promise<void> {
     return this.#crashed ? never() : this.#commits.commit(operations.map(copyOf))
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
     if (this.#crashed) return never()
-    await this.#commits.close()
-    this.#image.held = false
+    this.#closed ??= this.#close()
+    return this.#closed
   }
 
   crash(random: Random | undefined): void {
@@ -375,19 +385,46 @@ class MemoryStore implements Store {
     this.#image.held = false
   }
 
+  #read<T>(find: () => T): Promise<T> {
+    if (this.#crashed) return never()
+    const read = this.#options.timing.late(() => {
+      this.#commits.requireUsable()
+      this.#requireLuck.toRead()
+      return find()
+    })
+    const forget = () => this.#reads.delete(read)
+    this.#reads.add(read)
+    read.then(forget, forget)
+    return read
+  }
+
+  /** The store stays locked until its reads have ended. */
+  async #close(): Promise<void> {
+    const { timing } = this.#options
+    await this.#commits.close()
+    if (timing.takesTime) {
+      await Promise.allSettled(this.#reads)
+      await timing.step()
+    }
+    this.#image.held = false
+  }
+
   async #write(group: CommitGroup): Promise<void> {
+    const { timing } = this.#options
     this.#underWay = group
     await new Promise<void>((resolve) => this.#afterDelay(resolve))
     if (this.#crashed) return never()
     this.#underWay = []
     this.#requireLuck.toWrite()
     for (const operations of group) this.#image.apply(operations)
+    if (timing.takesTime) await timing.step()
   }
 
   #afterDelay(run: () => void): void {
-    const { clock, commitMs } = this.#options
-    const ms = commitMs?.() ?? 0
+    const { clock, commitMs, timing } = this.#options
+    const ms = commitMs()
     if (ms > 0) clock.setTimeout(run, ms)
+    else if (timing.takesTime) void timing.step().then(run)
     else clock.defer(run)
   }
 }

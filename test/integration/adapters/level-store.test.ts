@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { levelStorage } from '../../../src/adapters/storage/level-store.ts'
 import { attempt } from '../../../src/base/attempt.ts'
 import { text } from '../../support/contracts/disk.ts'
-import { storeContract } from '../../support/contracts/store.ts'
+import { snapshotContract, storeContract } from '../../support/contracts/store.ts'
 import { programArgs } from '../../support/program.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -15,12 +15,15 @@ import { until } from '../../support/wait.ts'
 
 const test = suite('level store')
 
-storeContract(test, () => ({
+const subject = () => ({
   storage: levelStorage,
   path: join(temporaryDirectory('store'), 'db'),
   wait: (promise) => promise,
   damage: (path) => rmSync(join(path, 'CURRENT')),
-}))
+})
+
+storeContract(test, subject)
+snapshotContract(test, subject)
 
 test('a store that is open elsewhere is refused by name, and stays locked', async () => {
   const path = join(temporaryDirectory('store'), 'db')

@@ -183,3 +183,19 @@ export function storeContract(test: Suite, make: () => StoreSubject): void {
     await wait(store.close())
   })
 }
+
+/** What LevelDB does beyond the port's promise, and its twin must do too. */
+export function snapshotContract(test: Suite, make: () => StoreSubject): void {
+  test('a read returns the contents at its call, whatever is committed or closed meanwhile', async () => {
+    const { storage, path, wait } = make()
+    const store = await storage.open(path)
+    // LevelDB needs several turns for so many.
+    const keys = Array.from({ length: 3000 }, (_, i) => `k${i}`)
+    await wait(store.commit(keys.map((key) => put(key, 'x'))))
+    const reads = Promise.all([store.range('k', 'l'), store.get('k0')])
+    await wait(Promise.all([store.commit(keys.map(remove)), store.close()]))
+    const [entries, value] = await reads
+    assert.is(entries.length, keys.length)
+    assert.is(text(value!), 'x')
+  })
+}
