@@ -6,6 +6,7 @@ import { stream } from '../../src/adapters/index.ts'
 import type { Fault, Passing } from '../../src/adapters/memory/faults.ts'
 import type { MemoryBroker } from '../../src/adapters/memory/memory-broker.ts'
 import type { Clock, Random } from '../../src/runtime/ports.ts'
+import { healthyIoMs } from './io-time.ts'
 import type { Plan, Way } from './plan.ts'
 
 /** Owner of the operators' connection. */
@@ -53,6 +54,13 @@ export class Air {
     this.#latencies = new Draws(plan.seed, 'latency')
     this.#flips = new Draws(plan.seed, 'flip')
     this.#holds = new Draws(plan.seed, 'hold')
+  }
+
+  /** The longest step of a call to a port at this moment, ms. Undefined if calls take no time. */
+  get ioMs(): (() => number) | undefined {
+    const { ioMs } = this.#plan
+    if (!ioMs) return undefined
+    return () => (this.isBad ? ioMs : Math.min(ioMs, healthyIoMs))
   }
 
   /** Number of messages that the weather has lost, duplicated, reordered, held or changed. */

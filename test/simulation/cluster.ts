@@ -138,6 +138,7 @@ export function buildCluster(plan: Plan, print?: (line: string) => void): Cluste
         if (isEvent(subject)) offers.published(stateOf<MasterState>(host, 'master'), data)
       },
       diskMs: () => (air.isBad ? disk.next() * plan.weather.diskMs : 0),
+      ioMs: air.ioMs,
       onLife(of) {
         for (const begun of lives) begun(of)
         happened.note(name, 'starts', of.node?.incarnation ?? '')

@@ -8,6 +8,7 @@ import { pick, someOf, spread } from './chance.ts'
 import { drawFaults, drawVictims } from './draw-faults.ts'
 import { drawChanges, drawMembership } from './draw-members.ts'
 import { withPreemption } from './draw-preemption.ts'
+import { drawIoMs } from './io-time.ts'
 import { type Pace, settingsOf } from './pace.ts'
 import {
   type AgentPlan,
@@ -165,6 +166,7 @@ function drawWorld(seed: string, kind: Kind): Plan {
     leaseMs: pick(draw, kind.leaseMs),
     allocationMs: pick(draw, kind.allocationMs),
     weather: drawWeather(stream(seed, 'weather'), pace),
+    ioMs: drawIoMs(seed),
     exclusiveOffers: stream(seed, 'exclusive').int(3) === 0,
     lanes: stream(seed, 'lanes').int(2) === 0,
     pendingBytesMax: pick(draw, [2 ** 26, 2 ** 26, 2 ** 20, 2 ** 18]),
@@ -198,6 +200,7 @@ function drawLog(seed: string): Plan {
     leaseMs: 0,
     allocationMs: 0,
     weather: { ...weather, ...(draw.int(3) > 0 && { drop: 0, reorder: 0, flip: 0, tail: 0 }) },
+    ioMs: drawIoMs(seed),
     pendingBytesMax: 2 ** 26,
     faults: [...faults, ...changes].sort((a, b) => a.at - b.at),
     orders: [],

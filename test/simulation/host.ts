@@ -9,15 +9,12 @@ import { memoryDisk } from '../../src/adapters/memory/memory-disk.ts'
 import { memoryHost } from '../../src/adapters/memory/memory-host.ts'
 import { memoryProcesses } from '../../src/adapters/memory/memory-processes.ts'
 import { type Backup, memoryStorage } from '../../src/adapters/memory/memory-store.ts'
+import { drawStepMs, Timing } from '../../src/adapters/memory/timing.ts'
 import type { SupervisorOptions } from '../../src/runtime/actor/supervisor.ts'
-import {
-  type ChildSpec,
-  type Node,
-  type NodeOptions,
-  recordSuffixes,
-  startNode,
-} from '../../src/runtime/index.ts'
+import { type ChildSpec, recordSuffixes } from '../../src/runtime/index.ts'
+import { Node, type NodeOptions } from '../../src/runtime/node.ts'
 import type { Clock, Log, Ports } from '../../src/runtime/ports.ts'
+import { Connections } from '../../src/runtime/remote/connections.ts'
 import { type HostClock, hostClock } from './host-clock.ts'
 import { type HostPower, hostTransport } from './host-transport.ts'
 
@@ -34,6 +31,8 @@ export interface HostOptions {
   /** Duration of one write to a store, or one disk call, ms. Called each time. */
   readonly commitMs: () => number
   readonly diskMs: () => number
+  /** The longest step of any call of a port, ms. Called each time. Absent: there are no steps. */
+  readonly ioMs?: (() => number) | undefined
   /** What the host receives of a message. */
   readonly arrived: (subject: string, data: Uint8Array) => Uint8Array
   /** Called at the end of the turn that publishes a message. The broker gets it some turns later. */
@@ -88,21 +87,27 @@ export class SimulatedHost {
     this.clock = hostClock(clock, options.offsetMs ?? 0, options.speed ?? 1)
     const notice = stream(seed, 'notice', name)
     this.#power = { isOff: false, noticeMs: () => noticeMsMax * notice.next() }
-    this.disk = memoryDisk({ clock })
     const held = () => Math.max(0, this.#stalledUntil - clock.monotonic())
-    this.storage = memoryStorage({ clock, commitMs: () => held() + options.commitMs() })
+    const { ioMs } = options
+    const steps = stream(seed, 'steps', name)
+    const stepMs = ioMs && (() => drawStepMs(steps, ioMs()))
+    const timing = new Timing(clock, stepMs)
+    const storeTiming = new Timing(clock, stepMs && (() => held() + stepMs()))
+    this.disk = memoryDisk({ clock, timing })
+    const commitMs = () => held() + options.commitMs()
+    this.storage = memoryStorage({ clock, commitMs, timing: storeTiming })
     this.disk.setFaults({
       // Launchers write their records beside the agent, whatever happens to it.
       latencyMs: (_, path) => (isRecord(path) ? 0 : held() + options.diskMs()),
     })
-    this.processes = memoryProcesses({ clock, disk: this.disk })
-    this.#host = memoryHost({ hostname: name })
+    this.processes = memoryProcesses({ clock, disk: this.disk, timing })
+    this.#host = memoryHost({ hostname: name }, timing)
     const decide = stream(seed, 'decider', name)
     this.ports = {
       clock: this.clock,
       random: stream(seed, 'node', name),
       transport: hostTransport(
-        broker.transport(name),
+        broker.transport(name, undefined, timing),
         clock,
         this.clock,
         this.#power,
@@ -206,7 +211,7 @@ export class SimulatedHost {
     const { name, program, connections, supervision = {}, onLife } = this.#options
     const children = await program(this.ports)
     if (life !== this.#life) return
-    const node = await startNode({
+    const options: NodeOptions = {
       name,
       ports: this.ports,
       children,
@@ -218,13 +223,19 @@ export class SimulatedHost {
       onEnd: ({ kind }) => {
         if (life === this.#life && this.#wanted) this.#ended(`ended: ${kind}`)
       },
-    })
+    }
+    // As in `startNode`, whose result would come too late: the program runs, and may die, during the flush.
+    const node = new Node(options, await Connections.open(this.ports.transport, name, options))
+    node.boot()
+    const flushed = node.connections.flush()
+    if (this.#options.ioMs === undefined) await flushed
     if (life !== this.#life) node.crash()
     else {
       this.#isBooting = false
       this.node = node
       onLife(this)
     }
+    await flushed
   }
 
   /** The program ended by itself, and the keeper restarts it. */

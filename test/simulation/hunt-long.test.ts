@@ -18,7 +18,7 @@ async function hunt(mutant: ListedMutant, options: Partial<HuntOptions> = {}) {
 test('the hunt replays a planted bug from its seed, however little time it has', slow, async () => {
   assert.equal(await hunt(bug, { minutes: 1e-6 }), {
     code: 0,
-    lines: ['seed log:1: L5', '1 of 1 bugs found, 1 by their recorded seeds'],
+    lines: ['seed log:1 --instant: L5', '1 of 1 bugs found, 1 by their recorded seeds'],
   })
 })
 

@@ -104,10 +104,15 @@ class Hunt {
 
   async #replay(mutant: ListedMutant): Promise<void> {
     const recorded = { seed: mutant.seed, plan: mutant.plan }
-    const { finding } = await this.#attempt(mutant, [recorded], Number.POSITIVE_INFINITY)
+    // Most bugs need no slow calls, and a run without them is cheaper. A kept plan has its own.
+    const runs = mutant.plan === undefined ? [{ ...recorded, instant: true }, recorded] : [recorded]
+    const { finding } = await this.#attempt(mutant, runs, Number.POSITIVE_INFINITY)
     if (finding === undefined) this.#missed.push(mutant)
     else this.#replayed++
-    this.#report(mutant, `${nameOf(recorded)}: ${finding?.rule ?? 'does not show it'}`)
+    this.#report(
+      mutant,
+      `${nameOf(finding?.run ?? recorded)}: ${finding?.rule ?? 'does not show it'}`,
+    )
   }
 
   /**
@@ -200,8 +205,9 @@ class Hunt {
   }
 }
 
-async function simulate(ask: Ask, { seed, plan }: Replay): Promise<Outcome> {
-  const { outcome } = await ask({ seed, plan: plan === undefined ? undefined : readPlan(plan) })
+async function simulate(ask: Ask, { seed, plan, instant }: Replay): Promise<Outcome> {
+  const kept = plan === undefined ? undefined : readPlan(plan)
+  const { outcome } = await ask({ seed, plan: kept, instant })
   return outcome
 }
 
@@ -231,7 +237,8 @@ function* otherRuns(mutant: ListedMutant, { from, seeds }: HuntOptions): Iterabl
   }
 }
 
-function nameOf({ seed, plan }: Replay): string {
+function nameOf({ seed, plan, instant }: Replay): string {
+  if (instant) return `seed ${seed} --instant`
   return plan === undefined ? `seed ${seed}` : `its plan with seed ${seed}`
 }
 

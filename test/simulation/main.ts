@@ -52,24 +52,24 @@ function huntChosen({ names, world, seeds = 500, ...options }: Options): Promise
 }
 
 function runOne(options: Options): Promise<number> {
-  const { until, trace, json } = options
+  const { until, trace, json, instant } = options
   const plan = options.plan === undefined ? undefined : readPlan(options.plan)
   const given = options.seed ?? plan!.seed
   const seed = given.includes(':') ? given : seedOf(options.world ?? 'cluster', given)
   const world = plan === undefined ? worldOf(seed) : 'cluster'
   const mutant = options.mutant === undefined ? undefined : findMutant(options.mutant)
   const run = async (ask: Ask) => {
-    const { outcome, usage } = await ask({ seed, plan, until, trace })
+    const { outcome, usage } = await ask({ seed, plan, until, trace, instant })
     const { failure } = outcome
     const summary = new Summary()
     summary.add(outcome, usage)
     if (json) console.log(JSON.stringify(summary))
     else if (!failure) console.log(`${renderSummary(summary)}\ntrace hash ${outcome.hash}`)
     else {
-      const replay = { seed, plan: options.plan, mutant: options.mutant }
+      const replay = { seed, plan: options.plan, mutant: options.mutant, instant }
       console.log(renderFailure(replay, trace ? { ...outcome, lines: [] } : outcome))
       const canShrink = until === undefined && shrinking.includes(simulatorOf(world))
-      if (canShrink && !options['no-shrink']) await ask({ seed, plan, shrink: failure })
+      if (canShrink && !options['no-shrink']) await ask({ seed, plan, instant, shrink: failure })
     }
     return failure === undefined ? 0 : codeOf(failure.rule)
   }

@@ -19,6 +19,7 @@ One run
   --seed SEED          such as 42, offers:7 or entities:split:1
   --plan NAME|FILE     a kept plan of a cluster
   --trace              print everything that happens
+  --instant            leave out the time that the seed draws for the calls of ports
   --no-shrink          do not reduce a failing plan of a cluster or a queue
   --mutant NAME        with this bug planted
 
@@ -36,7 +37,7 @@ export type Options = ReturnType<typeof readOptions>
 export function readOptions(args: string[]) {
   const { values, positionals } = parse(args)
   const isOne = (values.seed ?? values.plan) !== undefined
-  for (const name of ['mutant', 'trace'] as const)
+  for (const name of ['mutant', 'trace', 'instant'] as const)
     if (values[name] && !isOne) throw new RangeError(`--${name} is for one --seed or --plan`)
   if (values.mutants && isOne) throw new RangeError('use --mutant NAME for one --seed or --plan')
   if (positionals.length > 0 && !values.mutants)
@@ -68,6 +69,7 @@ function parse(args: string[]) {
     seed: text,
     plan: text,
     trace: flag,
+    instant: flag,
     'no-shrink': flag,
     mutant: text,
     mutants: flag,

@@ -3,6 +3,8 @@
 export interface RunOptions {
   /** Stops at this simulated time, s. */
   readonly until?: number | undefined
+  /** Leaves out the time that the seed draws for the calls of ports. */
+  readonly instant?: boolean | undefined
   /** Receives every line of the trace. */
   readonly print?: ((line: string) => void) | undefined
 }

@@ -236,6 +236,11 @@ export interface Plan {
   readonly agents: readonly AgentPlan[]
   readonly frameworks: readonly FrameworkPlan[]
   readonly weather: Weather
+  /**
+   * The longest step of a call to a port during the chaos, ms. With it, the registers also follow
+   * and truncate their log. Absent or 0: only the weather delays calls.
+   */
+  readonly ioMs?: number
   /** Whether masters have as many connections as real ones, or only one. */
   readonly lanes?: boolean
   /** Maximum number of bytes waiting in each direction of a connection to the broker. */

@@ -3,7 +3,9 @@
  * Their answers must be linearizable through all faults (R1).
  */
 import { log, logOptions } from '../../actors/log/index.ts'
+import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import { state } from '../../actors/state/index.ts'
+import type { StateArgs } from '../../actors/state/state.ts'
 import { ExpungeVariable, FetchVariable, StoreVariable } from '../../protocol/state.ts'
 import { stream } from '../../src/adapters/index.ts'
 import {
@@ -19,11 +21,17 @@ import {
 import type { Random } from '../../src/runtime/ports.ts'
 import { isLinearizable } from '../support/linearizability.ts'
 import { type Change, type Input, type Output, variable } from '../support/state-model.ts'
+import { Catalogs } from './catalog-rules.ts'
 import { Violation } from './history.ts'
+import type { SimulatedHost } from './host.ts'
 import { settingsOf } from './pace.ts'
 import type { Plan } from './plan.ts'
+import { stateOf } from './views.ts'
 
 const logId = 'state-log'
+const logPath = '/m/state'
+/** The state truncates its log after half of this time, which is shorter than users may choose. */
+const purgeMs = 2000
 const variables = ['x', 'y', 'z']
 /**
  * Maximum number of requests for one variable, because the linearizability check may take long
@@ -43,6 +51,7 @@ type Record = { -readonly [Key in keyof Change]: Change[Key] }
 export class Registers {
   /** Hosts with a client; none in most simulations. */
   readonly clients: readonly string[]
+  readonly #catalogs = new Catalogs('state', logPath)
   readonly #plan: Plan
   readonly #mark: (situation: string) => void
   readonly #histories = new Map<string, Record[]>(variables.map((name) => [name, []]))
@@ -66,10 +75,17 @@ export class Registers {
     const settings = logOptions({ ...members, quorum: 0, log_auto_initialize: true }, node)
     const { lingerMs = 0 } = this.#plan.logOnly ?? {}
     const children = [
-      log({ id: logId, path: '/m/state', lingerMs, ...settings }),
-      state({ node, log: logId }),
+      log({ id: logId, path: logPath, lingerMs, ...settings }),
+      this.#plan.ioMs ? this.#truncating(node) : state({ node, log: logId }),
     ]
     return [supervisor('registers', children, { intensity: 1_000_000 })]
+  }
+
+  /** A state whose truncations often overtake the reads of the other nodes. */
+  #truncating(node: string): ChildSpec {
+    const spec = state({ node, log: logId, follows: true })
+    const { idleFactor } = settingsOf(this.#plan)
+    return { ...spec, args: { ...(spec.args as StateArgs), purgeMs: purgeMs * idleFactor } }
   }
 
   /** The program of a client's host. */
@@ -129,6 +145,24 @@ export class Registers {
       const value = new TextEncoder().encode(`${cx.self} ${this.#tick}`)
       cx.ask(to, StoreVariable, { name, value, version: input.from }, options, then)
     } else cx.ask(to, ExpungeVariable, { name, version: input.from }, options, then)
+  }
+
+  /** Checks R3 for the catalogs whose log has been truncated. */
+  checkCatalogs(hosts: readonly SimulatedHost[]): void {
+    const { compared } = this.#catalogs
+    for (const host of hosts) {
+      const difference = this.#catalogs.afterTruncation(host)
+      if (difference !== undefined) throw new Violation('R3', difference)
+    }
+    if (this.#catalogs.compared > compared) this.#mark('a catalog is compared with its log')
+  }
+
+  /** The first difference between a catalog and its whole log. A state follows only a replica that votes. */
+  differenceAtRest(hosts: readonly SimulatedHost[]): string | undefined {
+    return hosts
+      .filter((host) => stateOf<ReplicaState>(host, logId)?.replica.status === 'VOTING')
+      .map((host) => this.#catalogs.atRest(host))
+      .find((difference) => difference !== undefined)
   }
 
   /** Checks R1 over all answers. */

@@ -97,10 +97,16 @@ export interface Replay {
   readonly seed: string
   readonly plan?: string | undefined
   readonly mutant?: string | undefined
+  readonly instant?: boolean | undefined
 }
 
-export function replayCommand({ seed, plan, mutant }: Replay): string {
-  const options = [`--seed ${seed}`, plan && `--plan ${plan}`, mutant && `--mutant '${mutant}'`]
+export function replayCommand({ seed, plan, mutant, instant }: Replay): string {
+  const options = [
+    `--seed ${seed}`,
+    plan && `--plan ${plan}`,
+    mutant && `--mutant '${mutant}'`,
+    instant && '--instant',
+  ]
   return `npm run simulate -- ${options.filter(Boolean).join(' ')}`
 }
 

@@ -42,6 +42,7 @@ export function scan(cluster: Cluster): void {
   checkActors(cluster)
   checkLogs(cluster)
   checkMembers(cluster)
+  cluster.registers.checkCatalogs(cluster.masters)
   checkDecisions(cluster)
 }
 

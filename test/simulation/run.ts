@@ -48,6 +48,8 @@ class Stop extends Error {}
 
 const bootMs = 60_000
 const scanMs = 1000
+/** Time for the last requests to end, and for each catalog to read them, at the normal pace. */
+const catalogMs = 60_000
 /**
  * Time for offers to reach all frameworks that want them, and the number of allocation runs for
  * that.
@@ -155,6 +157,18 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
     }, ms + 1)
   }
 
+  const checkRegisters = async () => {
+    const { registers, masters } = cluster
+    registers.check()
+    if (!plan.ioMs) return
+    const endMs = clock.monotonic() + catalogMs * idleFactor
+    const isOver = () =>
+      registers.differenceAtRest(masters) === undefined || clock.monotonic() >= endMs
+    await until('the catalogs are compared', isOver, 2 * catalogMs * idleFactor)
+    const difference = registers.differenceAtRest(masters)
+    if (difference !== undefined) throw new Violation('R3', difference)
+  }
+
   const { operators } = cluster
   const bootRate = meter(cluster)
   await operators.open()
@@ -202,7 +216,7 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
     cluster.registers.isQuiet = true
     await until('all replicas vote', () => isWhole(cluster) && allVote(cluster), settledMs)
     await until('the members change once more', cluster.members.removeOne(), settledMs)
-    cluster.registers.check()
+    await checkRegisters()
     return
   }
   for (const name of plan.lost) cluster.broker.isolate(name)
@@ -228,7 +242,7 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
     settledMs,
   )
 
-  cluster.registers.check()
+  await checkRegisters()
 
   for (const { framework } of frameworks) framework.collect()
   await until(

@@ -10,6 +10,8 @@ export interface Order {
   readonly plan?: Plan | undefined
   /** Stops at this simulated time, s. */
   readonly until?: number | undefined
+  /** See `RunOptions`. */
+  readonly instant?: boolean | undefined
   /** Prints the whole trace. */
   readonly trace?: boolean
   /** Reduces a plan that has this failure, and prints the result. */
@@ -39,7 +41,7 @@ export function serve(simulate: (order: Order, options: RunOptions) => Promise<O
   process.on('disconnect', () => process.exit())
   process.on('message', async (order: Order) => {
     const print = order.trace ? console.log : undefined
-    const outcome = await simulate(order, { until: order.until, print })
+    const outcome = await simulate(order, { until: order.until, instant: order.instant, print })
     const { user, system } = process.cpuUsage()
     const usage: Usage = {
       process: process.pid,

@@ -58,6 +58,7 @@ export async function shrink(
   await fewerTasks()
   await setClocks()
   for (const name of calmable) await calm(name)
+  if (best.plan.ioMs) await attempt({ ...best.plan, ioMs: 0 })
   await lessOf('faults', 0)
   await cutHorizon()
   return { ...best, runs }

@@ -9,7 +9,8 @@ const shrinkMs = 180_000
 
 serve(async (order, options) => {
   const { seed } = order
-  const plan = order.plan === undefined ? drawPlan(seed) : { ...order.plan, seed }
+  const whole = order.plan === undefined ? drawPlan(seed) : { ...order.plan, seed }
+  const plan = options.instant ? { ...whole, ioMs: 0 } : whole
   if (order.shrink === undefined) return run(plan, options)
   const small = await shrink(plan, order.shrink, shrinkMs)
   console.log(`shrunken plan after ${small.runs} runs:\n${JSON.stringify(small.plan)}`)

@@ -15,11 +15,11 @@ const storyMsMax = 6_000_000
 /** `story` starts the hosts, and rejects with a `Violation` if one of its own rules is broken. */
 export async function runStory(
   plan: Plan,
-  { until = Number.POSITIVE_INFINITY, print }: RunOptions,
+  { until = Number.POSITIVE_INFINITY, print, instant }: RunOptions,
   story: (cluster: Cluster) => Promise<void>,
 ): Promise<Outcome> {
   forgetPids()
-  const cluster = buildCluster(plan, print)
+  const cluster = buildCluster(instant ? { ...plan, ioMs: 0 } : plan, print)
   const { clock, trace, situations } = cluster
   watch(cluster)
   const unwatch = watchAssertions(cluster)

@@ -11,8 +11,8 @@ import { pid } from '../../src/runtime/index.ts'
 import { WorkWorld } from './work-world.ts'
 
 /** The cluster, and an operator who saves and restores it. */
-export async function start() {
-  const w = await WorkWorld.start()
+export async function start({ ioMs = 0 } = {}) {
+  const w = await WorkWorld.start({ ioMs })
   const { world } = w
   // A new node each time, like the command: the servers restart in between.
   const ask = async (...request) => {

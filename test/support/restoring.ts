@@ -25,8 +25,8 @@ export class RestoringCluster {
     this.w = w
   }
 
-  static async start(seed = 1): Promise<RestoringCluster> {
-    const cluster = new RestoringCluster(await WorkWorld.start({ seed }))
+  static async start(seed = 1, ioMs = 0): Promise<RestoringCluster> {
+    const cluster = new RestoringCluster(await WorkWorld.start({ seed, ioMs }))
     for (const host of hosts) {
       const ports = cluster.w.world.ports(host)
       await cluster.w.crash(host)

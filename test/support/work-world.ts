@@ -28,6 +28,8 @@ export interface WorkWorldOptions {
   readonly scheduler?: object
   /** More options of the agents. */
   readonly agent?: object
+  /** As for `world`. */
+  readonly ioMs?: number
 }
 
 export class WorkWorld {
@@ -47,7 +49,7 @@ export class WorkWorld {
 
   private constructor(options: WorkWorldOptions) {
     this.#options = options
-    this.world = world({ seed: options.seed ?? 1 })
+    this.world = world({ seed: options.seed ?? 1, ioMs: options.ioMs ?? 0 })
   }
 
   get #schedulers(): string[] {

@@ -13,6 +13,7 @@ export type Rule =
   | 'progress'
   | 'trial'
   | 'leftovers'
+  | 'catalog'
   | 'stuck'
   | 'singleton'
   | 'crash'

@@ -2,6 +2,7 @@
 import { CLOCK_DRIFT } from '../../../protocol/log.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { pick, spread } from '../chance.ts'
+import { drawIoMs } from '../io-time.ts'
 import type { Overload } from './overload.ts'
 
 /** These take a process, so a host has only one of them at a time. */
@@ -105,6 +106,8 @@ export function drawPlan(seed: string) {
     offsetMs,
     latencyMs,
     commitMs: pick(draw, [0, 3, 30]),
+    /** The longest step of a call to a port during the faults. Unless it is 0, the log is also truncated often. */
+    ioMs: kind === 'overload' ? Math.min(drawIoMs(seed), 2) : drawIoMs(seed),
     idleMs: pick(draw, [1, 3_000, 120_000, 120_000]),
     activeBytes: pick(draw, [1, 12_000, 50_000_000, 50_000_000]),
     variablesMax: kind === 'full' ? pick(draw, [15, 30, 60]) : undefined,

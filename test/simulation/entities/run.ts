@@ -35,6 +35,8 @@ import { ACT_MS, World } from './world.ts'
 const RECOVERY_MS = 15_000
 /** The longest timer, a promise that fails once, and the sweeps that find them. */
 const WORK_MS = 20_000
+/** How often catalogs are checked for a new truncation. */
+const CATALOG_MS = 500
 const HOUR_MS = 3_600_000
 
 export interface Result {
@@ -43,6 +45,8 @@ export interface Result {
   readonly answered: number
   readonly faults: number
   readonly isCompacted: boolean
+  /** Of a catalog with its log. */
+  readonly comparisons: number
   readonly simulatedMs: number
   /** Of the trace. */
   readonly hash: string
@@ -68,17 +72,31 @@ export async function runEntities(
     await recover(world, requests, findings)
     await inspect(world, requests, findings)
     isCompacted = (await ask(world, pid('state-log', 'n1'), Positions, {})).begin > 0
+    await compareCatalogs(world, findings)
   }
   void story()
     .catch((error: Error) => findings.push(['answers', error.message]))
     .then(() => (isOver = true))
+  let nextLookMs = 0
+  const watchCatalogs = () => {
+    if (world.clock.monotonic() < nextLookMs) return
+    nextLookMs = world.clock.monotonic() + CATALOG_MS
+    for (const host of world.hosts.values()) {
+      const difference = world.catalogs.afterTruncation(host)
+      if (difference !== undefined) findings.push(['catalog', difference])
+    }
+  }
   // An overload that makes no progress would take very long to simulate.
   const hasEnded = () =>
     isOver ||
     findings[0]?.[0] === 'progress' ||
     asserted.trouble !== undefined ||
     world.clock.monotonic() >= untilSeconds * 1000
-  await world.clock.advanceUntil(hasEnded, HOUR_MS).finally(unwatch)
+  const step = () => {
+    watchCatalogs()
+    return hasEnded()
+  }
+  await world.clock.advanceUntil(step, HOUR_MS).finally(unwatch)
   findings.unshift(...checkWorld(world), ...checkHistories(requests.all))
   if (asserted.trouble !== undefined) findings.unshift([assertionRule, asserted.trouble.message])
   for (const host of world.hosts.values()) host.kill()
@@ -88,6 +106,7 @@ export async function runEntities(
     answered: requests.all.filter(isServed).length,
     faults: world.struck,
     isCompacted,
+    comparisons: world.catalogs.compared,
     simulatedMs: world.clock.monotonic(),
     hash: hash.copy().digest('hex').slice(0, 8),
   }
@@ -101,6 +120,7 @@ async function disturb(world: World, requests: Requests, findings: Finding[]): P
     while ((await ask(world, pid('state-log', name), Positions, {})).status !== 'VOTING')
       await world.sleep(500)
   if (plan.overload) await overload(overloaded(world), plan.overload, findings)
+  world.hasSlowPorts = true
   for (const fault of plan.faults) world.schedule(fault)
   const untilMs = clock.monotonic() + plan.forMs
   const fill = async (id: string) => {
@@ -111,6 +131,7 @@ async function disturb(world: World, requests: Requests, findings: Finding[]): P
   if (plan.hasMoney) void requests.moveMoney(plan.forMs)
   await requests.run(plan.forMs)
   while (world.faults > 0) await world.sleep(100)
+  world.hasSlowPorts = false
   // Delayed messages arrive, and the broker notices the last loss of power.
   if (plan.faults.some(({ type }) => type === 'delay')) await world.sleep(2_000)
   for (const [name, host] of world.hosts)
@@ -240,6 +261,20 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
   clock.jump(25 * HOUR_MS)
   await world.sleep(8_000)
   for (const prefix of ['@due/', '@keys/']) await requireNone(prefix)
+}
+
+async function compareCatalogs(world: World, findings: Finding[]): Promise<void> {
+  const { clock, catalogs, plan } = world
+  const untilMs = clock.monotonic() + RECOVERY_MS
+  for (const name of plan.replicas) {
+    const host = world.hosts.get(name)!
+    let difference = catalogs.atRest(host)
+    while (difference !== undefined && clock.monotonic() < untilMs) {
+      await world.sleep(100)
+      difference = catalogs.atRest(host)
+    }
+    if (difference !== undefined) findings.push(['catalog', difference])
+  }
 }
 
 /** Removes the purses first, so that the coins which wait in them are given up. */

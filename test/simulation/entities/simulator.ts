@@ -3,8 +3,9 @@ import { serve } from '../runner.ts'
 import { drawPlan } from './plan.ts'
 import { runEntities } from './run.ts'
 
-serve(async ({ seed }, { print, until }) => {
-  const result = await runEntities(drawPlan(seed.slice('entities:'.length)), print, until)
+serve(async ({ seed }, { print, until, instant }) => {
+  const plan = drawPlan(seed.slice('entities:'.length))
+  const result = await runEntities(instant ? { ...plan, ioMs: 0 } : plan, print, until)
   const { findings, hash, faults, simulatedMs } = result
   const [failure, ...others] = findings.map(([rule, reason]) => ({
     rule,
@@ -16,6 +17,7 @@ serve(async ({ seed }, { print, until }) => {
     ['a request is sent', result.requests],
     ['a request is answered', result.answered],
     ['the log is compacted', Number(result.isCompacted)],
+    ['a catalog is compared with its log', result.comparisons],
   ])
   return { failure, others, hash, faults, simulatedMs, situations, lines: [] }
 })

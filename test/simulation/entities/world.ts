@@ -6,6 +6,7 @@ import {
   entitiesOf,
   type WithHistory,
 } from '../../../actors/entities/index.ts'
+import { SERVER_ID } from '../../../actors/state/replicated/forwarding.ts'
 import { STATE_NODES } from '../../../protocol/state.ts'
 import { HEALTHY_MARK, ON_TRIAL } from '../../../protocol/work/entity-versions.ts'
 import { stream, virtualClock } from '../../../src/adapters/index.ts'
@@ -13,7 +14,9 @@ import type { Passing } from '../../../src/adapters/memory/faults.ts'
 import { memoryBroker } from '../../../src/adapters/memory/memory-broker.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type ChildSpec, type Context, singleton } from '../../../src/runtime/index.ts'
+import { Catalogs } from '../catalog-rules.ts'
 import { SimulatedHost } from '../host.ts'
+import { healthyIoMs } from '../io-time.ts'
 import { BusyClock } from './busy-clock.ts'
 import type { Fault, Plan } from './plan.ts'
 import { type Outside, running, type Types, typesOf, WITNESS, witness } from './programs.ts'
@@ -23,6 +26,9 @@ const GRACE_MS = 10_000
 /** From the start of an instance until its first health check. */
 const HEALTHY_MS = 1_500
 export const ACT_MS = 200
+const STATE_PATH = '/state'
+/** The least that a state allows. It truncates its log after half of this time. */
+const PURGE_MS = 10_000
 
 /** One life of a program that sends requests. */
 export interface Caller {
@@ -37,6 +43,9 @@ export class World {
   readonly broker
   readonly hosts = new Map<string, SimulatedHost>()
   readonly callers = new Map<string, Caller>()
+  readonly catalogs = new Catalogs(SERVER_ID, STATE_PATH)
+  /** Calls of ports are as slow as the plan says. */
+  hasSlowPorts = false
   /** The actor that ledgers tell, on a host without faults. */
   witness: Context | undefined
   readonly told: string[] = []
@@ -187,6 +196,7 @@ export class World {
   #add(name: string): SimulatedHost {
     const { plan, clock, broker } = this
     const disk = stream(plan.seed, 'disk', name)
+    const ioMs = () => (this.hasSlowPorts ? plan.ioMs : Math.min(plan.ioMs, healthyIoMs))
     const host: SimulatedHost = new SimulatedHost({
       name,
       seed: plan.seed,
@@ -204,6 +214,7 @@ export class World {
       restartMs: 1_000,
       commitMs: () => plan.commitMs * disk.next(),
       diskMs: () => 0,
+      ioMs: plan.ioMs > 0 ? ioMs : undefined,
       arrived: (_subject, data) => data,
       program: () => this.#program(host),
       onLife: () => this.note(name, 'starts'),
@@ -238,6 +249,8 @@ export class World {
     const { replicas, nodes, callers, idleMs, activeBytes, variablesMax } = this.plan
     const version = this.#versions.get(name) ?? 1
     const limits = { idleMs, activeBytes, ...(version === 1 && variablesMax && { variablesMax }) }
+    // The large worlds are there for compaction by size.
+    const purging = this.plan.ioMs > 0 && this.plan.kind !== 'large' ? { purgeMs: PURGE_MS } : {}
     const isUnhealthy = this.plan.unhealthy !== undefined && this.#putOnTrial(host, version)
     const outside: Outside = {
       clock,
@@ -274,7 +287,7 @@ export class World {
     if (name === WITNESS)
       return [witness(this.told), caller, running('asker', (cx) => (this.witness = cx))]
     const hosted = [
-      entities(Object.values(types), { replicas, path: '/state', ...limits }),
+      entities(Object.values(types), { replicas, path: STATE_PATH, ...limits, ...purging }),
       singleton(running('one', (cx) => this.#act(`${name} ${cx.newId()}`, cx))),
     ]
     return [...(nodes.includes(name) ? hosted : []), ...(callers.includes(name) ? [caller] : [])]

@@ -2,6 +2,7 @@
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
+import { drawHealthyIoMs } from '../io-time.ts'
 import { type AgentPlan, calmWeather, type Fault, type Plan } from '../plan.ts'
 
 /**
@@ -220,6 +221,7 @@ function drawCrowd(seed: string): OffersPlan {
     agents,
     frameworks: [],
     weather: { ...calmWeather, latencyMs: pick(draw, [0.2, 2, 10]) },
+    ioMs: drawHealthyIoMs(seed),
     pendingBytesMax: 2 ** 26,
     chaosMs: isFlooded ? 2 * workMs : workMs,
     faults,

@@ -5,6 +5,7 @@
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
+import { drawHealthyIoMs } from '../io-time.ts'
 import { type Amounts, endlessS, type Host, type QueuePlan, type Role, type Work } from './plan.ts'
 
 /** The chance of each, in the plans that have the most. */
@@ -49,7 +50,7 @@ const arrayTasks = 100
 const endS = 320
 
 export function drawQueuePlan(seed: string): QueuePlan {
-  return new Drawing(stream(seed, 'plan')).plan()
+  return { ...new Drawing(stream(seed, 'plan')).plan(), ioMs: drawHealthyIoMs(seed) }
 }
 
 class Drawing {

@@ -52,6 +52,8 @@ export interface Work {
 export interface QueuePlan {
   /** Decides the randomness of the nodes. */
   readonly timing: number
+  /** As for `world`. */
+  readonly ioMs?: number
   readonly hosts: readonly Host[]
   readonly roles: readonly Role[]
   readonly work: readonly Work[]

@@ -52,6 +52,7 @@ async function record(plan: QueuePlan, endS: number): Promise<History> {
   const cluster = await WorkWorld.start({
     agents: plan.hosts.length,
     seed: plan.timing,
+    ioMs: plan.ioMs ?? 0,
     resources: (index) => `${textOf(plan.hosts[index - 1]!.size)};disk:8192`,
     attributes: (index) => `model:${plan.hosts[index - 1]!.model}`,
     master: { preemption: plan.preemption, preemption_grace_ms: graceS * 1000 },

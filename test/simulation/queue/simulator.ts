@@ -5,7 +5,7 @@ import { runQueue } from './run.ts'
 import { shrinkQueue } from './shrink.ts'
 
 serve(async ({ seed, shrink }, options) => {
-  const plan = drawQueuePlan(seed)
+  const plan = { ...drawQueuePlan(seed), ...(options.instant && { ioMs: 0 }) }
   if (shrink === undefined) return runQueue(plan, options)
   const outcome = await shrinkQueue(plan, shrink.rule)
   const { lines, failure } = outcome

@@ -3,6 +3,7 @@ import { RestoredVolumes } from '../../../actors/scheduler/restore/volumes.ts'
 import { ServiceWorkload } from '../../../actors/scheduler/services/workload.ts'
 import { testSeed } from '../../support/seed.ts'
 import { assert, suite } from '../../support/suite.ts'
+import { drawHealthyIoMs } from '../io-time.ts'
 import { type DataAction, type Dataset, drawDataPlan } from './data-plan.ts'
 import { runData } from './data-run.ts'
 
@@ -58,7 +59,7 @@ test(
 
 for (const seed of [`${testSeed}.1`, `${testSeed}.2`]) {
   test(`the data of seed ${seed} breaks no rule`, slow, async () => {
-    const { failure } = await runData(drawDataPlan(seed))
+    const { failure } = await runData(drawDataPlan(seed), {}, drawHealthyIoMs(seed))
     assert.is(failure, undefined, `npm run simulate -- --seed data:${seed}`)
   })
 }

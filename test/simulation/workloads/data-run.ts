@@ -30,9 +30,10 @@ const settledMs = 300_000
 
 export async function runData(
   plan: readonly DataAction[],
-  { until = Number.POSITIVE_INFINITY, print }: RunOptions = {},
+  { until = Number.POSITIVE_INFINITY, print, instant }: RunOptions = {},
+  ioMs = 0,
 ): Promise<DataResult> {
-  const cluster = await start()
+  const cluster = await start({ ioMs: instant ? 0 : ioMs })
   const operator = new Operator(cluster)
   const { world } = cluster.w
   const unwatch = watchAssertions(operator.writers)

@@ -1,4 +1,5 @@
 /** Programs that keep files on the disks of simulated agents, and the helper that copies volumes. */
+import type { MemoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
 import { completePath, treePath } from '../../../src/containers/volumes/index.ts'
 import type { Disk, SpawnOptions } from '../../../src/runtime/ports.ts'
 import type { World } from '../../support/nodes.ts'
@@ -38,13 +39,13 @@ export class Writers {
     )
   }
 
-  #write(disk: Disk, { env }: SpawnOptions): () => void {
+  #write(disk: MemoryDisk, { env }: SpawnOptions): () => void {
     const { MESOS_TASK_ID: taskId = '', WORKLOAD: workload = '', DATA: data = '' } = env
     const writer = { taskId, workload, data }
     const folder = data === 'path' ? hostPath : `${env.MESOS_SANDBOX}/data`
     const others = [...this.running]
     const add = async (file: string) => {
-      await disk.writeFile(`${folder}/${file}`, new Uint8Array())
+      disk.writeElsewhere(`${folder}/${file}`, new Uint8Array(), 'replace')
       this.#written.set(data, [...(this.#written.get(data) ?? []), file])
     }
     const report = (error: Error) => {
@@ -54,7 +55,7 @@ export class Writers {
       checkAlone(writer, others, this.sharers, this.updates)
       const written = this.#written.get(data) ?? []
       const requested = this.requested.get(data)
-      const found = await disk.list(folder)
+      const found = disk.listElsewhere(folder)
       const isLoaded = checkCurrent(writer, found, written, requested)
       // Writers that share the data may start on the loaded copy together. The first one notes it.
       if (isLoaded && this.requested.delete(data)) this.#written.set(data, found)

@@ -1,6 +1,7 @@
 /** Turns a seed into the losses and returns of a database's hosts, and what its operator does in between. */
 import { stream } from '../../../src/adapters/index.ts'
 import { pick } from '../chance.ts'
+import { drawHealthyIoMs } from '../io-time.ts'
 
 const actions = [
   ...(['write', 'write', 'write', 'lose host', 'lose host', 'lose host', 'power off'] as const),
@@ -42,6 +43,8 @@ export interface LossAction {
 
 export interface LossPlan {
   readonly seed: number
+  /** As for `world`. */
+  readonly ioMs?: number
   /** Where a restore puts the data. */
   readonly into: 'files' | 'copy' | 'empty'
   /** The database has named storage, and none of its own. */
@@ -66,6 +69,7 @@ export function drawLossPlan(seed: string): LossPlan {
   })
   return {
     seed: 1 + draw.int(2 ** 30),
+    ioMs: drawHealthyIoMs(seed),
     into,
     isNamed: into !== 'files' && draw.int(3) === 0,
     actions: [

@@ -27,8 +27,11 @@ export interface LossResult extends Outcome {
   readonly files: readonly string[]
 }
 
-export async function runLoss(plan: LossPlan, { print }: RunOptions = {}): Promise<LossResult> {
-  const cluster = await RestoringCluster.start(plan.seed)
+export async function runLoss(
+  plan: LossPlan,
+  { print, instant }: RunOptions = {},
+): Promise<LossResult> {
+  const cluster = await RestoringCluster.start(plan.seed, instant ? 0 : plan.ioMs)
   const { world } = cluster.w
   const happened = trace(() => world.clock.monotonic(), print)
   const operator = new Operator(cluster, plan, happened)

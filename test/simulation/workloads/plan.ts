@@ -4,6 +4,7 @@ import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'
 import { drawPlan } from '../draw.ts'
 import { drawFaults } from '../draw-faults.ts'
+import { drawHealthyIoMs, drawIoMs } from '../io-time.ts'
 import { calmWeather, type Plan } from '../plan.ts'
 import { type Quality, qualities } from './programs.ts'
 
@@ -83,6 +84,7 @@ export function drawWorkPlan(seed: string): WorkPlan {
     pendingBytesMax: 2 ** 26,
     // A late copy of a status would bring back an old result of a check. NATS makes no copies.
     weather: isCalm ? calmWeather : { ...drawPlan(`${seed} weather`).weather, duplicate: 0 },
+    ioMs: isCalm ? drawHealthyIoMs(seed) : drawIoMs(seed),
     faults: isCalm ? [] : faults.filter(({ type }) => faultTypes.has(type)),
   }
   const count = 2 + draw.int(3)

@@ -93,7 +93,7 @@ export class Database {
     const server: Server = { host, index: Number(MESETA_INDEX), folder, readyMs, files: [] }
     const ended = new AbortController()
     const run = async () => {
-      server.files = await this.#world.ports(host).disk.list(folder)
+      server.files = this.#world.ports(host).disk.listElsewhere(folder)
       while (this.#plan.isGreedy && (await sleepUnless(ended.signal, clock, 50)))
         if (server.files.includes('journal')) this.#fill(server)
     }

@@ -1,6 +1,7 @@
 /** Turns a seed into a database, a restore of its data, and what goes wrong meanwhile. */
 import { stream } from '../../../src/adapters/index.ts'
 import { pick } from '../chance.ts'
+import { drawHealthyIoMs } from '../io-time.ts'
 
 const faults = [
   ...(['none', 'none', 'none', 'interrupt', 'kill', 'scheduler', 'master', 'agent'] as const),
@@ -9,6 +10,8 @@ const faults = [
 
 export interface RestorePlan {
   readonly seed: number
+  /** As for `world`. */
+  readonly ioMs?: number
   /** Where the data goes. In `place`, the disk has no room for a copy. */
   readonly into: 'files' | 'copy' | 'empty' | 'place'
   readonly count: number
@@ -63,6 +66,7 @@ export function drawRestorePlan(seed: string): RestorePlan {
     check === 'none' ? [] : [40_000, 40_000, ...(failures === 0 ? [100_000, 100_000] : [])]
   return {
     seed: 1 + draw.int(2 ** 30),
+    ioMs: drawHealthyIoMs(seed),
     into,
     check,
     failures,

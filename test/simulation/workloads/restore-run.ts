@@ -27,9 +27,9 @@ export interface RestoreResult extends Outcome {
 
 export async function runRestore(
   plan: RestorePlan,
-  { print }: RunOptions = {},
+  { print, instant }: RunOptions = {},
 ): Promise<RestoreResult> {
-  const cluster = await RestoringCluster.start(plan.seed)
+  const cluster = await RestoringCluster.start(plan.seed, instant ? 0 : plan.ioMs)
   const { world } = cluster.w
   const happened = trace(() => world.clock.monotonic(), print)
   const story = new Story(cluster, plan, happened)

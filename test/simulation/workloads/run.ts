@@ -88,6 +88,7 @@ class WorkRun {
         schedulerModule.children(options, { ports, cluster: defaultCluster, node: name }),
       commitMs: () => plan.weather.commitMs,
       diskMs: () => plan.weather.diskMs,
+      ioMs: air.ioMs,
       arrived: (subject, data) => air.arrived(name, subject, data),
       onLife: () => trace.note(name, 'starts', ''),
       onEvent: (_, what) => trace.note(name, 'fails', what),

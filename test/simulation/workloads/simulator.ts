@@ -1,4 +1,5 @@
 /** The simulator of services and jobs, and of their data. */
+import { drawHealthyIoMs } from '../io-time.ts'
 import { serve } from '../runner.ts'
 import { drawDataPlan } from './data-plan.ts'
 import { runData } from './data-run.ts'
@@ -15,5 +16,5 @@ serve(({ seed: whole }, options) => {
   if (isRestoreSeed(seed) && !seed.startsWith('loss:'))
     return runRestore(drawRestorePlan(seed), options)
   if (isLossSeed(seed)) return runLoss(drawLossPlan(seed), options)
-  return runData(drawDataPlan(seed), options)
+  return runData(drawDataPlan(seed), options, drawHealthyIoMs(seed))
 })
