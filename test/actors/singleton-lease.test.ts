@@ -1,6 +1,12 @@
 /** A singleton on nodes with a replicated state, where a lease keeps its copies apart. */
 import { replicatedState } from '../../actors/state/index.ts'
-import { LEASE_PREFIX, ListVariables, SnapshotVariables } from '../../protocol/state.ts'
+import {
+  ExpungeVariable,
+  FetchVariable,
+  LEASE_PREFIX,
+  ListVariables,
+  SnapshotVariables,
+} from '../../protocol/state.ts'
 import { type Context, child, type Node, pid, singleton, table } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { hostClock } from '../simulation/host-clock.ts'
@@ -14,7 +20,7 @@ const replicas = ['a', 'b', 'c']
 async function begin({ isStateLast = false } = {}) {
   const w = world()
   /** The nodes on which it has acted, in order, and when it last did. */
-  const acts = { nodes: [] as string[], lastMs: 0, ends: 0 }
+  const acts = { nodes: [] as string[], lastMs: 0, ends: 0, endsAtStarts: [] as number[] }
   const act = (cx: Context) => {
     if (acts.nodes.at(-1) !== cx.node) acts.nodes.push(cx.node)
     acts.lastMs = w.clock.monotonic()
@@ -24,7 +30,10 @@ async function begin({ isStateLast = false } = {}) {
   const behaviour = table<object, readonly [], undefined>({
     label: 'one',
     messages: [],
-    init: (_args, cx) => act(cx),
+    init(_args, cx) {
+      acts.endsAtStarts.push(acts.ends)
+      return act(cx)
+    },
     handlers: {},
     stopping(_state, cx) {
       acts.ends++
@@ -91,6 +100,29 @@ test('a copy that was frozen takes no turn once another one has acted', async ()
   await w.advance(15_000)
   // The oldest node starts a new copy, after the one on b has stopped in order.
   assert.equal([acts.nodes, acts.ends, actsNow(), failures], [['a', 'b', 'a'], 1, true, []])
+  await w.stop()
+})
+
+test('a node that is frozen between taking the lease and starting its copy waits for its turn again', async () => {
+  const { w, acts, actsNow, nodes, clocks } = await begin()
+  // After these restarts, b is the oldest node.
+  for (const node of ['b', 'c', 'a'].map((name) => nodes.get(name)!)) {
+    node.registry.stop(node.cell('one-singleton')!, { kind: 'shutdown' })
+    await w.advance(10)
+  }
+  // It finds the lease free while it still listens for older nodes.
+  const probe = await w.probe(nodes.get('a')!)
+  const name = `${LEASE_PREFIX}one`
+  const { version } = (await probe.ask(pid('state', 'a'), FetchVariable, { name })).value
+  await probe.ask(pid('state', 'a'), ExpungeVariable, { name, version })
+  await w.advance(1_000)
+  clocks.get('b')!.pause()
+  await w.advance(25_000)
+  assert.equal([acts.nodes, acts.ends], [['a', 'c'], 1])
+  clocks.get('b')!.resume()
+  await w.advance(15_000)
+  assert.equal([acts.nodes, actsNow()], [['a', 'c', 'b'], true])
+  assert.equal(acts.endsAtStarts, [0, 1, 2], 'each copy starts after all others have ended')
   await w.stop()
 })
 

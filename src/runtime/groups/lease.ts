@@ -42,6 +42,7 @@ export class Lease {
   readonly #state: Pid
   readonly #changed: () => void
   #token = ''
+  #untilMs = 0
   /** The last version that it has seen, and since when. */
   #seen = { version: '', sinceMs: 0 }
   /** Undefined while it is not wanted. Answers to an earlier round are ignored. */
@@ -52,6 +53,11 @@ export class Lease {
     this.#cx = cx
     this.#state = pid('state', cx.node)
     this.#changed = changed
+  }
+
+  /** Whether it is held and has not expired. */
+  get isValid(): boolean {
+    return this.isHeld && this.#cx.monotonic() < this.#untilMs
   }
 
   want(): void {
@@ -94,7 +100,8 @@ export class Lease {
         if (!stored.ok || !stored.value.changed) return again(POLL_MS)
         this.#seen = { version: stored.value.version, sinceMs: cx.monotonic() }
         this.isHeld = true
-        cx.fence(name, askedMs + LEASE_MS * (1 - CLOCK_DRIFT), { pauses: true })
+        this.#untilMs = askedMs + LEASE_MS * (1 - CLOCK_DRIFT)
+        cx.fence(name, this.#untilMs, { pauses: true })
         again(RENEW_MS)
         this.#changed()
       })

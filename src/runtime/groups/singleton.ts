@@ -110,12 +110,14 @@ function follow(state: State, cx: Context): void {
   const lease = state.lease === 'none' ? undefined : state.lease
   const isWanted = state.isOldest && !isEnding
   const mayRun = isWanted && (state.lease === 'none' || lease?.isHeld === true)
+  // A fence pauses an actor's turns, but not its start.
+  const mayStart = mayRun && state.hasListened && lease?.isValid !== false
   if (running !== undefined) {
     if (mayRun || state.isStopping) return
     if (!isEnding) cx.log('info', `${spec.id} moves to another node`)
     state.isStopping = true
     cx.stop(running, isEnding ? SHUTDOWN : undefined)
-  } else if (mayRun && state.hasListened) {
+  } else if (mayStart) {
     cx.log('info', `${spec.id} runs on this node`)
     const limit = { intensity: 10, periodMs: 10_000 }
     const supervisor = supervisorOf(`${spec.id}-supervisor`, spec, limit)
