@@ -35,6 +35,8 @@ export class Catalogs {
     const disk = host.storage.contents(this.#path)
     const { begin } = readProgress(disk)
     if (begin === (this.#begins.get(catalog) ?? 0)) return undefined
+    // A replica reports a truncation before that is on its disk.
+    if (begin < catalog.begin) return undefined
     const fresh = build(disk, catalog.next)
     if (fresh === undefined) return undefined
     this.#begins.set(catalog, begin)
