@@ -55,11 +55,8 @@ export const agentFeatures = {
   device_rules: 'MKNOD and read-only devices in an image',
 } as const
 
-/**
- * An agent that has never heard of these would ignore their fields. So it has one only if it says so.
- * A new field that the agent carries out needs a feature in this list.
- */
-export const declaredFeatures: readonly string[] = [
+/** The features that an offer lists if its agent has them. Frameworks look for them there. */
+const declaredFeatures: readonly string[] = [
   'options',
   'init',
   'container_names',

@@ -55,10 +55,4 @@ test('a privileged task needs both root and all paths of the host', async () => 
   assert.is(await errorWith({ ...asRoot, ...paths('/') }), undefined)
 })
 
-test('a task does not reach an agent that would ignore one of its options', async () => {
-  const [ignored, known] = await errorsOf([{ read_only: true }, { shm_size: 64 }], {}, [])
-  assert.match(ignored ?? '', /^container: the agent does not support .*read_only.*older release/)
-  assert.is(known, undefined)
-})
-
 test.run()

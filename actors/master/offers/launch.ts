@@ -134,7 +134,6 @@ function launchContext({ framework, agent, role }: Acceptance): LaunchContext {
     role,
     isTaken: (id) => framework.tasks.has(id) || framework.unreachable.has(id),
     runningExecutor: (id) => agent.executors.get(framework.id)?.get(id),
-    features: agent.info.features,
     supportsLimits: agent.capabilities.includes('TASK_RESOURCE_LIMITS'),
   }
 }

@@ -25,7 +25,6 @@ import {
   withoutAllocation,
   withReservations,
 } from '../../../src/resources/index.ts'
-import { featuresNeeded, unknownFeature } from '../../../src/workloads/fit/features.ts'
 import { oncePerDocument } from '../books/interning.ts'
 import {
   checkProblem,
@@ -48,7 +47,6 @@ export interface LaunchContext {
   readonly runningExecutor: (executorId: string) => ExecutorInfo | undefined
   /** Whether the agent supports `limits`. */
   readonly supportsLimits: boolean
-  readonly features?: AgentInfo['features']
 }
 
 /** The resources of the offers that a valid launch uses, without allocation. */
@@ -139,7 +137,6 @@ function taskProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean): 
     (health_check && healthCheckProblem(health_check, 'health_check')) ??
     environmentProblem(task.command?.environment, 'command.environment') ??
     containerProblem(task.container, 'container') ??
-    ignoredProblem(task, context, 'container') ??
     limitsProblem(task, context, inGroup)
   )
 }
@@ -152,16 +149,6 @@ function warningProblem(task: TaskInfo): Problem {
     return 'time_warning.signal: must be a signal that a program can handle'
   if (time_warning.before.nanoseconds <= 0) return 'time_warning.before: must be more than 0'
   return container?.type === 'DOCKER' ? 'time_warning: needs a container of type MESOS' : undefined
-}
-
-/** An agent refuses what it knows that it lacks, but not what it has never heard of. */
-function ignoredProblem(
-  { container }: Pick<TaskInfo, 'container'>,
-  { features }: LaunchContext,
-  fieldPath: string,
-): Problem {
-  const unknown = container && unknownFeature(features, featuresNeeded([{ container }]))
-  return unknown && `${fieldPath}: the agent does not support ${unknown}`
 }
 
 function limitsProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean): Problem {
@@ -226,8 +213,7 @@ function executorProblem(executor: ExecutorInfo, context: LaunchContext): Proble
   }
   return (
     environmentProblem(command?.environment, 'executor.command.environment') ??
-    containerProblem(container, 'executor.container') ??
-    ignoredProblem(executor, context, 'executor.container')
+    containerProblem(container, 'executor.container')
   )
 }
 

@@ -2,7 +2,7 @@
  * The optional features that a task needs from its agent. A feature is listed only if an agent
  * without it refuses the task (actors/containers/isolators/), or would ignore one of its fields.
  */
-import { type AgentInfo, agentFeatures, declaredFeatures } from '../../../protocol/v1/agent.ts'
+import { type AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
 import { imageSource } from '../../containers/images/index.ts'
 import { imageOptionIn } from '../../containers/linux-options.ts'
 import type { TaskSpec } from '../../framework/index.ts'
@@ -95,10 +95,7 @@ function wantedAmong(needed: Partial<Record<Feature, boolean>>): Feature[] {
   return (Object.keys(needed) as Feature[]).filter((name) => needed[name])
 }
 
-/**
- * `images: it does not run as root`, or undefined. An agent that does not report a feature may have
- * it, unless it must declare it.
- */
+/** `images: it does not run as root`, or undefined. */
 export function missingFeature(
   { features = [] }: Pick<AgentInfo, 'features'>,
   needed: readonly Feature[],
@@ -107,35 +104,14 @@ export function missingFeature(
     const missing = features.find(({ name }) => name === feature)?.missing
     if (missing !== undefined) return `${agentFeatures[feature]}: ${missing}`
   }
-  return unknownFeature(features, needed)
-}
-
-/** The same for a feature whose fields the agent would ignore. */
-export function unknownFeature(
-  features: AgentInfo['features'] = [],
-  needed: readonly Feature[],
-): string | undefined {
-  const unknown = needed.find(
-    (feature) =>
-      declaredFeatures.includes(feature) && !features.some(({ name }) => name === feature),
-  )
-  return unknown && `${agentFeatures[unknown]}: it runs an older release of Meseta`
+  return undefined
 }
 
 /** The same check for an offer, which has only the names: `does not support images`. */
 export function missingInOffer(
-  offer: {
-    readonly missing_features?: readonly string[]
-    readonly declared_features?: readonly string[]
-  },
+  offer: { readonly missing_features?: readonly string[] },
   needed: readonly Feature[],
 ): string | undefined {
-  for (const feature of needed)
-    if (
-      declaredFeatures.includes(feature)
-        ? !offer.declared_features?.includes(feature)
-        : offer.missing_features?.includes(feature)
-    )
-      return `does not support ${agentFeatures[feature]}`
-  return undefined
+  const missing = needed.find((feature) => offer.missing_features?.includes(feature))
+  return missing && `does not support ${agentFeatures[missing]}`
 }

@@ -102,17 +102,16 @@ test('the size of a tmpfs is its last one, in any unit', () => {
   )
 })
 
-test('an agent that does not declare a feature gets no task whose field it would ignore', () => {
-  const [older, newer] = [[{ name: 'images' }], [{ name: 'images' }, { name: 'options' }]]
+test('an agent that lacks container options gets no task with one', () => {
   const needed = featuresOf(documentOf({ sidecar: { a: { image, read_only: true } } }))
-  for (const features of [older, []]) {
-    assert.match(missingFeature({ features }, needed) ?? '', /read_only.*an older release/)
-    assert.match(missingInOffer(featuresInOffer(features), needed) ?? '', 'does not support')
-  }
-  assert.is(missingFeature({ features: newer }, needed), undefined)
-  assert.is(missingInOffer(featuresInOffer(newer), needed), undefined)
-  const known = featuresOf(documentOf({ cap_drop: 'ALL', ulimits: { core: 0 }, shm_size: 64 }))
-  assert.is(missingInOffer(featuresInOffer(older), known), undefined)
+  const lacking = [{ name: 'images' }, { name: 'options', missing: 'it has no crun' }]
+  assert.match(missingFeature({ features: lacking }, needed) ?? '', /read_only.*it has no crun/)
+  assert.match(missingInOffer(featuresInOffer(lacking), needed) ?? '', 'does not support')
+  const features = [{ name: 'images' }, { name: 'options' }]
+  assert.is(missingFeature({ features }, needed), undefined)
+  assert.is(missingInOffer(featuresInOffer(features), needed), undefined)
+  const others = featuresOf(documentOf({ cap_drop: 'ALL', ulimits: { core: 0 }, shm_size: 64 }))
+  assert.is(missingInOffer(featuresInOffer(lacking), others), undefined)
 })
 
 test.run()
