@@ -83,7 +83,7 @@ export const WriteSession = answered(
     write_session: Type.Object({
       /** False: the command has not read the previous input. Send it again. */
       taken: Type.Boolean(),
-      /** The agent knows `piece`, so input whose answer is lost can be sent again. */
+      /** COMPAT(0.9.0): its command sends input again only if this is true. It always is. */
       repeatable: Type.Optional(Type.Boolean()),
     }),
   },

@@ -4,7 +4,7 @@
  * documents.
  *
  * A change whose answer is lost may be sent again if it has a `request_id`: it takes effect once,
- * and gets the same answer. Schedulers that support this say `repeatable` in every answer.
+ * and gets the same answer.
  */
 import { type AnyOf, validator } from '../family.ts'
 import { GetScheduler } from '../scheduler-identity.ts'

@@ -9,7 +9,7 @@ import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError } from '../base/command-error.ts'
 import { withResolvers } from '../base/with-resolvers.ts'
-import { InputSender, withRetry } from '../sandbox/retrying.ts'
+import { sendInput, withRetry } from '../sandbox/retrying.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
 import { ignoreRefusal } from './refusals.ts'
@@ -207,11 +207,10 @@ export function callTo(
   { client, agentId }: Pick<SessionOptions, 'client' | 'agentId'>,
   advice: string = reconnect,
 ): SessionCall {
-  const sender = new InputSender()
   const call: SessionCall = async (message, fields) => {
     if (!('write_session' in fields)) return withRetry(() => client.agent(agentId, message, fields))
     const input = fields.write_session as Payload<typeof WriteSession>['write_session']
-    const write_session = await sender.send(async (piece) => {
+    const write_session = await sendInput(async (piece) => {
       const numbered = { write_session: { ...input, piece } }
       return (await client.agent(agentId, WriteSession, numbered)).write_session
     })

@@ -10,9 +10,7 @@ import type { Clock, Random } from '../runtime/ports.ts'
 /** Sends a call. Rejects with an error that has a `code`. */
 export type Send = (call: object, timeoutMs?: number) => Promise<object>
 
-/** The scheduler writes a change to its replicas before it answers. */
-const CHANGE_TIMEOUT_MS = 10_000
-/** For a change that can be repeated. */
+/** How long to wait for the answer to a change, before it is repeated. */
 const ATTEMPT_MS = 3000
 /** How long to repeat a change. A new scheduler takes over within seconds. */
 const REPEAT_MS = 30_000
@@ -22,8 +20,6 @@ export class SchedulerCalls {
   readonly #clock: Clock
   readonly #random: Random
   readonly #retryTimeoutMs: number
-  /** Whether the present scheduler knows ids, according to its last answer. */
-  #isRepeatable = false
 
   /** @param retryTimeoutMs how long to wait for a leading scheduler */
   constructor(clock: Clock, random: Random, retryTimeoutMs: number) {
@@ -38,14 +34,11 @@ export class SchedulerCalls {
     const beginMs = this.#clock.monotonic()
     let lost: unknown
     for (;;) {
-      const changeMs = this.#isRepeatable ? ATTEMPT_MS : CHANGE_TIMEOUT_MS
       try {
-        const answer = await send(document, isChange ? changeMs : undefined)
-        this.#isRepeatable = (answer as { repeatable?: boolean }).repeatable === true
-        return answer
+        return await send(document, isChange ? ATTEMPT_MS : undefined)
       } catch (error) {
         const { code } = error as { code?: unknown }
-        if (code === 'TIMEOUT' && isChange && this.#isRepeatable) lost = error
+        if (code === 'TIMEOUT' && isChange) lost = error
         else if (code !== 'NO_RESPONDERS') throw error
         const limitMs = lost === undefined ? this.#retryTimeoutMs : REPEAT_MS
         if (this.#clock.monotonic() - beginMs >= limitMs) throw lost ?? error

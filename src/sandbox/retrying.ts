@@ -12,30 +12,18 @@ const pauseMs = 250
 const away = ['', 'NO_RESPONDERS', 'TIMEOUT']
 
 /** Repeats an attempt while nobody answers. Rejects with its last error, which has a `code`. */
-export function withRetry<T>(
-  attempt: () => Promise<T>,
-  codes: readonly string[] = away,
-): Promise<T> {
-  const mayPass = (error: unknown) => codes.includes((error as { code: string }).code)
+export function withRetry<T>(attempt: () => Promise<T>): Promise<T> {
+  const mayPass = (error: unknown) => away.includes((error as { code: string }).code)
   return retry(realTime, { everyMs: pauseMs, forMs: retryTimeoutMs, mayPass }, attempt)
 }
 
 /**
- * Sends input to one session. Input whose answer was lost is sent again if the agent knows it by its
- * number, so that it neither gets lost nor arrives twice.
+ * Sends input to a session. Input whose answer was lost is sent again. The agent knows it by its
+ * number, so it neither gets lost nor arrives twice.
  */
-export class InputSender {
-  #isRepeatable = false
-
-  async send<Answer extends { readonly repeatable?: boolean }>(
-    attempt: (piece: number) => Promise<Answer>,
-  ): Promise<Answer> {
-    const piece = randomPiece()
-    const codes = this.#isRepeatable ? away : ['NO_RESPONDERS']
-    const answer = await withRetry(() => attempt(piece), codes)
-    this.#isRepeatable = answer.repeatable === true
-    return answer
-  }
+export function sendInput<Answer>(attempt: (piece: number) => Promise<Answer>): Promise<Answer> {
+  const piece = randomPiece()
+  return withRetry(() => attempt(piece))
 }
 
 /** 48 random bits. */

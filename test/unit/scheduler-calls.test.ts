@@ -26,22 +26,15 @@ function scheduler(...answers: ReadonlyArray<object | string>) {
 }
 
 test('a change is repeated with its id until it is answered', async () => {
-  const knowing = { repeatable: true }
-  const { call, ids } = scheduler(knowing, 'TIMEOUT', 'NO_RESPONDERS', 'TIMEOUT', knowing)
+  const answer = { start_job: {} }
+  const { call, ids } = scheduler(answer, 'TIMEOUT', 'NO_RESPONDERS', 'TIMEOUT', answer)
   await call('GET_JOBS')
-  assert.equal(await call('START_JOB'), knowing)
+  assert.equal(await call('START_JOB'), answer)
   assert.is(ids.length, 5)
   assert.is(ids[0], undefined)
   assert.is(new Set(ids.slice(1)).size, 1)
   await call('START_JOB')
   assert.is.not(ids[5], ids[4])
-})
-
-test('a change is sent once to a scheduler that does not know ids', async () => {
-  const { call, ids } = scheduler({}, 'TIMEOUT')
-  await call('GET_JOBS')
-  assert.is(await call('START_JOB'), 'TIMEOUT')
-  assert.is(ids.length, 2)
 })
 
 test('a call waits for a leading scheduler, but not for ever', async () => {
@@ -50,8 +43,7 @@ test('a call waits for a leading scheduler, but not for ever', async () => {
 })
 
 test('a change that is never answered ends with the time-out, not with the last error', async () => {
-  const { call } = scheduler({ repeatable: true }, 'TIMEOUT', 'NO_RESPONDERS')
-  await call('GET_JOBS')
+  const { call } = scheduler('TIMEOUT', 'NO_RESPONDERS')
   assert.is(await call('START_JOB'), 'TIMEOUT')
 })
 

@@ -248,6 +248,7 @@ function dispatch(
 ): void {
   const { cx, lists } = state
   const { type } = call
+  // COMPAT(0.9.0): its command and gateway repeat a change only after an answer with `repeatable`.
   const common = { repeatable: true, ...namespacesFor(state, caller) }
   const done = (answer: object) => send(ok({ repeatable: true, ...answer }))
   const id = 'request_id' in call ? call.request_id : undefined

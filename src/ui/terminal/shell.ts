@@ -3,7 +3,7 @@
  * agent ends it when nobody has read its output for 20 s, so a closed page leaves nothing behind.
  */
 
-import { InputSender, withRetry } from '../../sandbox/retrying.ts'
+import { sendInput, withRetry } from '../../sandbox/retrying.ts'
 import { callShell } from '../calls.ts'
 import type { Container } from '../view-models/index.ts'
 
@@ -50,12 +50,11 @@ export function openShell(options: ShellOptions): Shell {
     command: { value: command, environment: { variables } },
     tty_info: { window_size: size },
   })
-  const sender = new InputSender()
   const send = async (input: object) => {
     // The agent refuses input for a session that it does not know yet.
     await opened
-    return sender.send((piece) =>
-      callShell<{ taken: boolean; repeatable?: boolean }>(agent, 'WRITE_SESSION', {
+    return sendInput((piece) =>
+      callShell<{ taken: boolean }>(agent, 'WRITE_SESSION', {
         container_id,
         piece,
         ...input,

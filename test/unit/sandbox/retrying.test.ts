@@ -1,4 +1,4 @@
-import { InputSender } from '../../../src/sandbox/retrying.ts'
+import { sendInput } from '../../../src/sandbox/retrying.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('input of sessions')
@@ -6,14 +6,13 @@ const test = suite('input of sessions')
 const failure = (code: string) => Object.assign(new Error(code), { code })
 
 /** An agent whose first answer is lost after the input has arrived. */
-function agent(answer: { readonly repeatable?: boolean }) {
-  const sender = new InputSender()
+function agent() {
   const arrived: number[] = []
   const send = (lost: string) => {
     let isLost = lost !== ''
-    return sender.send(async (piece) => {
+    return sendInput(async (piece) => {
       arrived.push(piece)
-      if (!isLost) return answer
+      if (!isLost) return { taken: true }
       isLost = false
       throw failure(lost)
     })
@@ -22,21 +21,12 @@ function agent(answer: { readonly repeatable?: boolean }) {
 }
 
 test('input whose answer is lost is sent again with its number', async () => {
-  const { send, arrived } = agent({ repeatable: true })
+  const { send, arrived } = agent()
   await send('')
   await Promise.all([send('TIMEOUT'), send('')])
   await send('')
   assert.is(arrived.length, 5)
   assert.is(new Set(arrived).size, 4)
-})
-
-test('input is never sent again to an agent that would take it twice', async () => {
-  const { send, arrived } = agent({})
-  await send('')
-  assert.is(await send('TIMEOUT').catch(({ code }) => code), 'TIMEOUT')
-  assert.is(arrived.length, 2)
-  await send('NO_RESPONDERS')
-  assert.is(arrived.length, 4)
 })
 
 test.run()
