@@ -23,7 +23,7 @@ export const GetScheduler = answered(
     get_scheduler: Type.Object({
       scheduler: SchedulerIdentity,
       /** The ids that its framework has had, the latest first. They are part of the paths of sandboxes. */
-      framework_ids: Type.Optional(Type.Array(Type.String())),
+      framework_ids: Type.Array(Type.String()),
     }),
   },
 )

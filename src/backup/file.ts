@@ -52,7 +52,7 @@ const Header = Type.Object({
   cluster: Type.String(),
   /** When the backup began, in ISO 8601. */
   saved: Type.String(),
-  /** Of the command that wrote it. Absent up to 0.3.0. */
+  /** Of the command that wrote it. The oldest files lack it. */
   release: Type.Optional(Type.String()),
   /** Names of the parts. */
   parts: Type.Array(Type.String()),

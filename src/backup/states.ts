@@ -30,7 +30,7 @@ const SavedState = Type.Object({
   variables: Type.Array(
     Type.Object({ name: Type.String({ minLength: 1, maxLength: 256 }), value: Bytes }),
   ),
-  /** Only for the scheduler: the services whose data is not in the backup. Absent up to 0.5.0. */
+  /** Only for the scheduler: the services whose data is not in the backup. Backups that have no data of any service lack it. */
   uncovered: Type.Optional(
     Type.Array(Type.Object({ service: Type.String(), data: Type.String() })),
   ),
@@ -69,8 +69,6 @@ export async function stateReplicas(cluster: Cluster): Promise<Map<string, Repli
 async function logOf({ ask }: Cluster, { node, actors }: NodeInfo, id: string): Promise<string> {
   const logs = actors.filter(({ label }) => label === 'log replica').map((each) => each.id)
   if (logs.length === 1) return logs[0]!
-  // The scheduler of release 0.2.0 cannot be asked.
-  if (id === schedulerStateId) return 'scheduler-log'
   return (await ask(pid(id, node), LocateState, {})).log
 }
 

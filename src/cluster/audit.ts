@@ -1,7 +1,7 @@
 /** Reads the audit records of a cluster, and reports the changes that no master or agent sees. */
 import { type AuditQuery, type AuditRecord, GetAudit, ReportAudit } from '../../protocol/audit.ts'
 import type { Reply } from '../../protocol/message.ts'
-import { CommandError, codeOf, commandError } from '../base/command-error.ts'
+import { codeOf, commandError } from '../base/command-error.ts'
 import { type AuditEntry, bounded, fitting } from '../security/audit/records.ts'
 import { type ClusterClient, type ConnectionOptions, withCluster } from './connection.ts'
 import { unixUser } from './unix-user.ts'
@@ -39,9 +39,7 @@ async function readPage({ request, subjects }: ClusterClient, get_audit: AuditQu
   } catch (error) {
     if (codeOf(error) === 'NO_RESPONDERS')
       throw commandError('NO_LEADER', { cluster: subjects.cluster })
-    if (codeOf(error) !== 'INVALID_MESSAGE') throw error
-    const problem = 'the leading master is of a release that keeps no audit records'
-    throw new CommandError('INVALID_MESSAGE', problem, 'Upgrade the masters.')
+    throw error
   }
 }
 

@@ -25,16 +25,13 @@ export async function awaitDrained(
     const found = get_agents.agents.find((agent) => idOf(agent) === id)
     if (found !== undefined && found.drain_info?.state !== 'DRAINING') return
     if (get_agents.recovered_agents.some((info) => info.id?.value === id)) continue
-    // This list has a draining agent in every state. A master before 0.4.0 omits the ids of unreachable ones.
+    // This list has a draining agent in every state.
     const { agents } = await readAgents(client.master).catch((error) => {
       // For a registered agent, it serves only a warning.
       if (found === undefined || !(error instanceof CommandError)) throw error
       return { agents: [] }
     })
-    const { state, drained } =
-      agents.find((agent) => agent.id === id) ??
-      agents.find((agent) => agent.id === '' && found === undefined) ??
-      {}
+    const { state, drained } = agents.find((agent) => agent.id === id) ?? {}
     if (drained || (state === undefined && found === undefined)) return
     if (state === 'unreachable')
       throw new CommandError(

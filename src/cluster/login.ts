@@ -31,7 +31,7 @@ export function kindOfLogin(options: Options): 'task' | 'other' | undefined {
 
 /**
  * The principal to record in a reservation or a volume. A member gets her own name by default,
- * because rules, and masters of earlier releases, may not let her remove one without it.
+ * because rules may not let her remove one without it.
  */
 export function principalFor(options: Options & { readonly principal: string }): string {
   if (options.principal !== '' || !isMember(options)) return options.principal

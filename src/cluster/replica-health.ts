@@ -23,15 +23,11 @@ export interface Place {
 
 /** The replicas of all nodes that answer. */
 export async function findReplicas(client: ClusterClient): Promise<Place[]> {
-  return (await nodesOf(client, { matching: 'log replica' })).flatMap(({ node, kind, actors }) =>
-    actors
-      .filter(({ label }) => label === 'log replica')
-      // Nodes before 0.4.0 do not tell their kind.
-      .map(({ id }) => ({
-        node,
-        log: id,
-        kind: kind ?? (id === 'log' ? 'master' : id.split('-')[0]!),
-      })),
+  return (await nodesOf(client, { matching: 'log replica' })).flatMap(
+    ({ node, kind = '', actors }) =>
+      actors
+        .filter(({ label }) => label === 'log replica')
+        .map(({ id }) => ({ node, log: id, kind })),
   )
 }
 
@@ -51,7 +47,9 @@ export async function lookAtReplicas(ask: Ask, places: readonly Place[]): Promis
       return report(node, kind, { log, replicas, ...(ensemble && { ensemble }) })
     }),
     ...[...groupBy(answers, ({ log }) => log)].map(([log, own]) => {
-      const all = new Set(own.flatMap(({ node, replicas = [] }) => [node, ...replicas]))
+      const all = new Set(
+        own.flatMap(({ node, ensemble }) => [node, ...(ensemble?.replicas ?? [])]),
+      )
       const silent = [...all].filter(
         (node) => !heard.some((each) => each.log === log && each.node === node),
       )
@@ -63,7 +61,7 @@ export async function lookAtReplicas(ask: Ask, places: readonly Place[]): Promis
   ]
 }
 
-/** Only these tell for how long a replica has been silent. Nodes before 0.4.0 have none. */
+/** Only these tell for how long a replica has been silent. */
 async function reportsOf(ask: Ask, nodes: ReadonlySet<string>): Promise<AgedReport[]> {
   const asked = [...nodes].map((node) =>
     ask(pid(healthReporterId, node), GetReport, {}, reportMs).then(

@@ -74,14 +74,14 @@ export async function look(ask: Ask, log: string, node: string): Promise<Answer>
   try {
     const to = pid(log, node)
     const answer = await ask(to, Positions, { report_disk: true })
-    const { replicas, ensemble, disk_error, status, begin, end, promised, learned } = answer
+    const { ensemble, disk_error, status, begin, end, promised, learned } = answer
     // It may not have read its disk, and then knows nothing of the log.
     if (disk_error !== undefined) return { replica: { node, status, disk_error } }
     const positions = { status, begin, end, promised, learned }
     // With an empty holder the answer only reports the current lease.
     const { holder, remaining_ms } = await ask(to, Canvass, { holder: '' })
     const lease = holder === undefined ? {} : { holder, remaining_ms }
-    return { replica: { node, ...positions, ...lease }, replicas, ensemble }
+    return { replica: { node, ...positions, ...lease }, ensemble }
   } catch (error) {
     if (error instanceof CommandError) return { replica: { node, status: 'no answer' } }
     throw error

@@ -1,6 +1,6 @@
 /** Reading files of a task's sandbox from its agent. */
 import { posix } from 'node:path'
-import { FollowFile, ReadFile } from '../../protocol/operator/index.ts'
+import { FollowFile } from '../../protocol/operator/index.ts'
 import { CommandError } from '../base/command-error.ts'
 import { type FollowCall, readParts } from '../sandbox/sandbox-file.ts'
 import type { ClusterClient } from './connection.ts'
@@ -38,7 +38,6 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
   const call = followCall(file)
   let { offset = 0 } = file
   let troubleMs: number | undefined
-  let hasWarned = false
   const name = posix.basename(path)
   const skipped = (bytes: number) => {
     offset += bytes
@@ -46,21 +45,8 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
       `warning: ${bytes} bytes of ${name} are missing here, because the agent rotated them away; --output-max or output_max keeps more`,
     )
   }
-  // A task that an agent of release 0.3 started leaves no note of its rotations. Checked at the end
-  // too, because a new file may outgrow the offset between two reads.
-  const checkRotation = async () => {
-    if (warn === undefined || hasWarned) return
-    const look = (path: string) => call({ path, offset: 0, length: 0 }).catch(() => undefined)
-    if ((await look(`${path}.1`)) === undefined) return
-    if ((await look(path))?.first !== undefined || hasWarned) return
-    hasWarned = true
-    warn(
-      `warning: output may have been skipped, because the agent rotated ${name} (--task-output-max); the sandbox has the previous part in ${name}.1`,
-    )
-  }
   const restarted = () => {
     offset = 0
-    void checkRotation()
   }
   for (;;) {
     // Checked before the file is read, so that output written in between is read now.
@@ -79,7 +65,7 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
         offset += data.length
         troubleMs = undefined
       }
-      return await checkRotation()
+      return
     } catch (error) {
       if (!(error instanceof CommandError) || error.code === 'DENIED') throw error
       // The task has not started, or its sandbox is gone.
@@ -94,28 +80,13 @@ export async function followFile({ write, ended, warn, ...file }: FollowOptions)
   }
 }
 
-/** Requests parts of files from an agent; an older agent is asked in the way that it knows. */
+/** Requests parts of files from an agent. */
 export function followCall({
   client,
   agentId,
 }: Pick<FollowOptions, 'client' | 'agentId'>): FollowCall {
-  let isOld = false
-  const readFile: FollowCall = async ({ path, offset, length, wait_ms = 0 }) => {
-    const read_file = { path, offset, ...(length !== undefined && { length }) }
-    const { read_file: part } = await client.agent(agentId, ReadFile, { read_file })
-    if (part.data.length === 0 && wait_ms > 0)
-      await new Promise((resolve) => setTimeout(resolve, pauseMs))
-    return { ...part, offset, ended: false }
-  }
   return async (request) => {
-    if (isOld) return readFile(request)
-    try {
-      const follow_file = { ...request, across_rotations: true }
-      return (await client.agent(agentId, FollowFile, { follow_file })).follow_file
-    } catch (error) {
-      if (!(error instanceof CommandError) || error.code !== 'INVALID_MESSAGE') throw error
-      isOld = true
-      return readFile(request)
-    }
+    const follow_file = { ...request, across_rotations: true }
+    return (await client.agent(agentId, FollowFile, { follow_file })).follow_file
   }
 }

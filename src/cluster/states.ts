@@ -43,8 +43,8 @@ export class RemoteState {
       } catch (error) {
         const code = codeOf(error)
         if (code === 'NOT_UNDERSTOOD') {
-          const problem = `${this.#id} on ${node} does not know ${message.name}, so it is not a state, or of release 0.4.0 or earlier`
-          throw new CommandError(code, problem, 'Upgrade its hosts, and restart its nodes.')
+          const problem = `${this.#id} on ${node} does not know ${message.name}, so it is not a state`
+          throw new CommandError(code, problem, 'Choose a state with --state.')
         }
         const movesOn = !isChange && this.#nodes.length > 1 && doubtful.includes(code)
         if (!(movesOn || passing.includes(code)) || performance.now() >= untilMs) throw error
@@ -61,8 +61,7 @@ export class RemoteState {
     for (;;) {
       const page = { after: all.at(-1) ?? after, limit: Math.min(pageLength, limit - all.length) }
       const { names, more } = await this.ask(ListVariables, { prefix, ...page })
-      // Nodes of release 0.4.0 answer with all names.
-      for (const name of names) if (name > page.after) all.push(name)
+      all.push(...names)
       if (!more || all.length >= limit) return all
     }
   }
@@ -106,7 +105,7 @@ export async function findState(
 export async function serviceOf(ask: Ask, id: string, { node }: NodeInfo): Promise<string> {
   const located = await ask(pid(id, node), LocateState, {}).catch(() => undefined)
   if (located?.name !== undefined) return located.name
-  // Nodes of release 0.4.0 do not tell it, but a service's nodes are named after it.
+  // A state that is starting may not answer, but a service's nodes are named after it.
   return /^(.+)-\d+$/.exec(node)?.[1]?.replaceAll(':', '/') ?? ''
 }
 

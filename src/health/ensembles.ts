@@ -4,9 +4,7 @@ import type { Ensemble } from '../../protocol/log.ts'
 /** What a replica has said. */
 export interface Told {
   readonly replica: { readonly status: string }
-  /** Nodes of all replicas of its log. */
-  readonly replicas?: readonly string[] | undefined
-  /** Absent from older releases. */
+  /** Absent if it does not answer, or cannot read its disk. */
   readonly ensemble?: Ensemble | undefined
 }
 
@@ -16,10 +14,7 @@ export function latestEnsembles(answers: readonly Told[]): Ensemble[] {
   // An empty replica knows only its settings, which may be out of date.
   const told = answers.every(isEmpty) ? answers : answers.filter((answer) => !isEmpty(answer))
   const known = told
-    .map(({ ensemble, replicas = [] }): Ensemble => {
-      const quorum = Math.floor(replicas.length / 2) + 1
-      return ensemble ?? { version: 0, replicas: [...replicas], quorum }
-    })
+    .flatMap(({ ensemble }) => ensemble ?? [])
     .filter(({ replicas }) => replicas.length > 0)
   const latest: Ensemble[] = []
   for (const ensemble of known.sort((a, b) => b.version - a.version)) {

@@ -4,15 +4,10 @@ import {
   type AgedReport,
   type AgentHealth,
   GetAgentHealth,
-  GetAgents,
   GetHealthReports,
-  GetMaster,
-  GetMetrics,
-  noAnswer,
   type OverdueVictim,
   type Verdict,
 } from '../../protocol/operator/index.ts'
-import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import type { ServiceState, UnusedVolume } from '../../protocol/work/index.ts'
 
 /** `none`: the cluster runs without one. `denied`: the login may not ask it. */
@@ -51,8 +46,6 @@ export interface OrphanedVolume
 export type AskMaster = <M extends Message>(call: M) => Promise<Reply<M>>
 
 const codeOf = (error: unknown) => (error as { readonly code?: string }).code ?? ''
-/** A master before 0.4.0 does not know the call. */
-const isUnknownCall = (error: unknown) => codeOf(error) === 'INVALID_MESSAGE'
 
 /** The leader has them at hand, so hosts that are down delay this by a second at most. */
 export async function readFacts(ask: AskMaster): Promise<Facts & { agents: Agents }> {
@@ -73,58 +66,9 @@ function readReports(
 ): Promise<Pick<Facts, 'reports' | 'verdict' | 'overdue_victims'>> {
   return ask(GetHealthReports)
     .then(({ get_health_reports }) => get_health_reports)
-    .catch(async (error) =>
-      isUnknownCall(error) ? { reports: await reportsOfOldMaster(ask) } : Promise.reject(error),
-    )
     .catch((error) => (codeOf(error) === 'DENIED' ? { reports: [] } : Promise.reject(error)))
 }
 
-export function readAgents(ask: AskMaster): Promise<Agents> {
-  return ask(GetAgentHealth).then(
-    ({ get_agent_health }) => get_agent_health,
-    (error) => (isUnknownCall(error) ? agentsOfOldMaster(ask) : Promise.reject(error)),
-  )
-}
-
-async function metricsOf(ask: AskMaster): Promise<Map<string, number | undefined>> {
-  const { get_metrics } = await ask(GetMetrics)
-  return new Map(get_metrics.metrics.map(({ name, value }) => [name, value]))
-}
-
-async function reportsOfOldMaster(ask: AskMaster): Promise<AgedReport[]> {
-  const [{ get_master }, metrics] = await Promise.all([ask(GetMaster), metricsOf(ask)])
-  const { masters = [] } = get_master
-  const replicas = masters.map((node) => ({
-    node,
-    status: metrics.get(`registrar/log/replicas/${node}/reachable`) === 0 ? noAnswer : 'VOTING',
-  }))
-  const ensemble = { version: 0, replicas: masters, quorum: Math.floor(masters.length / 2) + 1 }
-  const logs = [{ log: 'log', ensemble, replicas }]
-  return [{ node: '', kind: 'master', host: '', age_ms: 0, logs }]
-}
-
-/** It only counts the unreachable ones. */
-async function agentsOfOldMaster(ask: AskMaster): Promise<Agents> {
-  const [{ get_agents }, metrics] = await Promise.all([
-    ask(GetAgents),
-    metricsOf(ask).catch((error) =>
-      codeOf(error) === 'DENIED' ? undefined : Promise.reject(error),
-    ),
-  ])
-  const away = get_agents.agents.filter(({ active }) => !active)
-  const unreachable = metrics?.get('master/slaves_unreachable') ?? 0
-  return {
-    active: get_agents.agents.length - away.length,
-    agents: [
-      ...away.map(({ agent_info, deactivated }) =>
-        healthOf(agent_info, deactivated ? 'deactivated' : 'disconnected'),
-      ),
-      ...get_agents.recovered_agents.map((info) => healthOf(info, 'awaited')),
-      ...Array<AgentHealth>(unreachable).fill({ id: '', state: 'unreachable' }),
-    ],
-  }
-}
-
-function healthOf({ id, hostname }: AgentInfo, state: AgentHealth['state']): AgentHealth {
-  return { id: id?.value ?? '', hostname, state }
+export async function readAgents(ask: AskMaster): Promise<Agents> {
+  return (await ask(GetAgentHealth)).get_agent_health
 }

@@ -9,6 +9,6 @@ export function preemptionProblems([first, ...others]: readonly OverdueVictim[])
   const cause = `the ${kind} ${id} on ${hostname} is preempted for the role ${for_role}, and should have ended ${Math.round(overdue_ms / 1000)} s ago${more}`
   const end =
     kind === 'task' ? `Run "meseta task kill ${id} --grace-ms 0". If it stays, look` : 'Look'
-  const next = `${end} for a process that hangs on ${hostname}, and upgrade the agent there if it is older than the masters.`
+  const next = `${end} for a process that hangs on ${hostname}.`
   return [problem('preemption-overdue', undefined, cause, next)]
 }

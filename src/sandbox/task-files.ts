@@ -11,7 +11,7 @@ import { sandboxPath } from './task.ts'
 /** What the scheduler of services and jobs remembers of a task. */
 export interface RecordedTask {
   readonly task_id: string
-  /** Absent from records of release 0.2.0. */
+  /** The oldest stored records lack it. */
   readonly agent_id?: string | undefined
   readonly hostname: string
   /** An init task or sidecar of it, in place of the main task. */

@@ -39,14 +39,13 @@ export async function runWithLogin(
   const first = await ask(false, leaseTimeoutMs).catch((error) => {
     if (error instanceof CommandError && error.details.needs_role !== undefined)
       throw new CommandError(error.code, error.message, issue, { details: error.details })
-    // A scheduler of 0.4.0 looks for a service of that name.
-    if (codeOf(error) !== 'NOT_FOUND' && codeOf(error) !== 'NO_RESPONDERS') throw error
+    if (codeOf(error) !== 'NO_RESPONDERS') throw error
   })
   if (first?.variables === undefined)
     throw new CommandError(
       'NO_SCHEDULER',
-      'the cluster has no leading scheduler that leases logins to frameworks',
-      'Try again when "meseta service ls" answers. The scheduler must have release 0.5.0 or later.',
+      'the cluster has no leading scheduler',
+      'Try again when "meseta service ls" answers.',
     )
   const { variables, credentials } = first
   if (credentials === undefined) return run(words, { ...env, ...variables })

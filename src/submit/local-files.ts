@@ -88,7 +88,7 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
       const { main, entries } = await readModule(document, `${kind} ${name}`, room)
       const files = { ...document.files, [MODULE_FOLDER]: send(name, entries, place) }
       const sent = { ...document, module: posix.join(MODULE_FOLDER, main), files }
-      // It is done with, and older schedulers do not know it.
+      // The files that it names are in `files` now.
       Reflect.deleteProperty(sent, 'module_include')
       packed.set(document, sent)
     } catch (error) {

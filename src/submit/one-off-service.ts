@@ -1,6 +1,6 @@
 /**
- * A service of Compose that runs once is a service that completes, or a job if Meseta 0.3.0 has placed
- * it. A script cannot know which, so `job wait` and `job logs` take both.
+ * A service of Compose that runs once is a service that completes, or a job if the cluster has stored it
+ * as one. A script cannot know which, so `job wait` and `job logs` take both.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunState, RunTask } from '../../protocol/work/index.ts'

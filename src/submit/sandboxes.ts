@@ -1,10 +1,10 @@
 /** The sandboxes of the tasks of services and jobs, whether or not the master remembers them. */
-import { GetAgents, GetFrameworks, ListFiles } from '../../protocol/operator/index.ts'
+import { GetAgents, ListFiles } from '../../protocol/operator/index.ts'
 import { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { type FailureCause, GetRunTasks, type RunState } from '../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { ignoreCodes, ignoreRefusal } from '../cluster/refusals.ts'
+import { ignoreRefusal } from '../cluster/refusals.ts'
 import { followCall } from '../cluster/sandbox.ts'
 import {
   idOf,
@@ -76,13 +76,9 @@ export function lookForSandbox(
   })
 }
 
-/** Schedulers of earlier releases do not name their framework, so it may be any. */
+/** The ids that the scheduler's framework has had. */
 export async function frameworksOf(client: ClusterClient): Promise<readonly string[]> {
-  const answer = await callScheduler(client, GetScheduler, {}).catch(ignoreCodes('INVALID_MESSAGE'))
-  const ids = answer?.get_scheduler.framework_ids
-  if (ids !== undefined) return ids
-  const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
-  return frameworks.flatMap(({ framework_info }) => framework_info.id?.value ?? [])
+  return (await callScheduler(client, GetScheduler, {})).get_scheduler.framework_ids
 }
 
 /** The last task of each index of a run. The filter may be ignored. */
@@ -92,9 +88,8 @@ export async function tasksOfRun(
   run: RunState,
   filter: { readonly index?: number; readonly state?: 'running' },
 ): Promise<RunState['tasks']> {
-  // Only the full list tells why a task has failed. Release 0.2.0 has neither it nor `progress`.
-  const hasReasons = run.failures > 0 && run.progress !== undefined
-  if (run.tasks_omitted !== true && !hasReasons) return run.tasks
+  // Only the full list tells why a task has failed.
+  if (run.tasks_omitted !== true && run.failures === 0) return run.tasks
   const get_run_tasks = { name, run: run.number, ...filter }
   return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
 }

@@ -26,7 +26,7 @@ export async function replaceSecretKey(
     hasAnswered ||= answer !== undefined
     await pause(askMs)
   }
-  const next = 'All schedulers need release 0.4.0 or later, and a majority must run.'
+  const next = 'A majority of the schedulers must run.'
   throw hasAnswered
     ? new CommandError('TIMEOUT', 'the key of the secrets is not replaced yet', next)
     : new CommandError('NO_SCHEDULER', 'no scheduler can replace the key of the secrets', next)

@@ -27,8 +27,7 @@ function namesOf({ agent_info: { features } }: Agents[number]) {
 
 /** Why an agent has no names; undefined if it has them. */
 function lackOf(agent: Agents[number]): string | undefined {
-  const feature = namesOf(agent)
-  return feature === undefined ? 'it runs an older release' : feature.missing
+  return namesOf(agent)?.missing
 }
 
 /** `h1, h2 (it does not run as root)` */

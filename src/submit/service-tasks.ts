@@ -55,7 +55,7 @@ export async function keptTasks(client: ClusterClient, given: string): Promise<S
     for (const { executor_id, created } of answer.get_sandboxes.sandboxes)
       add(executor_id, id, agent.agent_info.hostname, created)
   })
-  // For agents that are away, or of release 0.4.0.
+  // For agents that are away.
   const { completed_tasks } = (await client.master(GetTasks)).get_tasks
   for (const { task_id, agent_id, statuses } of completed_tasks)
     if (!answered.has(agent_id.value))

@@ -60,7 +60,7 @@ function firstUsed(given: WithHostNames): string | undefined {
   return fields.find((field) => given[field] !== undefined)
 }
 
-/** Whether its tasks have `names` in their containers, which older agents would ignore. */
+/** Whether its tasks have `names` in their containers. */
 export function hasContainerNames(given: WithHostNames): boolean {
   return given.all_ports === true || firstUsed(given) !== undefined
 }

@@ -101,7 +101,7 @@ interface WithHangTimeout {
   readonly env?: Readonly<Record<string, unknown>> | undefined
 }
 
-/** Tells a node when to give up. Unlike an option, a variable does no harm on an older agent. */
+/** Tells a node when to give up. */
 export function hangVariables(
   { hang_timeout, env = {} }: WithHangTimeout,
   kind: 'service' | 'job',
@@ -111,7 +111,6 @@ export function hangVariables(
     return { [HANG_TIMEOUT_VARIABLE]: `${Math.round(hang_timeout * 1000)}` }
   // A job may well compute for hours in one turn.
   if (kind === 'job') return {}
-  // Agents of 0.5.0 read only the first variable, and their entities need it.
   return {
     [HANG_TIMEOUT_VARIABLE]: DEFAULT_HANG_TIMEOUT_MS,
     [DEFAULT_HANG_TIMEOUT_VARIABLE]: DEFAULT_HANG_TIMEOUT_MS,

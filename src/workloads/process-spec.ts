@@ -40,7 +40,7 @@ const capability: Field<LinuxCapability | 'ALL'> = {
 
 export const droppedCapabilities = list(capability)
 
-/** `ALL` becomes the names, so that the rules for teams and older schedulers see each of them. */
+/** `ALL` becomes the names, so that the rules for teams see each of them. */
 export const capabilities = normalized(droppedCapabilities, (all) =>
   all.includes('ALL') ? allCapabilities : (all as readonly LinuxCapability[]),
 )

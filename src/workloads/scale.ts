@@ -59,7 +59,7 @@ const fields = table({
 type AllFields = Read<typeof fields>
 export type ScaleDocument = Pick<AllFields, 'min' | 'max' | 'target'> & Partial<AllFields>
 
-/** The target is empty instead of absent, because schedulers of earlier releases read it. */
+/** The target is empty instead of absent, as in stored documents. */
 function withEmptyTarget(value: unknown): unknown {
   return isTable(value) && 'demand' in value ? { target: {}, ...value } : value
 }
@@ -95,7 +95,7 @@ export function serviceToRunIn(name: string, scale: ScaleDocument | undefined): 
   return scale?.run_in === undefined ? name : qualifyName(scale.run_in, roleOfName(name))
 }
 
-/** With their defaults, which are not stored, so that documents of earlier releases stay equal. */
+/** With their defaults, which are not stored, so that stored documents stay equal. */
 export function timesOf(scale: ScaleDocument) {
   const { demand, down_after, give_back_after, interval = 5, timeout = 60 } = scale
   return {

@@ -1,6 +1,6 @@
 /**
  * The `workdir` of a task without an image: a directory of its host, such as a shared home. The command
- * enters it by itself, so it has only the rights of its user, and runs on agents of any release. With it
+ * enters it by itself, so it has only the rights of its user. With it
  * often come the functions of the submitter's shell, such as `module`. Pure.
  */
 import { singleQuoted } from '../base/input/shell.ts'

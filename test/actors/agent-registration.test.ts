@@ -72,6 +72,21 @@ test('the agent answers every ping, and registers again if one says that it is d
   await lab.world.stop()
 })
 
+test('the agent does not register with a leader that is too old, but with the next one', async () => {
+  const lab = await AgentLab.start()
+  await lab.world.crash(lab.node)
+  const old = scriptedMaster({ epoch: 2, release: '0.5.0' })
+  const node = await lab.world.start('m2', { children: [old.spec] })
+  await lab.world.advance(60_000)
+  assert.equal(registrations(old), [])
+  await lab.world.crash(node)
+  const next = scriptedMaster({ epoch: 3 })
+  await lab.world.start('m3', { children: [next.spec] })
+  await lab.world.advance(5000)
+  assert.equal(registrations(next), ['REREGISTER_AGENT'])
+  await lab.world.stop()
+})
+
 test('the agent notices at once that the leader died, and the next leader gets its tasks and statuses', async () => {
   const lab = await AgentLab.start()
   lab.master.acknowledges = false

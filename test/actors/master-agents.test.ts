@@ -1,5 +1,5 @@
 /** Agents as a master sees them. */
-import { version } from '../../src/version.ts'
+
 import {
   DiskAged,
   Ping,
@@ -13,6 +13,7 @@ import {
 import { encode } from '../../protocol/codec.ts'
 import { ApplyRegistry } from '../../protocol/registrar.ts'
 import type { Task } from '../../protocol/v1/index.ts'
+import { version } from '../../src/version.ts'
 import {
   type Document,
   launch,
@@ -426,6 +427,19 @@ test('an agent whose hostname has changed is refused and shut down', async () =>
   const outcome = await probe.ask(MASTER, ReregisterAgent, body)
   assert.is(outcome.ok ? '' : outcome.error.code, 'NOT_ACCEPTED')
   assert.is(agent.got(ShutdownAgent).length, 1)
+  await m.stop()
+})
+
+test('an agent that is too old is refused, but not shut down', async () => {
+  const m = await masterWorld()
+  const agent = await m.agent('a1')
+  const agent_info = { hostname: 'a1', id: { value: agent.id } }
+  const body = { agent_info, version: '0.5.0', tasks: [], executors: [], frameworks: [] }
+  for (const message of [RegisterAgent, ReregisterAgent]) {
+    const outcome = await agent.probe.ask(MASTER, message, body)
+    assert.match(outcome.ok ? '' : outcome.error.message, /a1 runs Meseta 0\.5\.0, .* upgrade it/)
+  }
+  assert.is(agent.got(ShutdownAgent).length, 0)
   await m.stop()
 })
 

@@ -170,11 +170,10 @@ pure('a plan names the agents without names, unless an operator has switched the
     agent('h1', { name: 'names' }),
     agent('h2', { name: 'names', missing: 'it does not run as root' }),
     agent('h3', { name: 'names', missing: 'start it with --names', switched_off: true }),
-    agent('h4'),
   ]
   assert.is(
     namesWarning({ ports: { sql: { to: 5432 } } }, agents),
-    'cannot be reached by name from tasks on h2 (it does not run as root); h4 (it runs an older release)',
+    'cannot be reached by name from tasks on h2 (it does not run as root)',
   )
   assert.is(namesWarning({ ports: { any: 0 } }, agents), undefined)
 })

@@ -20,6 +20,7 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Cell } from '../../src/runtime/actor/cell.ts'
 import { type ChildSpec, child, type Node, type Pid, table } from '../../src/runtime/index.ts'
 import { noPolicy } from '../../src/security/acl/policy.ts'
+import { version } from '../../src/version.ts'
 
 export interface ScriptedMaster {
   readonly spec: ChildSpec
@@ -70,7 +71,11 @@ export function commandTask(id: string, command: string, more: Partial<TaskInfo>
   }
 }
 
-export function scriptedMaster({ epoch = 1, agentId = 'A1' } = {}): ScriptedMaster {
+export function scriptedMaster({
+  epoch = 1,
+  agentId = 'A1',
+  release = version,
+} = {}): ScriptedMaster {
   const heard: ScriptedMaster['heard'] = []
   const updates: ScriptedMaster['updates'] = []
   const agents = new Map<string, Pid>()
@@ -78,7 +83,7 @@ export function scriptedMaster({ epoch = 1, agentId = 'A1' } = {}): ScriptedMast
     label: 'scripted master',
     messages: agentToMaster,
     init(_, cx) {
-      const master_info = { id: `M${epoch}`, ip: 0, port: 0 }
+      const master_info = { id: `M${epoch}`, ip: 0, port: 0, version: release }
       const names = subjects(cx.cluster)
       cx.subscribe(names.leader, ({ reply }) => {
         if (reply === undefined || !master.answers) return

@@ -34,9 +34,9 @@ const get = clusterCommand({
   summary: 'Print the ACL document that applies.',
   examples: [['meseta acl get >acls.json', 'to edit it, and store it again']],
   async run({ client, terminal }) {
-    const { acls, policy } = (await client.master(GetAcls)).get_acls
-    terminal.out(renderJson(policy === undefined ? acls : (policy.acls?.document ?? {})))
-    const { file_of } = policy?.acls ?? {}
+    const { policy } = (await client.master(GetAcls)).get_acls
+    terminal.out(renderJson(policy.acls?.document ?? {}))
+    const { file_of } = policy.acls ?? {}
     if (file_of !== undefined) terminal.note(`These rules come from --acls of ${file_of}.`)
   },
 })
@@ -48,7 +48,7 @@ const rm = clusterCommand({
   examples: [['meseta acl rm --yes', 'operators may then do everything']],
   shared: yesSetting,
   async run({ client, options, terminal }) {
-    const stored = async () => (await client.master(GetAcls)).get_acls.policy?.acls
+    const stored = async () => (await client.master(GetAcls)).get_acls.policy.acls
     if ((await stored()) === undefined)
       throw new CommandError('NOT_FOUND', 'the cluster has no ACL document')
     confirmed(options, 'logins that its rules restrict may then do everything')

@@ -4,6 +4,7 @@ import { message } from '../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { groupBy } from '../../base/group-by.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { notFound, resolveId } from '../../cluster/ids.ts'
 import { asNode, nodesOf } from '../../cluster/nodes.ts'
@@ -89,8 +90,7 @@ const daemon = command({
         `no daemon answers in ${host.directory}`,
         'Run the command as the user who set up the host, with the same --dir. Then see: systemctl status meseta',
       )
-    if (status.node === undefined)
-      throw new CommandError('CONFLICT', 'the daemon runs an older release', 'Restart it.')
+    invariant(status.node !== undefined, 'a daemon lists its actors on request')
     if (options.output === 'json') return terminal.out(renderJson([status.node]))
     terminal.out(renderListing(listing, rowsOf(status.node), options.output, terminal))
   },

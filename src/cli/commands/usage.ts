@@ -6,7 +6,7 @@ import {
   type UsageSum,
   usageGroups,
 } from '../../../protocol/operator/usage.ts'
-import { CommandError, codeOf, usage } from '../../base/command-error.ts'
+import { usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import * as option from '../../settings/option.ts'
 import { type Cell, renderCsv } from '../../terminal/csv.ts'
@@ -63,13 +63,9 @@ export const usageCommand = clusterCommand({
     const by = groupsIn(options.by)
     const period = periodOf(options)
     const filters = { ...(role && { role }), ...(owner && { owner }), ...(job && { job }) }
-    const { get_usage: report } = await client
-      .master(GetUsage, { get_usage: { ...period, by, ...filters } })
-      .catch((error) => {
-        if (codeOf(error) !== 'INVALID_MESSAGE') throw error
-        const problem = 'the leading master is of a release that keeps no usage'
-        throw new CommandError('INVALID_MESSAGE', problem, 'Upgrade the masters and the agents.')
-      })
+    const { get_usage: report } = await client.master(GetUsage, {
+      get_usage: { ...period, by, ...filters },
+    })
     const names = by.flatMap((name): Name[] => (name === 'job' ? ['kind', name] : [name]))
     const sums = report.usage.sort(inOrder(by))
     if (output === 'json') terminal.out(renderJson(sums))
@@ -85,14 +81,10 @@ export const usageCommand = clusterCommand({
       terminal.note(
         'Each filter takes one whole name. Without filters, the command lists the names that you may see.',
       )
-    const [late, old] = [report.late_agents, report.unmetered_agents]
+    const late = report.late_agents
     if (late > 0)
       terminal.note(
         `warning: no answer from ${counted(late, 'agent')}, so recent usage may be missing`,
-      )
-    if (old > 0)
-      terminal.note(
-        `warning: tasks on ${counted(old, 'agent')} of an earlier release are not counted`,
       )
   },
 })

@@ -106,7 +106,7 @@ export async function readCachedImage(
   const text = await readUtf8OrEmpty(known, disk)
   // Otherwise it is incomplete.
   if (!text.endsWith('\n')) return undefined
-  // Releases up to 0.4.0 recorded no digest, except `manifest` after a second pull.
+  // The oldest records have no digest, except `manifest` after a second pull.
   const { manifest, ...image } = JSON.parse(text) as UnpackedImage & { readonly manifest?: string }
   return { ...image, digest: image.digest ?? manifest ?? contentDigest(image) }
 }

@@ -61,7 +61,7 @@ export function takeConfidential(variables: Record<string, string | undefined>):
 }
 
 export interface UnpackedImage {
-  /** The `name` of the request that has unpacked it. Releases up to 0.4.0 did not record it. */
+  /** The `name` of the request that has unpacked it. The oldest records lack it. */
   readonly name?: string
   /** See `Layout.digest`, and `contentDigest` for an image that has none. */
   readonly digest: string
@@ -69,7 +69,7 @@ export interface UnpackedImage {
   readonly layers: readonly string[]
   /** For each layer, the stamp of the file that was found to contain it. */
   readonly sources?: readonly string[] | undefined
-  /** From a layer's digest in the registry to the digest of its content. Releases up to 0.5.0 did not record it. */
+  /** From a layer's digest in the registry to the digest of its content. The oldest records lack it. */
   readonly diffIds?: Readonly<Record<string, string>>
   readonly entrypoint: readonly string[]
   readonly command: readonly string[]

@@ -26,8 +26,8 @@ interface Agent extends Pick<AgentHealth, 'id' | 'hostname' | 'since'> {
 export interface Known {
   readonly connected: readonly Agent[]
   readonly absent: readonly Agent[]
-  /** The keys of the nodes that answer, by their names. A node of 0.7.0 does not tell its key. */
-  readonly running?: ReadonlyMap<string, string | undefined>
+  /** The keys of the nodes that answer, by their names. */
+  readonly running?: ReadonlyMap<string, string>
   readonly issued: readonly Issued[]
   readonly servers: ReadonlyArray<{ readonly name: string; readonly hasAgent: boolean }>
   /** The ids of former servers, which begin with their names. Their own logins have ended. */
@@ -113,11 +113,12 @@ async function readKnown(
     ...connected.filter(isOf(name)).flatMap(({ node }) => node ?? []),
     proxyName(labelOf(name)),
   ])
-  const running = new Map<string, string | undefined>()
+  const running = new Map<string, string>()
   const ask = async (node: string) => {
     const info = await client.request(client.subjects.nodeActors(node), { actors_max: 10 })
     const keys = (info as NodeInfo).actors.map((each) => each.annotations?.[loginKeyAnnotation])
-    running.set(node, keys.find(Boolean))
+    const key = keys.find(Boolean)
+    if (key !== undefined) running.set(node, key)
   }
   await Promise.all(nodes.map((node) => ask(node).catch(ignoreCodes('NO_RESPONDERS', 'TIMEOUT'))))
   const { servers, removed, files, generation: restoredMs = 0 } = host.shared
@@ -204,8 +205,7 @@ function proxyInUse(name: string, known: Known): Issued | undefined {
   const logins = loginsOf('proxy', name, known).filter(isValid)
   const key = known.running?.get(node)
   if (serverNamed(name, known)) return logins.findLast((each) => isNew(each, known))
-  if (key !== undefined) return logins.find(hasKey(key))
-  return known.running?.has(node) ? logins.at(-1) : undefined
+  return key === undefined ? undefined : logins.find(hasKey(key))
 }
 
 function notLost(name: string, { absent }: Known): CommandError {

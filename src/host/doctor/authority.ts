@@ -72,7 +72,7 @@ function checkOutdated({ outdated, issued }: Authority, directory: string): Find
       check: 'credentials',
       level: names.length === 0 ? 'info' : 'warn',
       what: `an older release made the keys of the roles ${outdated.join(', ')}: their logins${who} share their inboxes, and can receive answers meant for others`,
-      next: `When all nodes run this release, rotate them, and do what the command says: meseta security rotate ${outdated.join(' ')} --dir ${directory}`,
+      next: `Rotate them, and do what the command says: meseta security rotate ${outdated.join(' ')} --dir ${directory}`,
     },
   ]
 }

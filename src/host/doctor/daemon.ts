@@ -12,7 +12,7 @@ const answerMs = 10_000
 export async function checkDaemon(host: Host): Promise<Finding[]> {
   const status = await askDaemon(host, 'status', answerMs).catch(() => undefined)
   if (status === undefined) return []
-  const { waiting, restarts = [] } = status
+  const { waiting, restarts } = status
   const next = `See why in ${hasUnit(host) ? 'journalctl -u meseta' : host.path('daemon.log')}.`
   const restarted = restarts.map(({ name, count, reason, age_ms }): Finding => {
     const times = count === 1 ? '' : `${count} times, last `

@@ -1,5 +1,5 @@
 /** Whether all nodes apply the same teams and rules. */
-import { GetAcls, GetAgents } from '../../../protocol/operator/index.ts'
+import { GetAcls } from '../../../protocol/operator/index.ts'
 import type { Policy } from '../../../protocol/teams.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
@@ -14,47 +14,29 @@ const namesMax = 10
 const move =
   'Store the right file in the cluster with "meseta acl set FILE", then remove the option acls from these nodes.'
 
-/** Nothing if the login may not read the rules, or the master is older than they are. */
+/** Nothing if the login may not read the rules. */
 export async function checkRules(client: ClusterClient): Promise<Finding[]> {
   try {
     const { policy } = (await client.master(GetAcls)).get_acls
-    if (policy === undefined) return []
-    const { agents } = (await client.master(GetAgents)).get_agents
-    const old = agents.filter(({ version = '' }) => isBeforeTeams(version))
     const files = (await nodesOf(client)).flatMap(({ node, actors }) => {
       const digests = actors.map(({ annotations }) => annotations?.[aclsAnnotation])
       return digests.filter(Boolean).map((digest) => [node, digest!] as const)
     })
-    const hosts = old.map(({ agent_info }) => agent_info.hostname)
-    return rulesFindings(policy, new Map(files), hosts)
+    return rulesFindings(policy, new Map(files))
   } catch (error) {
     if (error instanceof CommandError) return []
     throw error
   }
 }
 
-/** Release 0.3.0 reports the version 0.2.0. */
-export const isBeforeTeams = (version: string): boolean => /^0\.[0-3]\./.test(version)
-
-/**
- * @param files the digest of the `--acls` of each node that has one
- * @param oldAgents the hosts of agents that do not take rules from the master
- */
+/** @param files the digest of the `--acls` of each node that has one */
 export function rulesFindings(
-  { teams, members, acls }: Policy,
+  { teams, acls }: Policy,
   files: ReadonlyMap<string, string>,
-  oldAgents: readonly string[],
 ): Finding[] {
   const findings = fileFindings(acls, files)
   const count = new Set([...teams.map(({ name }) => name), ...teamsInAcls(acls).keys()]).size
   const isStored = acls !== undefined && acls.file_of === undefined
-  if (oldAgents.length > 0 && (isStored || teams.length + members.length > 0))
-    findings.push({
-      check,
-      level: 'bad',
-      what: `these agents are too old to get the cluster's teams and rules: ${namesText(oldAgents)}`,
-      next: 'Upgrade them. Until then, only their own --acls keeps logins out of their tasks.',
-    })
   if (findings.length === 0 && (isStored || count > 0)) {
     const what = `the cluster keeps ${counted(count, 'team')}${acls ? ' and an ACL document' : ''}`
     findings.push({ check, level: 'ok', what })

@@ -13,17 +13,15 @@ const namesMax = 10
 
 /** Names of servers. Those that do not answer are in neither list. */
 export interface Survey {
-  /** They run release 0.3.0. */
-  readonly outdated: readonly string[]
   readonly withOtherKeys: readonly string[]
   /** They have a later version of the authority than this one. */
   readonly ahead?: readonly string[]
 }
 
-export async function surveyServers(host: Host): Promise<Survey> {
+async function surveyServers(host: Host): Promise<Survey> {
   const { shared, server: own } = host
   const ca = certificateOf(shared)
-  const survey = { outdated: [] as string[], withOtherKeys: [] as string[], ahead: [] as string[] }
+  const survey = { withOtherKeys: [] as string[], ahead: [] as string[] }
   await Promise.all(
     shared.servers.map(async (each) => {
       const server = each.id === own?.id ? locally(each) : each
@@ -33,7 +31,6 @@ export async function surveyServers(host: Host): Promise<Survey> {
       )
       if (refusal === 'DENIED') survey.withOtherKeys.push(each.name)
       const list = refusal === undefined ? await listOf(host, server, { ca }) : undefined
-      if (list !== undefined && list.release === undefined) survey.outdated.push(each.name)
       if (list !== undefined && list.version > shared.version) survey.ahead.push(each.name)
     }),
   )
@@ -57,10 +54,7 @@ function* checkWaiting(host: Host, authority: Authority): Generator<Finding> {
     }
 }
 
-export function* checkKeys(
-  host: Host,
-  { outdated, withOtherKeys, ahead = [] }: Survey,
-): Generator<Finding> {
+export function* checkKeys(host: Host, { withOtherKeys, ahead = [] }: Survey): Generator<Finding> {
   const { keys_made_by, replacement } = host.shared
   const replace = `meseta security replace-keys${dirFlag(host)}`
   if (ahead.length > 0)
@@ -70,20 +64,13 @@ export function* checkKeys(
       what: `this server has not stored the latest keys and logins, which these have: ${ahead.join(', ')}`,
       next: 'It fetches them every few seconds. If that fails, as on a full disk, its log says why: journalctl -u meseta',
     }
-  if (outdated.length > 0)
-    yield {
-      check: 'server-versions',
-      level: 'warn',
-      what: `these servers run release 0.3.0 (it calls itself 0.2.0), which gives all keys to anyone who reaches it: ${outdated.join(', ')}`,
-      next: 'Upgrade and restart them now. Until then, let only your own hosts reach their first port (4322).',
-    }
   // With other keys on some server, their replacement has begun there.
-  if ((keys_made_by === undefined || outdated.length > 0) && withOtherKeys.length === 0)
+  if (keys_made_by === undefined && withOtherKeys.length === 0)
     yield {
       check: 'exposed-keys',
       level: 'warn',
       what: 'the keys of this cluster may be exposed: a server of release 0.3.0 has held them',
-      next: `When all servers run a later release, replace them (docs/operate/keys.md): ${replace}`,
+      next: `Replace them (docs/operate/keys.md): ${replace}`,
     }
   if (withOtherKeys.length > 0)
     yield {

@@ -14,9 +14,9 @@ export type Order = 'status' | 'reload' | 'actors'
 export interface DaemonStatus {
   readonly pid: number
   readonly waiting?: Waiting | undefined
-  /** The processes that it has restarted within the last hour. Absent before 0.5.0. */
-  readonly restarts?: readonly Restarts[]
-  /** The answer to `actors`. Absent up to 0.5.0. */
+  /** The processes that it has restarted within the last hour. */
+  readonly restarts: readonly Restarts[]
+  /** The answer to `actors`. */
   readonly node?: NodeInfo | undefined
 }
 

@@ -55,7 +55,7 @@ export interface HostFile {
   readonly agent: boolean
   /** Whether it runs a proxy. */
   readonly proxy?: boolean
-  /** The default of its agent's option, in MB. Hosts that joined with release 0.3 have none. */
+  /** The default of its agent's option, in MB. The oldest files lack it. */
   readonly task_output_max?: number
 }
 
@@ -99,7 +99,7 @@ export class Host {
     return readConfiguration(this.config, this.ports.files)
   }
 
-  /** Says which machine the directory belongs to. Undefined before release 0.4.0. */
+  /** Says which machine the directory belongs to. The oldest directories lack it. */
   get record(): MachineRecord | undefined {
     return readRecord(this.directory, this.ports)
   }

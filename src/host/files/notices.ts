@@ -2,7 +2,7 @@
 import { type HostNotice, type NoticeAnswer, signedPart } from '../../../protocol/hosts.ts'
 import { serverPaths } from '../../../protocol/servers.ts'
 import { tokenIn } from '../../adapters/nats/user-token.ts'
-import { CommandError, codeOf } from '../../base/command-error.ts'
+import { codeOf } from '../../base/command-error.ts'
 import type { NatsKeys } from '../../security/broker/keys.ts'
 import { systemNatsKeys } from '../../security/broker/keys.ts'
 import type { Host } from './host.ts'
@@ -48,8 +48,7 @@ export async function sendNotice(
         call,
       )
     } catch (error) {
-      const isOld = codeOf(error) === 'NOT_FOUND'
-      errors.push(isOld ? new CommandError('CONFLICT', 'the servers run an older release') : error)
+      errors.push(error)
     }
   }
   throw errors.find((each) => codeOf(each) !== 'CONNECTION_FAILED') ?? errors[0]

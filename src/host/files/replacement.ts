@@ -39,8 +39,6 @@ export async function lacksServersWithKeys(host: Host): Promise<boolean> {
 /** What a server whose daemon is otherwise ready still lacks. */
 export function waitingForKeys(host: Host): Waiting | undefined {
   if (host.server === undefined) return undefined
-  if (host.next !== undefined)
-    return { reason: 'its daemon runs an older release, so restart it', isLasting: true }
   return host.shared.replacement?.pending === undefined
     ? undefined
     : { reason: 'the key of the secrets is not replaced yet' }

@@ -15,7 +15,7 @@ export async function finishRestore(
   note: (problem: string) => void,
 ): Promise<void> {
   if (!host.shared.restoring || !backup.parts.some(({ kind }) => kind === 'registry')) return
-  // A backup of 0.3.0 has no teams. They come from this server's file, which is up to date.
+  // A backup that names no release has no teams. They come from this server's file, which is up to date.
   const members = backup.release === undefined ? await membersInFile(host) : []
   const isMember = ({ name, role }: Login) =>
     members.includes(name) && ['member', 'operator', 'token'].includes(role)

@@ -52,7 +52,7 @@ export function recordPath(path: string, ports: RecordPorts = systemRecordPorts)
 }
 
 /**
- * Undefined for new data, and for data from a release before 0.4.0.
+ * Undefined for new data, and for the oldest directories.
  * @throws CommandError NEEDS_OPERATOR if it is damaged
  */
 export function readRecord(

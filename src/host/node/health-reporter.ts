@@ -23,7 +23,7 @@ const timeoutMs = 5000
 const missesMin = 2
 /** While no master leads. */
 const retryMs = 1000
-/** After a refusal, as by a master before 0.4.0. */
+/** After a refusal. */
 const refusedMs = 20_000
 /** A replica needs a moment to load, which is not worth a report. */
 const startMs = 5000

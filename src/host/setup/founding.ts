@@ -129,7 +129,7 @@ After this restore:
 - When new agents have joined, restore the data of the lost ones: meseta backup restore-data FILE
 - ${logins}
 - A backup has no settings of hosts. On a new host, give options such as --preemption and [backup.schedule] again, or copy the old config.toml.
-- The old servers (${servers.map(({ name }) => name).join(', ')}) retire when this one reaches them. Then they can join again. Keep those of release 0.3.0 or earlier from starting.`
+- The old servers (${servers.map(({ name }) => name).join(', ')}) retire when this one reaches them. Then they can join again.`
 }
 
 /** Whether a restore of this backup has made the host's server. It may have been interrupted. */

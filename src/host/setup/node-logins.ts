@@ -60,6 +60,6 @@ async function otherHostsWith(host: Host, path: string, name: string): Promise<s
     collect(connection, subjects.nodeActors(name), { actors_max: 0 }, new AbortController().signal),
   ).catch(() => [])
   return (answers as NodeInfo[])
-    .map((node) => node.host ?? 'a host with an older release')
+    .map((node) => node.host ?? 'another host')
     .filter((each) => each !== host.ports.machine.hostname())
 }

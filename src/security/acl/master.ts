@@ -8,7 +8,7 @@ import type { Reply } from '../../../protocol/message.ts'
 import type { GetAcls } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Policy } from '../../../protocol/teams.ts'
-import { type AclDocument, aclsOfPolicy, noPolicy } from './policy.ts'
+import { type AclDocument, aclsOfPolicy } from './policy.ts'
 import type { Acls } from './rules.ts'
 
 type Answer = Result<Reply<typeof GetAcls>, Failure>
@@ -61,14 +61,8 @@ export class MasterAcls {
   }
 
   #aclsIn(answer: Answer): Result<Acls, Failure> {
-    if (answer.ok) {
-      const { acls: document, policy } = answer.value.get_acls
-      // Masters of 0.3.0 have only their file.
-      return this.#adopt(policy ?? { ...noPolicy, acls: { document, file_of: '' } })
-    }
-    if (this.#known !== undefined) return ok(this.#known.acls)
-    // Masters of 0.2.0 do not know the call, and must keep working during an upgrade.
-    return answer.error.code === 'INVALID_MESSAGE' ? this.#adopt(noPolicy) : answer
+    if (answer.ok) return this.#adopt(answer.value.get_acls.policy)
+    return this.#known === undefined ? answer : ok(this.#known.acls)
   }
 
   #adopt(policy: Policy): Result<Acls, Failure> {

@@ -38,7 +38,7 @@ export function auditThrough(deliver: Deliver, cx: Context): Audit {
   return (entry) => outbox.add([recordOf(entry, cx)], cx)
 }
 
-/** Whether a master has refused records for good, as masters of release 0.4.0 do. */
+/** Whether a master has refused records for good. */
 export function isUnwanted({ code }: { readonly code: string }): boolean {
   return ['INVALID_MESSAGE', 'NOT_UNDERSTOOD', 'DENIED'].includes(code)
 }

@@ -29,7 +29,7 @@ export interface Issued {
   readonly issued: string
   readonly expires?: string
   readonly revoked?: string
-  /** The `loginTags` in its token. Members from release 0.3.0 have none. */
+  /** The `loginTags` in its token. The oldest logins of members have none. */
   readonly tags?: readonly string[]
   /** For the proxy that a host's daemon runs: that host. The login ends when the host leaves. */
   readonly host?: string
@@ -48,7 +48,7 @@ export function keyEndsOf({ key, replaces = [] }: Issued): string[] {
   return [...replaces, keyEnd(key)]
 }
 
-/** Keys are seeds. Authorities created by version 0.2 may lack the optional members. */
+/** Keys are seeds. The oldest authorities may lack the optional members. */
 export interface Keys {
   readonly cluster: string
   /** Part of the operator's token. A running broker accepts no other system account. */
@@ -61,7 +61,7 @@ export interface Keys {
   /** A role that is newer than the authority gets its key with its first login. */
   readonly roles: Readonly<Partial<Record<Role, string>>>
   /**
-   * Roles whose logins have private inboxes or accounts of their own. A role from version 0.2 gets
+   * Roles whose logins have private inboxes or accounts of their own. Any other role gets
    * them with its next key, because its credentials in use and the running brokers have neither.
    */
   readonly isolated?: readonly Role[]

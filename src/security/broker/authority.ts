@@ -166,14 +166,14 @@ export class Authority {
     return login?.key === key ? login : undefined
   }
 
-  /** Roles with a signing key from version 0.2, whose logins can receive the answers to others. */
+  /** Roles whose signing key is so old that their logins can receive the answers to others. */
   get outdated(): readonly Role[] {
     return rolesOf(this.#keys).filter((role) => !isIsolated(this.#keys, role))
   }
 
   /**
    * The last change that brokers must load, and credentials that they accept only if they have.
-   * Undefined if there was none since version 0.2.
+   * Undefined if there was none since revisions are recorded.
    */
   revision(now: Date): { readonly change: string; readonly credentials: string } | undefined {
     const { revision } = this.#keys
@@ -237,7 +237,7 @@ export class Authority {
           withNewKey(this.#keys, user.role, this.ports.natsKeys),
           `the new role ${user.role}`,
         )
-      // The files of version 0.2 let masters talk only to those in the list.
+      // Files without a revision let masters talk only to those in the list.
       if (before === undefined && user.role === 'master' && !this.masters.includes(user.name))
         this.#revise(this.#keys, `the new master ${user.name}`)
       return [user]

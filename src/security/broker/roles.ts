@@ -56,7 +56,7 @@ const answerSubjects = reservedClusterNames.map((first) => `${first}.>`)
  * Brokers disconnect the logins of a role whose permissions change. So master and agent permissions
  * do not name the masters: only masters may subscribe to what they publish there.
  * @param guarded names of the nodes that other nodes must not reach, such as masters
- * @param inbox `shared` for signing keys of version 0.2, whose nodes have no private inbox
+ * @param inbox `shared` for the oldest signing keys, whose nodes have no private inbox
  */
 export function permissionsOf(
   c: string,
@@ -123,7 +123,7 @@ export function permissionsOf(
         ...[`${c}.events.>`, `${c}.offers.*`, `${c}.framework.*.event`, `${c}.work.*`],
         `${c}.executor.*.*.*.*.event`,
         `${c}.group.*`,
-        // For programs with another NATS client, or with the library of an earlier release.
+        // For programs with another NATS client.
         ...inboxes,
         ...inboxOr(),
       ],

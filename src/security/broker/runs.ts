@@ -8,7 +8,7 @@ import { claimsOf, userSections } from './tokens.ts'
 /** Name of the section with that key in an agent's credentials. */
 export const runSignerSection = 'EXECUTOR SIGNER SEED'
 
-/** Whether an agent can sign them. Versions up to 0.2 issued credentials without the key. */
+/** Whether an agent can sign them. The oldest credentials lack the key. */
 export function canIssueRuns(agent: string): boolean {
   return seedIn(agent) !== undefined
 }

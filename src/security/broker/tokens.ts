@@ -134,7 +134,7 @@ export function isIssued(credentials: string): boolean {
   return tagsOf(credentials).includes(issuedTag)
 }
 
-/** Whether Meseta issued it with a key from version 0.2, whose users share their inboxes. */
+/** Whether Meseta issued it with one of the oldest signing keys, whose users share their inboxes. */
 export function sharesInbox(credentials: string): boolean {
   return isIssued(credentials) && !isolations.some((tag) => tagsOf(credentials).includes(tag))
 }

@@ -1,6 +1,6 @@
 /**
  * Encrypts one answer for the process that asked. Admins can listen to all answers on the brokers,
- * and so can any node or agent with a login from release 0.2.
+ * and so can any node or agent whose login shares its inbox.
  */
 import {
   createPublicKey,

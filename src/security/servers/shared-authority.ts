@@ -42,7 +42,7 @@ export interface SharedAuthority extends Revision {
   readonly join_tokens: readonly JoinTokenRecord[]
   /** It comes from a backup whose registry, with the teams and rules, is not restored yet. */
   readonly restoring?: true | undefined
-  /** The release that made the keys. Absent if a server of 0.3.0, which leaks them, has had them. */
+  /** The release that made the keys. Absent if a server that leaked its keys has had them. */
   readonly keys_made_by?: string | undefined
   readonly replacement?: Replacement | undefined
   readonly moves?: Moves | undefined
@@ -111,7 +111,7 @@ export function serverListOf(shared: SharedAuthority): ServerList {
 export const hasKeysOf = ({ files }: SharedAuthority, text: string): boolean =>
   text.includes(JSON.stringify(files['ca-key.pem']))
 
-/** The members whose login or token is from release 0.3.0, and does not say that it is a member's. */
+/** The members whose login or token is too old to say that it is a member's. */
 export function untaggedMembers({ files }: SharedAuthority): string[] {
   const { issued } = JSON.parse(files['authority.json'] ?? '') as { issued: Issued[] }
   const credentials = tokensIn(Buffer.from(files[httpCredentialsFile] ?? ''))

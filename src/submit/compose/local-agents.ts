@@ -121,8 +121,7 @@ async function compare(
     }
   } catch (error) {
     ignoreRefusal(error)
-    // An agent before 0.4.0 does not know the call.
-    if (['INVALID_MESSAGE', 'DENIED'].includes(codeOf(error))) return { same: false }
+    if (codeOf(error) === 'DENIED') return { same: false }
   }
   return undefined
 }

@@ -128,7 +128,7 @@ async function storedDocuments(client: ClusterClient, kind: 'service' | 'job', r
   return new Map((await Promise.all(entries)).flat())
 }
 
-/** A master before 0.4.0 does not know the call. */
+/** Undefined also if the login may not list teams. */
 async function teamOf(client: ClusterClient, role: string): Promise<Team | undefined> {
   const answer = await client.master(GetTeams).catch(() => undefined)
   const teamRoles = new Map(answer?.get_teams.teams.map(({ name, settings }) => [name, settings]))

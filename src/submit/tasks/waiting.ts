@@ -36,22 +36,16 @@ export async function usableOffers(
   placement: PlacementOptions,
 ): Promise<(offer: Offer) => boolean> {
   const { features = [], attribute } = placement
-  // The offers of older masters do not name missing features.
-  const unable = new Map<string | undefined, string>()
   if (features.length + volumesWanted(placement).length > 0) {
     const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
     requireVolumes({ agents, awaited: recovered_agents.length }, placement)
-    for (const { agent_info } of agents) {
-      const reason = missingFeature(agent_info, features)
-      if (reason !== undefined) unable.set(agent_info.id?.value, reason)
-    }
-    if (unable.size > 0 && unable.size === agents.length + recovered_agents.length) {
-      const reasons = [...new Set(unable.values())]
+    const unable = agents.flatMap(({ agent_info }) => missingFeature(agent_info, features) ?? [])
+    if (unable.length > 0 && unable.length === agents.length + recovered_agents.length) {
+      const reasons = [...new Set(unable)]
       throw new CommandError('NOT_FOUND', 'no agent can do that', reasons.join('\n  '))
     }
   }
   return (offer) =>
-    !unable.has(offer.agent_id.value) &&
     missingInOffer(offer, features) === undefined &&
     attribute.every((wanted) => hasAttribute(offer, wanted))
 }

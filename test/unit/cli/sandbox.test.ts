@@ -32,19 +32,6 @@ test('a file that only grows is printed without a warning', async () => {
   assert.equal(await follow({ stdout: '12' }, { stdout: '123' }), { output: '123', warnings: [] })
 })
 
-test('a rotation gives one warning, whenever it happens', async () => {
-  const rotations = {
-    before: [{ 'stdout.1': '123', stdout: '4' }],
-    shorter: [{ stdout: '12' }, { 'stdout.1': '123', stdout: '4' }],
-    longer: [{ stdout: '12' }, { 'stdout.1': '123', stdout: '456' }],
-  }
-  for (const [when, sandboxes] of Object.entries(rotations)) {
-    const { warnings } = await follow(...sandboxes)
-    assert.is(warnings.length, 1, when)
-    assert.match(warnings[0], /output may have been skipped.*stdout\.1/)
-  }
-})
-
 test('a host that has returned with a new agent id is told from a slow agent', async () => {
   const agents = [{ agent_info: { id: { value: 'new' }, hostname: 'h' } }]
   const client = {

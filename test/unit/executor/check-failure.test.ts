@@ -56,7 +56,7 @@ test('agents are asked about instances that have not passed, and the last unheal
     { task_id: 'ill', state: 'running', healthy: false },
   ]
   const failures = [
-    { task_id: 'killed', reason: 'its health check failed' },
+    { task_id: 'killed', reason: 'its health check failed', unhealthy: true },
     { task_id: 'crashed', reason: 'Command exited with status 1' },
   ]
   const tasks = suspectTasks(

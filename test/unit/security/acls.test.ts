@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type Failure, fail } from '../../../protocol/errors.ts'
+import type { Failure } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Action } from '../../../src/security/acl/actions.ts'
 import {
@@ -9,7 +9,7 @@ import {
   MasterAcls,
   mayDo,
   mayOf,
-  noAcls,
+  noPolicy,
   parseAcls,
 } from '../../../src/security/acl/index.ts'
 import { followedActions } from '../../../src/security/acl/rules.ts'
@@ -93,7 +93,7 @@ test('who may not run tasks as a user may not run other commands as that user, u
   assert.is(decide(acls, 'dev', 'access_sandboxes', 'root'), undefined)
 })
 
-test('the ACLs of masters of neighbouring releases can be used', () => {
+test('the ACLs of a master of the next release can be used', () => {
   const readFrom = (answer: Result<object, Failure>) => {
     const results: unknown[] = []
     const master = new MasterAcls(
@@ -103,10 +103,11 @@ test('the ACLs of masters of neighbouring releases can be used', () => {
     master.read((acls) => results.push(acls))
     return results
   }
-  const unknownCall = fail('INVALID_MESSAGE', { problem: 'type: must be one of GET_HEALTH' })
-  assert.equal(readFrom(unknownCall), [ok(noAcls)])
   const newer = { permissive: false, open_doors: [] }
-  assert.equal(readFrom(ok({ get_acls: { acls: newer } })), [ok(aclsOf({ permissive: false }))])
+  const policy = { ...noPolicy, acls: { document: newer, file_of: 'm1' } }
+  assert.equal(readFrom(ok({ get_acls: { acls: newer, policy } })), [
+    ok(aclsOf({ permissive: false })),
+  ])
 })
 
 const page = (path: string) =>

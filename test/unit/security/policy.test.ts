@@ -85,15 +85,14 @@ test('doctor names the nodes whose files differ, and how to store the rules', ()
     ['m2', digestOfAcls({ run_tasks: [], permissive: false })],
     ['a1', digestOfAcls({})],
   ])
-  const [differing] = rulesFindings({ ...noPolicy, acls: { document, file_of: 'm1' } }, files, [])
+  const [differing] = rulesFindings({ ...noPolicy, acls: { document, file_of: 'm1' } }, files)
   assert.is(differing.level, 'warn')
   assert.match(differing.what, /file of m1; the files of these nodes differ: a1$/)
   assert.match(differing.next, 'meseta acl set FILE')
-  assert.match(rulesFindings(noPolicy, files, [])[0].what, 'the leading master has no rules')
+  assert.match(rulesFindings(noPolicy, files)[0].what, 'the leading master has no rules')
   const stored = { ...noPolicy, acls: { document } }
-  assert.match(rulesFindings(stored, files, [])[0].what, /are ignored: a1$/)
-  assert.match(rulesFindings(stored, new Map(), ['h7'])[0].what, /too old .*: h7$/)
-  assert.equal(rulesFindings(noPolicy, new Map(), ['h7']), [])
+  assert.match(rulesFindings(stored, files)[0].what, /are ignored: a1$/)
+  assert.equal(rulesFindings(noPolicy, new Map()), [])
 })
 
 test.run()

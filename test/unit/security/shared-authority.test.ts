@@ -120,15 +120,14 @@ test('a damaged file of a host is named, with its repair', () => {
   }
 })
 
-test('doctor warns of the keys of 0.3.0 until they are replaced, also after a restore', () => {
+test('doctor warns of exposed keys until they are replaced, also after a restore', () => {
   const host = new Host(temporaryDirectory('host'), {})
-  const warnings = (shared: SharedAuthority, outdated: string[] = []) => {
+  const warnings = (shared: SharedAuthority) => {
     host.saveShared(shared)
-    return [...checkKeys(host, { outdated, withOtherKeys: [] })].map(({ check }) => check)
+    return [...checkKeys(host, { withOtherKeys: [] })].map(({ check }) => check)
   }
   const { keys_made_by: _, ...old } = first
   assert.equal(warnings(first), [])
-  assert.equal(warnings(first, ['b']), ['server-versions', 'exposed-keys'])
   assert.equal(warnings(old), ['exposed-keys'])
   assert.equal(warnings(restoreShared(old, scratch, now)), ['exposed-keys'])
   assert.equal(warnings(replaceShared(old, replacing, scratch, now)), ['replaced-keys'])

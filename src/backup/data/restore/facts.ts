@@ -147,7 +147,7 @@ export class Survey {
     const maintenance = await master(GetMaintenanceStatus).catch(ignoreRefusal)
     const down = maintenance?.get_maintenance_status.status.down_machines ?? []
     const isDown = down.some(({ hostname }) => hostname?.toLowerCase() === host.toLowerCase())
-    // An older master does not tell which agents are gone.
+    // The login may not be allowed to ask which agents are gone.
     if (health?.get_agent_health.gone?.includes(agent_id) ?? !isDown) return 'lost'
     return isDown ? 'maintenance' : 'left'
   }

@@ -44,9 +44,7 @@ export const prune = clusterCommand({
         const { freed_bytes, freed_sandbox_bytes } = answer
         const bytes = freed_bytes + (freed_sandbox_bytes ?? 0)
         terminal.out(`${host}: freed ${Math.round(bytes / mebibyte)} MB\n`)
-        if (!options.sandboxes || freed_sandbox_bytes !== undefined) return true
-        terminal.note(`${host}: its sandboxes stay, because it runs an older release`)
-        return false
+        return true
       } catch (error) {
         terminal.note(`${host}: ${(error as Error).message}`)
         return false

@@ -10,7 +10,7 @@ import { namesOf, wordsOf } from './names.ts'
 const Rate = Type.Object({
   per_second: Type.Number({ exclusiveMinimum: 0 }),
   spread: Type.Number(),
-  /** Absent in the results of 0.4.0. */
+  /** The oldest saved results lack it. */
   runs: Type.Optional(Type.Array(Type.Number())),
   other_programs: SavedOthers,
 })

@@ -3,12 +3,10 @@ import Type, { type Static } from 'typebox'
 import type { Environment, OtherPrograms } from '../../../bench/machine.ts'
 import { several } from './names.ts'
 
-/** The fields that every saved result may have. */
+/** The fields that every saved result may have. Older files lack the optional ones. */
 export const savedFields = {
   benchmark: Type.String(),
-  /** Absent in the results of `bench framework` up to 0.8.0. */
   version: Type.Optional(Type.String()),
-  /** Absent up to 0.8.0. */
   environment: Type.Optional(
     Type.Object({
       processor: Type.String(),
@@ -21,7 +19,7 @@ export const savedFields = {
 }
 type Described = Static<ReturnType<typeof Type.Object<typeof savedFields>>>
 
-/** Absent up to 0.8.0. */
+/** Older files lack it. */
 export const SavedOthers = Type.Optional(Type.Object({ interfered: Type.Boolean() }))
 
 export function environmentText(environment: Environment | undefined): string {

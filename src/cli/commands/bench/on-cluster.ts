@@ -94,8 +94,7 @@ async function describe(client: ClusterClient, plan: Plan, name: string) {
   const orders: Orders = { version, plan, addresses }
   const read = jobField.read({
     description: `meseta bench ${plan.benchmark}`,
-    // Agents before 0.4.0 do not say where their command is.
-    command: `MESETA_CONFIG=/dev/null exec "\${MESETA_COMMAND:-meseta}" bench worker`,
+    command: 'MESETA_CONFIG=/dev/null exec "$MESETA_COMMAND" bench worker',
     cpus: 1,
     mem,
     ports: ['broker'],

@@ -1,7 +1,6 @@
 /** `meseta entity`: actors by id, whose state is stored. */
 import Type from 'typebox'
 import { CREATE } from '../../../../protocol/entities.ts'
-import { CommandError } from '../../../base/command-error.ts'
 import { jsonOf } from '../../../base/json-of.ts'
 import { sentBy } from '../../../cluster/entities.ts'
 import type { ServiceOptions } from '../../../cluster/service-actors.ts'
@@ -113,11 +112,7 @@ const rm = command({
     withEntity(given, async (entity, { service, type }, id, timeoutMs) => {
       const { options, terminal } = given
       const { erase } = options
-      const existed = await entity.remove({ timeoutMs, erase }).catch((error) => {
-        if (!erase || error.code !== 'NOT_UNDERSTOOD') throw error
-        const problem = `the node of ${type}/${id} runs a release that cannot erase entities`
-        throw new CommandError('FAILED', problem, 'Upgrade its host, and restart the service.')
-      })
+      const existed = await entity.remove({ timeoutMs, erase })
       if (!existed) throw absent(type, id)
       const text = `${erase ? 'erased' : 'removed'} ${type}/${id}\n`
       terminal.out(options.output === 'json' ? renderJson({ service, type, id }) : text)

@@ -63,7 +63,7 @@ export const stopCommand = clusterCommand({
     const stop = async (name: string, runs: readonly RunState[], mayHaveEnded: boolean) => {
       // The latest first, so that none gets its turn meanwhile.
       for (const run of runs) {
-        const some = someOf(run, indexes)
+        const some = indexes.length > 0 ? { indexes } : undefined
         const call = callScheduler(client, StopRun, {
           stop_run: { ...idOfRun(name, run), ...some },
         })
@@ -180,12 +180,6 @@ function indexesOf(given: readonly string[]): number[] {
   return [...new Set(all)]
 }
 
-function someOf({ id }: RunState, indexes: number[]): { indexes: number[] } | undefined {
-  if (indexes.length === 0) return undefined
-  if (id !== undefined) return { indexes }
-  throw new CommandError('CONFLICT', 'the scheduler is too old to stop single tasks', 'Upgrade it.')
-}
-
 async function selectedRuns(client: ClusterClient, selection: Selection) {
   const jobs = await listJobs(client)
   const all: Array<{ name: string; runs: RunState[] }> = []
@@ -204,8 +198,7 @@ async function selectedRuns(client: ClusterClient, selection: Selection) {
 
 async function selectedJobs(client: ClusterClient, selection: Selection, terminal: Terminal) {
   const jobs = await listJobs(client)
-  // Schedulers up to 0.4.0 give only the next time.
-  const all = jobs.filter((job) => selection.hasJob(job) && !job.scheduled && !job.next)
+  const all = jobs.filter((job) => selection.hasJob(job) && !job.scheduled)
   const nameOf = ({ name }: JobState) => exactName(client, name)
   const shared = all.filter((job) => selection.isShared(job)).map(nameOf)
   if (shared.length > 0)

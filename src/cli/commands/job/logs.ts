@@ -153,7 +153,7 @@ async function withTask(
     now = await current(client, name, run)
   }
   if (now !== undefined) return now
-  throw commandError('NOT_FOUND', { kind: 'run', id: run.id ?? String(run.number) })
+  throw commandError('NOT_FOUND', { kind: 'run', id: run.id })
 }
 
 function missingTask(name: string, run: RunState, index: string): CommandError {
@@ -166,9 +166,7 @@ function missingTask(name: string, run: RunState, index: string): CommandError {
 async function current(
   client: ClusterClient,
   name: string,
-  { number, id }: RunState,
+  { id }: RunState,
 ): Promise<RunState | undefined> {
-  return (await describeJob(client, name)).runs.find(
-    (each) => each.number === number && each.id === (id ?? each.id),
-  )
+  return (await describeJob(client, name)).runs.find((each) => each.id === id)
 }

@@ -179,7 +179,7 @@ export const runCommand = command({
       const ids = new Map<string, string | undefined>()
       const onId = (name: string, id: string | undefined) => {
         ids.set(shortName(name), id)
-        if (options.print_id) printId(id, terminal)
+        if (options.print_id) terminal.out(`${id}\n`)
       }
       for (const name of starts) {
         // With its document, because somebody else may apply another one in between.
@@ -245,7 +245,7 @@ export const startCommand = command({
         const advice = 'To run a command of your own: meseta job run NAME -- COMMAND'
         throw new CommandError('DENIED', error.message, advice, { details: error.details })
       })
-      if (options.print_id) printId(run.id, terminal)
+      if (options.print_id) terminal.out(`${run.id}\n`)
       else if (options.output === 'json') terminal.out(renderJson(run))
       else if (options.output === 'name') terminal.out(`${run.number}\n`)
       else if (run.state !== 'skipped') terminal.out(`${runSentence(name, run)}\n`)
@@ -261,16 +261,6 @@ async function startRun(
   start_job: Payload<typeof StartJob>['start_job'],
 ): Promise<RunState> {
   return (await callScheduler(client, StartJob, { start_job })).start_job.run
-}
-
-function printId(id: string | undefined, terminal: Terminal): void {
-  if (id === undefined)
-    throw new CommandError(
-      'CONFLICT',
-      'the run is submitted, but the scheduler is too old to give it an id',
-      'Upgrade it.',
-    )
-  terminal.out(`${id}\n`)
 }
 
 /** Workflow tools name a job after its rule, which may be long or begin with an underscore. */

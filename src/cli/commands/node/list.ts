@@ -17,7 +17,7 @@ export const listNodes = command({
   name: 'ls',
   summary: 'List the nodes with their kind, host, version, uptime and memory.',
   about:
-    'It asks the nodes themselves, so it needs no master, and lists none that is down. The kind is the name of the module that a node hosts. Nodes that share a process each show the memory of that process. Nodes older than 0.4.0 do not report a host, version or memory. With logins, an administrator sees all nodes but proxies and those of tasks, and a task sees those of its role.',
+    'It asks the nodes themselves, so it needs no master, and lists none that is down. The kind is the name of the module that a node hosts. Nodes that share a process each show the memory of that process. With logins, an administrator sees all nodes but proxies and those of tasks, and a task sees those of its role.',
   examples: [
     ['meseta node ls', 'the nodes of the cluster'],
     ['meseta node ls -o json', 'for scripts'],
@@ -55,7 +55,7 @@ const listing: Listing<NodeInfo> = {
   name: ({ node }) => node,
   document: (node) => ({
     name: node.node,
-    kind: kindOf(node),
+    kind: node.kind,
     host: node.host,
     version: node.version,
     uptime_seconds: node.age_seconds,
@@ -67,9 +67,9 @@ const listing: Listing<NodeInfo> = {
   }),
   columns: [
     { title: 'NAME', value: ({ node }) => node },
-    { title: 'KIND', value: (node) => kindOf(node) ?? '-' },
+    { title: 'KIND', value: ({ kind }) => kind ?? '-' },
     { title: 'HOST', value: ({ host }) => host ?? '-' },
-    { title: 'VERSION', value: ({ version }) => version ?? '<0.4.0' },
+    { title: 'VERSION', value: ({ version }) => version ?? '-' },
     { title: 'UPTIME', value: ({ age_seconds }) => age(0, age_seconds * 1000), right: true },
     {
       title: 'MEMORY',
@@ -80,17 +80,6 @@ const listing: Listing<NodeInfo> = {
     { title: 'ACTORS', value: (node) => String(actorCount(node)), right: true, wide: true },
     { title: 'BACKLOG', value: ({ backlog }) => String(backlog), right: true, wide: true },
   ],
-}
-
-/** The kinds of nodes before 0.4.0, by an actor that only they have. */
-const kindsByActor: ReadonlyArray<readonly [id: string, kind: string]> = [
-  ...['master', 'agent', 'gateway', 'proxy'].map((id) => [id, id] as const),
-  ['scheduler-election', 'scheduler'],
-  ['state-log', 'state'],
-]
-
-function kindOf({ kind, actors }: NodeInfo): string | undefined {
-  return kind ?? kindsByActor.find(([id]) => actors.some((actor) => actor.id === id))?.[1]
 }
 
 function actorCount({ actors, truncated }: NodeInfo): number {

@@ -15,7 +15,7 @@ import { parseDuration } from '../../../base/input/duration.ts'
 import { shellWord } from '../../../base/input/shell.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { frameworkCandidates } from '../../../cluster/frameworks.ts'
-import { requireOfferGrants } from '../../../cluster/offer-grants.ts'
+import { offerGrantsOf } from '../../../cluster/offer-grants.ts'
 import { roleNameError } from '../../../resources/index.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
@@ -51,11 +51,10 @@ const grant = clusterCommand({
     const timeout_ms = timeoutOf(time.join(' '))
     if (options.principal !== '' && key.framework === undefined)
       throw usage('--principal requires --framework')
-    await requireOfferGrants(client)
     const principal = options.principal || (await principalOf(client, key))
     const granted: OfferGrant = defined({ ...key, principal, timeout_ms })
     await client.master(UpdateOfferGrant, { update_offer_grant: granted })
-    const state = find(await requireOfferGrants(client), key) ?? { ...granted, applies_to: [] }
+    const state = find(await offerGrantsOf(client), key) ?? { ...granted, applies_to: [] }
     if (options.output === 'json') return terminal.out(renderJson(state))
     terminal.out(`${options.output === 'name' ? listing.name(state) : grantText(state)}\n`)
     if (state.applies_to.length > 0) return
@@ -76,7 +75,7 @@ const revoke = clusterCommand({
   own: { framework: option.text('the framework, as "meseta offer grants" shows it', 'NAME') },
   async run({ client, options, operands: [role = ''], terminal }) {
     const key = keyOf(role, options.framework)
-    const all = await requireOfferGrants(client)
+    const all = await offerGrantsOf(client)
     if (find(all, key) === undefined) throw noSuchGrant(key, all)
     await client.master(RemoveOfferGrant, { remove_offer_grant: key })
     terminal.out(`revoked the grant for ${listing.name(key)}\n`)
@@ -88,7 +87,7 @@ const grants = viewCommand({
   summary: 'List the grants of exclusive offers, and the frameworks that have them now.',
   examples: [['meseta offer grants', 'a table']],
   render: async ({ client, options, terminal }) =>
-    renderListing(listing, await requireOfferGrants(client), options.output, terminal),
+    renderListing(listing, await offerGrantsOf(client), options.output, terminal),
 })
 
 export const grantCommands = [grants, grant, revoke]

@@ -30,7 +30,7 @@ export async function shellMemory(
   options: RunOptions,
   terminal: Terminal,
 ): Promise<number> {
-  // Older masters lack the call, and a framework's login may not make it.
+  // A framework's login may not make the call.
   const answer = await client.master(GetTeams).catch(() => undefined)
   const { teams = [], default_team = '*' } = answer?.get_teams ?? {}
   const role = options.role === '*' ? default_team : options.role

@@ -11,7 +11,6 @@ import {
   actions,
   decide,
   mayDo,
-  parseAcls,
 } from '../../../security/acl/index.ts'
 import * as option from '../../../settings/option.ts'
 import { connectionSettings } from '../../../settings/shared-settings.ts'
@@ -82,7 +81,7 @@ export const canCommand = command({
 
 async function aclsOfCluster(options: ConnectionOptions): Promise<Acls> {
   const { get_acls } = await withCluster(options, (client) => client.master(GetAcls))
-  const acls = get_acls.policy ? aclsOfPolicy(get_acls.policy) : parseAcls(get_acls.acls)
+  const acls = aclsOfPolicy(get_acls.policy)
   if (acls.ok) return acls.value
   throw commandError('INVALID_REPLY', { problem: `acls: ${acls.error}` })
 }

@@ -72,8 +72,6 @@ const rotate = command({
     const place = placeOf(options.dir, terminal)
     const authority = place.open()
     const what = `${chosen.length === 1 ? 'role' : 'roles'} ${chosen.join(', ')}`
-    if (authority.outdated.some((role) => chosen.includes(role) && /master|agent/.test(role)))
-      terminal.note('Masters and agents of release 0.2.0 cannot use the new credentials.')
     const lockout = chosen.includes('agent')
       ? ', and every agent that is not on a server must join again'
       : ''

@@ -2,7 +2,6 @@
 
 import {
   AddTeam,
-  GetAgents,
   RemoveTeam,
   RemoveWeights,
   type TeamState,
@@ -16,7 +15,6 @@ import { revokeGrantsOf } from '../../../cluster/offer-grants.ts'
 import { ignoreCodes } from '../../../cluster/refusals.ts'
 import { teamsOf } from '../../../cluster/teams.ts'
 import { directorySetting } from '../../../host/authority/place.ts'
-import { isBeforeTeams } from '../../../host/doctor/rules.ts'
 import { isWithin, teamOfRole, teamProblem } from '../../../security/acl/index.ts'
 import { confirmed, outputSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { listJobs, listServices } from '../../../submit/client.ts'
@@ -50,7 +48,6 @@ const add = clusterCommand({
     const { teams } = await teamsOf(client)
     const present = teams.find((each) => each.name === name)?.settings
     const settings = options.root_images ? withRootImages(given, present) : given
-    await refuseOldAgents(client)
     // The share first, so that the team never exists without its limit.
     await setShare(client, name, options, terminal)
     await client.master(AddTeam, { add_team: { name, settings } })
@@ -192,19 +189,6 @@ function warnOfUsers(
   const isGuarded = member_users ?? all.find((each) => each.name === name)?.member_users
   const members = isGuarded ? [] : teams.flatMap((each) => each.members)
   for (const line of userWarnings(name, users, all, members)) note(`warning: ${line}`)
-}
-
-/** They would let a member enter all their tasks. */
-async function refuseOldAgents(client: ClusterClient): Promise<void> {
-  const { agents } = (await client.master(GetAgents)).get_agents
-  const old = agents.filter(({ version = '' }) => isBeforeTeams(version))
-  if (old.length === 0) return
-  const hosts = old.slice(0, 10).map(({ agent_info }) => agent_info.hostname)
-  throw new CommandError(
-    'CONFLICT',
-    `agents before release 0.4.0 cannot keep teams apart: ${hosts.join(', ')}`,
-    'Upgrade them first.',
-  )
 }
 
 /** The names of all services and jobs; none if the cluster has no scheduler. */

@@ -129,7 +129,7 @@ export interface Links {
   readonly labels: Fields
   /** Others wait for its success. */
   readonly isStep: boolean
-  /** Leaves out the fields that releases up to 0.3.0 did not convert. */
+  /** Leaves out the fields that a stored document without labels lacks. */
   readonly isEarlier: boolean
 }
 

@@ -79,7 +79,7 @@ export class Mounts {
       }
   }
 
-  /** Whether it gets storage of its own that 0.3.0 may have made, which knew no VOLUME of images. */
+  /** Whether it gets storage of its own that may date from before labels, when the VOLUME of images was ignored. */
   get isInherited(): boolean {
     return this.#all.some(
       (mount) =>
@@ -151,7 +151,7 @@ export class Mounts {
       )
   }
 
-  /** Under Meseta 0.3.0, each replica of the same file had data of its own. */
+  /** In stored documents without labels, each replica of the same file has data of its own. */
   #warnOfSharing({ at, type, target, isReadOnly }: Mount, kind: Store['kind']): void {
     const { value, stored } = this.#outline
     const isShared = type !== 'path' && (kind === 'named' || kind === 'live') && !isReadOnly
@@ -245,7 +245,7 @@ export class Mounts {
       return
     }
     this.labels[label] = fingerprintOf(source)
-    // Under Meseta 0.3.0, the same file gave the instance a copy.
+    // In stored documents without labels, the same file gives the instance a copy.
     const isChosen = this.#stores.wasLive(mount) || this.#project.top.get('x-meseta', 'folders')
     if (type === 'folder' && !isReadOnly && !isChosen && !isEmptyFolder(source))
       this.#warn(

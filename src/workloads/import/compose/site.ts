@@ -120,7 +120,7 @@ export function storedAs(key: string, cluster: Documents | undefined): Stored | 
   return undefined
 }
 
-/** Releases up to 0.3.0 set no labels. */
+/** The oldest stored documents have no labels. */
 export function isOfEarlierRelease(stored: Stored | undefined): boolean {
   return stored !== undefined && labelOf(stored.document, labels.project) === undefined
 }

@@ -2,7 +2,6 @@
 import { join } from 'node:path'
 import { CommandError } from '../../../../base/command-error.ts'
 import { reportedRecords } from '../../../../cluster/audit.ts'
-import { surveyServers } from '../../../../host/doctor/servers.ts'
 import { auditLater } from '../../../../host/files/audit.ts'
 import type { Host } from '../../../../host/files/host.ts'
 import { defaultLifeMs } from '../../../../host/setup/join-lines.ts'
@@ -66,7 +65,7 @@ export async function beginReplacement(
     terminal.note('Going on with the replacement that has begun here.')
     return begun
   }
-  await refuseUnfit(host)
+  refuseUnfit(host)
   if (!options.yes) terminal.out(preview(host, old, terminal))
   confirmed(options, 'all logins and tokens end, and every other host must join again')
   return begin(host, old)
@@ -90,20 +89,13 @@ function unfinished(host: Host): Begun | undefined {
 }
 
 /** @throws CommandError CONFLICT */
-async function refuseUnfit(host: Host): Promise<void> {
+function refuseUnfit(host: Host): void {
   const { name, stage } = host.requireServer()
   if (stage !== 'member')
     throw new CommandError(
       'CONFLICT',
       `the server ${name} has not finished joining`,
       'Run the command on another server, or wait until "meseta server ls" shows this one as ready.',
-    )
-  const { outdated } = await surveyServers(host)
-  if (outdated.length > 0)
-    throw new CommandError(
-      'CONFLICT',
-      `these servers run release 0.3.0, which would give the new keys away too: ${outdated.join(', ')}`,
-      'Upgrade and restart them first.',
     )
 }
 
