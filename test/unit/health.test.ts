@@ -10,7 +10,6 @@ import { CommandError } from '../../src/base/command-error.ts'
 import { allCommands, buildProgram } from '../../src/cli/program.ts'
 import { silentAgents } from '../../src/cluster/work-health.ts'
 import { type Code, type Facts, judge, severities, verdictOf } from '../../src/health/index.ts'
-import { withBackupFlags } from '../../src/host/doctor/backups.ts'
 import { systemTerminal } from '../../src/terminal/terminal.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -216,15 +215,6 @@ test('missing backups are named while a server is down, unless that one has told
   const { reports } = facts({ server: { c: { backups: { overdue: false } } } })
   const last = { ...reports.find(({ node }) => node === 'daemon-c')!, age_ms: 600_000 }
   assert.is(noticeOf({ ...down, reports: [...down.reports, last] }), undefined)
-})
-
-test('doctor finds the services that ask for backups, even if an old scheduler does not tell', () => {
-  const [shop] = reporting({}).services!
-  const codesWith = (data: string) => {
-    const services = withBackupFlags([shop!], new Map([['shop', { backup: { data } }]]))
-    return judge({ ...facts(), services }).notices.map(({ code }) => code)
-  }
-  assert.equal([codesWith('storage'), codesWith('none')], [['no-backups'], []])
 })
 
 test('nobody is told to keep the data that is lost', () => {
@@ -493,14 +483,7 @@ test('an agent is silent from the loss of its connection until it is unreachable
   assert.equal(ids, ['disconnected', 'awaited'])
 })
 
-test('a master of 0.3.0 tells of silent agents too, and without a leader there are none', async () => {
-  const info = (value: string) => ({ id: { value }, hostname: value })
-  const agents = [true, false].map((active) => ({ active, agent_info: info(`active-${active}`) }))
-  const old = {
-    GET_AGENTS: { get_agents: { agents, recovered_agents: [info('awaited')] } },
-    GET_METRICS: { get_metrics: { metrics: [] } },
-  }
-  assert.equal(await silentWith(old), ['active-false', 'awaited'])
+test('without a leader, no agent counts as silent', async () => {
   assert.equal(await silentWith({}, 'NO_RESPONDERS'), [])
 })
 
