@@ -50,7 +50,7 @@ test('a node tells its kind, host, version, uptime and memory', async () => {
   }
 })
 
-test('a node of 0.3.0 appears with what is known', async () => {
+test('a node that is too old to join appears with what is known', async () => {
   const old = await connect({ servers: broker().url })
   const answer = (subject: string, document: (request) => object, format?: 'json') =>
     old.subscribe(subject, {
@@ -65,7 +65,7 @@ test('a node of 0.3.0 appears with what is known', async () => {
   }))
   try {
     await old.flush()
-    assert.match(await list(), /^old +agent +- +<0\.4\.0 +2h0m +-$/m)
+    assert.match(await list(), /^old +- +- +- +2h0m +-$/m)
   } finally {
     await old.close()
   }
