@@ -1,5 +1,3 @@
-/** What a master checks before a framework's task gets the options of a container. */
-import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import type { LinuxInfo } from '../../protocol/v1/container.ts'
 import { type Document, launch, masterWorld, scalar, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -13,11 +11,10 @@ const named = (...values: string[]) => ({ values })
 async function errorsOf(
   options: readonly LinuxInfo[],
   rules: object,
-  features: AgentInfo['features'] = [{ name: 'options' }],
 ): Promise<Array<string | undefined>> {
   const acls = JSON.stringify({ teams: { shop: ['ann'] }, ...rules })
   const m = await masterWorld({ authenticate: true, acls })
-  await m.agent('a', undefined, { features })
+  await m.agent('a')
   const info = { id: { value: 'ann' }, user: 'web', role: 'shop' }
   const framework = await m.framework(info, { login: 'ann' })
   const offer = await framework.offer()

@@ -3,7 +3,6 @@
  * field, and becomes the message of TASK_ERROR.
  */
 
-import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import {
   type ExecutorInfo,
   idProblem,
