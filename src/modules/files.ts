@@ -155,12 +155,11 @@ class Collection {
     const withheld = privateFiles(
       [...data, ...modules.filter(({ path }) => !CODE.test(path))].map(({ path }) => path),
     )
-    const add = async (reference: Reference, how: (path: string) => Promise<void>) => {
-      const { path } = reference
+    const add = async ({ path }: Reference, how: (path: string) => Promise<void>) => {
       const why = withheld.get(path)
       const problem = why
         ? `${why}${PRIVATE_REMEDY}`
-        : await this.#problemOfAdding(path, () => how(path), reference.isStrict ? file : undefined)
+        : await this.#problemOfAdding(path, () => how(path), file)
       if (problem !== undefined && !this.#document.provides(relative(this.#assembled().root, path)))
         this.#document.warn(
           `does not get ${shown(path)}, which ${basename(file)} uses: it ${problem}`,
@@ -174,13 +173,13 @@ class Collection {
   }
 
   /**
-   * Leaves the program as it was if there is a problem.
-   * @param user the file that uses it, if it must bring no private file along
+   * Leaves the program as it was if there is a problem, such as a private file that would come along.
+   * @param user the file that uses it
    */
   async #problemOfAdding(
     path: string,
     add: () => Promise<void>,
-    user: string | undefined,
+    user: string,
   ): Promise<string | undefined> {
     const { root } = this.#assembled()
     if (this.#document.provides(relative(root, path))) return 'is in files'
@@ -190,7 +189,7 @@ class Collection {
     const problem = await add().then(
       () => {
         const added = contents().filter((each) => !before.has(each) && isFile(each))
-        const [secret, why] = (user !== undefined && privateAmong(added, user)) || []
+        const [secret, why] = privateAmong(added, user) ?? []
         if (secret !== undefined)
           return `${secret === path ? '' : `needs ${shown(secret)}, which `}${why}${PRIVATE_REMEDY}`
         if (!this.#fitsWith([])) return `does not fit ${LIMITS}`

@@ -16,7 +16,7 @@ import { filesIn } from './packages.ts'
 import type { RunningFile } from './program.ts'
 import { Syntax } from './syntax.ts'
 import { computedSources } from './tsc-idioms.ts'
-import { type Settings, settingsOf } from './tsconfig.ts'
+import type { Settings } from './tsconfig.ts'
 import { ANY_TYPESCRIPT, CODE, isFile, messagesOf } from './typescript.ts'
 
 export interface Reference {
@@ -39,11 +39,6 @@ export interface Reference {
     | 'computed'
   readonly path: string
   readonly isCertain: boolean
-  /**
-   * Whether it stays behind if it would bring a private file along. Otherwise only a private file that it names itself
-   * stays behind, and code is sent with a warning: a project may start a worker from a folder that git ignores.
-   */
-  readonly isStrict?: boolean
 }
 
 /** nft takes time, and in other code it finds only absolute paths, which mean the agent's files. */
@@ -66,9 +61,7 @@ export async function referencesOf(file: string, running: RunningFile): Promise<
   const scanned = (await filesBeside(file)).filter(({ isWorker }) => isWorker)
   const known = [...exact, ...scanned.map(({ path }) => certain('data', path))]
   const walked = [...pathsIn(facts, file), ...requiresIn(facts, false)]
-  const found = (await needsSettingsToCompile(file, settings))
-    ? withStrict([], [...known, ...walked])
-    : withStrict(known, walked)
+  const found = merged([...known, ...walked])
   const opened = new Set(pathsOf(found, 'data'))
   const matchedModules = [
     ...pathsOf(patterns, 'require', 'import').filter(isAbsolute),
@@ -89,7 +82,7 @@ export async function referencesOf(file: string, running: RunningFile): Promise<
 
 /** The references of a file in a package. Nobody writes into its folders, so all that a pattern matches is certain. */
 export async function referencesInPackage(file: string, facts: CodeFacts): Promise<Reference[]> {
-  return withStrict(await traced(file, true), requiresIn(facts, true))
+  return merged([...(await traced(file, true)), ...requiresIn(facts, true)])
 }
 
 /** There are none if the file cannot be read, and a warning says so. */
@@ -125,19 +118,10 @@ function uncertain(kind: Reference['kind'], path: string): Reference {
   return { kind, path, isCertain: false }
 }
 
-/** As one with a decorated parameter does. All references of such a file are strict. */
-async function needsSettingsToCompile(file: string, settings = settingsOf(file)): Promise<boolean> {
-  if (!settings.experimentalDecorators) return false
-  return compiled(file, {}).then(
-    () => false,
-    () => true,
-  )
-}
-
-function withStrict(known: readonly Reference[], walked: readonly Reference[]): Reference[] {
+/** Each once, and certain if any reader is. */
+function merged(references: readonly Reference[]): Reference[] {
   const all = new Map<string, Reference>()
-  const added = walked.map((each) => ({ ...each, isStrict: true }))
-  for (const each of [...known, ...added]) {
+  for (const each of references) {
     const key = `${each.kind} ${each.path}`
     if (!all.get(key)?.isCertain) all.set(key, each)
   }
