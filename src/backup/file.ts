@@ -15,13 +15,11 @@ import { err, ok, type Result } from '../../protocol/result.ts'
 import { cipher, decipher, encipher, nonceBytes } from '../base/aes-gcm.ts'
 import { defined } from '../base/defined.ts'
 
-/** Incremented when older readers would misread the file. New kinds of parts do not need that. */
-const format = 'meseta backup 1'
-/** For a registry with teams or rules. Older readers would drop them, and so free their members. */
-const formatWithPolicy = 'meseta backup 2'
+/** Incremented when the previous release would misread the file. New kinds of parts do not need that. */
+const format = 'meseta backup 2'
 /** Begins a file that has data of services before its index. */
 export const formatWithData = 'meseta backup 3'
-const formats = [format, formatWithPolicy, formatWithData] as const
+const formats = ['meseta backup 1', format, formatWithData] as const
 const beginning = Buffer.from('{"format":"meseta backup ')
 
 const checksumBytes = 32
@@ -91,7 +89,7 @@ export function encodeBackup(
   const nonce = randomBytes(nonceBytes)
   const encryption = { cipher, kdf: 'scrypt', salt, nonce: nonce.toString('base64') } as const
   const header: Header = {
-    format: parts.some(hasPolicy) ? formatWithPolicy : format,
+    format,
     cluster,
     saved,
     ...(release !== undefined && { release }),
@@ -104,10 +102,6 @@ export function encodeBackup(
   if (passphrase !== undefined)
     body = encipher(body, { key: keyOf(passphrase, salt), nonce, associated: head })
   return Buffer.concat([head, body, checksumOf(head, body)])
-}
-
-function hasPolicy({ kind, content }: Part): boolean {
-  return kind === 'registry' && (content as { readonly policy?: unknown }).policy !== undefined
 }
 
 /** Whether the bytes begin like a backup of any release. */

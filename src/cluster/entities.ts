@@ -10,7 +10,7 @@ import {
 } from '../../protocol/entities.ts'
 import { type AwaitedPromise, type EntityHistory, FindSent } from '../../protocol/entity-history.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
-import { CommandError, codeOf, usage } from '../base/command-error.ts'
+import { CommandError, usage } from '../base/command-error.ts'
 import { bundle, importFile } from '../bundled.ts'
 import { installedFile } from '../installed.ts'
 import { type Actors, pid } from '../runtime/index.ts'
@@ -216,8 +216,7 @@ export async function sentBy(
     try {
       return await ask(pid('entities', node), FindSent, body, 3 * searchMs + 10_000)
     } catch (error) {
-      const isOlder = codeOf(error) === 'NOT_UNDERSTOOD'
-      gaps.push(isOlder ? `${node} runs an older release` : `${node}: ${(error as Error).message}`)
+      gaps.push(`${node}: ${(error as Error).message}`)
     }
   }
   return { sent: [], gaps }

@@ -116,7 +116,7 @@ function causeOf(name: string, view: BackupsView): string {
 
 function adviceOf(picture: Picture, server: Server, view: BackupsView): string {
   const { name } = server
-  const { dir, failure = '', code = /^\w+(?=:)/.exec(failure)?.[0] ?? '' } = view
+  const { dir, code = '' } = view
   const { log } = stepsOn(picture, server)
   const settings = 'The settings are under [backup.schedule] in its config.toml.'
   if (code === backupCodes.unmounted || code === backupCodes.moved) {

@@ -15,13 +15,12 @@ import { type Contents, emptyContents, toRegistry } from './index.ts'
 import { type Problems, readEntry, refuseProblems } from './records.ts'
 import { savedUsage } from './usage.ts'
 
-/** Incremented when older readers would misread the file. */
-const format = 'meseta registry 1'
-/** For a registry with teams or rules. Older readers would drop them, and so free their members. */
-const formatWithPolicy = 'meseta registry 2'
+/** Incremented when the previous release would misread the file. */
+const format = 'meseta registry 2'
+const formats = ['meseta registry 1', format] as const
 
 export const RegistryBackup = Type.Object({
-  format: Type.Enum([format, formatWithPolicy]),
+  format: Type.Enum(formats),
   cluster: Type.String(),
   /** ISO 8601, from the clock of the machine that saved the file. */
   saved: Type.String(),
@@ -87,7 +86,7 @@ export function backupOf(
   // A log in which no master has ever led has no registry.
   const registry = { ...toRegistry(contents), epoch: Math.max(1, contents.epoch) }
   const saved = new Date(nowMs).toISOString()
-  return { format: registry.policy ? formatWithPolicy : format, cluster, saved, position, registry }
+  return { format, cluster, saved, position, registry }
 }
 
 export function backupText(backup: RegistryBackup): string {
@@ -103,8 +102,8 @@ export function parseBackup(text: string): Result<RegistryBackup> {
     return err(`not a complete JSON document: ${(error as Error).message}`)
   }
   const found = (value as { format?: unknown } | null)?.format
-  if (found !== format && found !== formatWithPolicy)
-    return err(`the field "format" must be "${format}" or "${formatWithPolicy}"`)
+  if (!formats.some((each) => each === found))
+    return err(`the field "format" must be "${formats.join('" or "')}"`)
   const problem = check(value)
   return problem === undefined ? ok(value as RegistryBackup) : err(problem)
 }

@@ -94,7 +94,7 @@ async function send(
   const apply_work = { work: documents as Record<string, unknown>, ...how, author: localAuthor() }
   const { changes, warnings } = (await callScheduler(client, ApplyWork, { apply_work })).apply_work
   return changes.map((change) => {
-    const findings = (warnings ?? []).filter(
+    const findings = warnings.filter(
       ({ kind, name }) => kind === change.kind && name === change.name,
     )
     return findings.length === 0 ? change : { ...change, findings }

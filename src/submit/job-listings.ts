@@ -136,7 +136,7 @@ export const runListing: Listing<RunState> = {
       right: true,
     },
     { title: 'SUBMITTER', value: ({ submitter }) => submitter ?? '-', wide: true },
-    { title: 'ID', value: ({ id }) => id ?? '-', wide: true },
+    { title: 'ID', value: ({ id }) => id, wide: true },
     { title: 'REASON', value: ({ reason }) => reason ?? '-' },
   ],
 }

@@ -43,11 +43,11 @@ export interface RunId {
   readonly name: string
   readonly run: number
   /** With it, a call never finds the run of a later job with the same name. */
-  readonly id?: string
+  readonly id: string
 }
 
 export function idOfRun(name: string, { number, id }: RunState): RunId {
-  return { name, run: number, ...(id !== undefined && { id }) }
+  return { name, run: number, id }
 }
 
 export type Described = Awaited<ReturnType<typeof describeJob>>

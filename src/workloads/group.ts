@@ -8,7 +8,7 @@
  * [task.test]
  * command = "curl localhost:8000"
  */
-import { amount, flag, mapOf, optional, type Read, table, withDefault, withRule } from './fields.ts'
+import { amount, flag, mapOf, optional, table, withDefault, withRule } from './fields.ts'
 import { linuxFields } from './linux-spec.ts'
 import { NAME, NAME_TAKES, taskFields, validateTask } from './spec.ts'
 
@@ -40,7 +40,6 @@ const task = withRule(
   }),
   ({ cpus = 0, mem = 0, disk = 0, ...given }) => validateTask({ ...given, cpus, mem, disk }),
 )
-export type GroupedTask = Read<typeof task>
 
 export const taskGroup = table({
   task: withRule(mapOf(task, { takes: NAME_TAKES, key: NAME }), (tasks) =>

@@ -49,7 +49,7 @@ test('other files, and those of a later format, are named as such', () => {
   )
 })
 
-test('a backup with teams has a format that release 0.3.0 refuses', () => {
+test('a backup with teams has the format that the previous release reads', () => {
   const parts = [{ name: 'registry', kind: 'registry', content: { policy: { teams: [] } } }]
   const bytes = encodeBackup({ ...contents, parts })
   assert.match(bytes.toString('latin1'), /^{"format":"meseta backup 2"/)

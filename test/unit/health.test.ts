@@ -488,7 +488,12 @@ test('without a leader, no agent counts as silent', async () => {
 })
 
 test('a backup that has not reached the cluster does not blame its directory', () => {
-  const backups = { dir: '/b', overdue: true, failure: 'CONNECTION_FAILED: no broker answers' }
+  const backups = {
+    dir: '/b',
+    overdue: true,
+    code: 'CONNECTION_FAILED',
+    failure: 'no broker answers',
+  }
   const [problem] = judge(facts({ server: { c: { backups } } })).problems
   assert.match(`${problem?.next}`, /^Run "meseta doctor" on c\. The settings/)
 })

@@ -90,10 +90,7 @@ async function unpack(
   const { kind, name, source } = archive
   const { isInCluster, scratch, env } = place
   if (kind === 'image') {
-    if (!isInCluster) return { source }
-    if (existsSync(name)) return { source, folder: resolve(name) }
-    const problem = `the driver lacks the image ${source}`
-    throw new CommandError('START_FAILED', problem, 'Upgrade the servers of the cluster.')
+    return isInCluster ? { source, folder: resolve(name) } : { source }
   }
   if (kind === 'shared' && !isInCluster && !existsSync(source)) return { source }
   if (kind === 'file' && !isPacked(source)) return { source }

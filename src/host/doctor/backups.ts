@@ -1,7 +1,5 @@
 /** Services and storage whose data is in no backup. They are warnings, because the cluster works. */
-import type { ServiceState } from '../../../protocol/work/index.ts'
 import {
-  asksForBackup,
   coverageAdvice,
   type Documents,
   storageAdvice,
@@ -28,15 +26,4 @@ export async function checkBackups(
   if (storage.length > 0)
     warn(`backups do not cover the storage ${storage.join(', ')}`, storageAdvice)
   return findings
-}
-
-/** A scheduler of 0.8.0 or earlier does not tell `has_backup`. */
-export function withBackupFlags(
-  services: readonly ServiceState[],
-  documents: Documents | undefined,
-): ServiceState[] {
-  return services.map((each) => {
-    const document = documents?.get(each.name)
-    return document && asksForBackup(document) ? { ...each, has_backup: true } : each
-  })
 }

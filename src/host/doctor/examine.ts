@@ -42,7 +42,7 @@ import { Host } from '../files/host.ts'
 import { isLost, lostError } from '../files/loss.ts'
 import { checkNetwork } from '../firewall/check.ts'
 import { authorityOf, checkAuthority, renewDays } from './authority.ts'
-import { checkBackups, withBackupFlags } from './backups.ts'
+import { checkBackups } from './backups.ts'
 import { checkBrokers } from './brokers.ts'
 import { tryHost } from './checks.ts'
 import { checkDaemon } from './daemon.ts'
@@ -270,7 +270,6 @@ async function* checkCluster(
     ...work,
     reports: [...seen, ...told.reports],
     ...(services && {
-      services: withBackupFlags(services, documents),
       orphaned_volumes: await findOrphanedVolumes(client, agents, services),
     }),
   }

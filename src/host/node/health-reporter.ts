@@ -23,7 +23,7 @@ const timeoutMs = 5000
 const missesMin = 2
 /** While no master leads. */
 const retryMs = 1000
-/** After a refusal. */
+/** If its login may not report. */
 const refusedMs = 20_000
 /** A replica needs a moment to load, which is not worth a report. */
 const startMs = 5000
@@ -148,7 +148,7 @@ function report(state: State, cx: Context): void {
     }
     if (time_ms !== undefined)
       state.clock_ms = 0 - clockOffset(time_ms, cx.ports.clock.now(), cx.monotonic() - sentMs)
-    const isRefused = error?.code === 'INVALID_MESSAGE' || error?.code === 'DENIED'
+    const isRefused = error?.code === 'DENIED'
     const pauseMs = time_ms !== undefined ? reportIntervalMs : isRefused ? refusedMs : retryMs
     cx.after('report', pauseMs, () => report(state, cx))
   })

@@ -40,7 +40,7 @@ export function auditThrough(deliver: Deliver, cx: Context): Audit {
 
 /** Whether a master has refused records for good. */
 export function isUnwanted({ code }: { readonly code: string }): boolean {
-  return ['INVALID_MESSAGE', 'NOT_UNDERSTOOD', 'DENIED'].includes(code)
+  return ['INVALID_MESSAGE', 'DENIED'].includes(code)
 }
 
 /** For a node that may call the masters. */

@@ -36,7 +36,7 @@ const shop = [
 const file = (document: object) => ({ type: 'SET_ACLS', acls: { document, file_of: 'm1' } })
 const save = (contents) => backupOf(contents, { cluster: 'c', position: 0, nowMs: 0 })
 
-test('a backup has the teams and rules, in a format that earlier releases refuse', () => {
+test('a backup has the teams and rules', () => {
   const contents = registryAfter(...shop, file({ permissive: false }))
   const read = parseBackup(backupText(save(contents)))
   assert.is(read.value.format, 'meseta registry 2')
@@ -44,7 +44,6 @@ test('a backup has the teams and rules, in a format that earlier releases refuse
   commit(next, restore(next, fromRegistry(read.value.registry)))
   assert.equal(policyOf(next), policyOf(contents))
   assert.is(occupiedBy(next), 'teams')
-  assert.is(save(emptyContents()).format, 'meseta registry 1')
 })
 
 test('a restore frees nobody whom the backup does not know', () => {

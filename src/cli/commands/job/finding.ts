@@ -70,7 +70,7 @@ export async function findJob(
   return new FoundJob(name, found, [String(id.number)], terminal, given)
 }
 
-function isOf({ created = 0 }: JobState, { createdMs }: RunIdParts): boolean {
+function isOf({ created }: JobState, { createdMs }: RunIdParts): boolean {
   return Math.round(created * 1000) === createdMs
 }
 
