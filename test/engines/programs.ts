@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 
-/** Test hosts see `/usr/local`, but have their own `/opt`. */
+/** Not in `/opt`, where the tests put engines on their hosts as a user would. */
 export function prefixOf(name: string): string {
   return join('/usr/local/lib/meseta-engines', name)
 }

@@ -33,11 +33,11 @@ mount -o loop,noinit_itable "$state/image" "$state/disk"
 
 if $new; then
   mkdir "$state/disk/files" "$state/disk/work"
-  # Hides the machine's identity, its data, and all that it starts at boot. To an overlay, the
-  # device 0:0 is a deleted file.
+  # Hides the machine's identity, its data, and all that it starts at boot. The rest of /opt stays,
+  # because programs on the PATH may be there. To an overlay, the device 0:0 is a deleted file.
   for path in /etc/fstab /etc/hostname /etc/hosts /etc/machine-id /etc/resolv.conf /etc/meseta \
     /etc/systemd/system /lib/systemd/system/*.wants /lib/systemd/system-generators \
-    /home /opt /root /tmp /var/tmp /var/log /var/lib/meseta; do
+    /home /opt/meseta /opt/node /root /tmp /var/tmp /var/log /var/lib/meseta; do
     directory=$state/disk/files$(realpath "$(dirname "$path")")
     mkdir -p "$directory"
     mknod "$directory/$(basename "$path")" c 0 0

@@ -1,1 +1,0 @@
-../../../examples/java/pom.xml
