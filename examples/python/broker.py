@@ -10,7 +10,7 @@ from pathlib import Path
 import nats
 
 
-class Failure(Exception):
+class Failure(Exception):  # noqa: N818
     """Ends the program with a message."""
 
 
@@ -43,7 +43,7 @@ class Broker:
             )
         except (OSError, ValueError, nats.errors.Error) as error:
             cause = self.last_error or error
-            # The library may still be writing when the broker refuses it, and then misses the reason.
+            # The library may still be writing when it is refused, and then misses the reason.
             if isinstance(cause, (BrokenPipeError, ConnectionResetError)):
                 cause = "the broker closed the connection, as it does when it refuses a login"
             raise Failure(
@@ -59,7 +59,9 @@ class Broker:
         await self.client.flush()
         await self.client.flush()
         if "permissions violation" in str(self.last_error).lower():
-            raise Failure(f"the login is not for the framework {self.framework_id} of {self.cluster}")
+            raise Failure(
+                f"the login is not for the framework {self.framework_id} of {self.cluster}"
+            )
 
     async def send(self, call):
         await self.client.publish(self.call_subject, json.dumps(call).encode())
@@ -78,8 +80,9 @@ class Broker:
         if self.client.is_closed:
             raise Failure(f"the broker closed the connection: {self.client.last_error}")
         try:
-            return await asyncio.wait_for(self.events.get(), timeout=1)
-        except asyncio.TimeoutError:
+            async with asyncio.timeout(1):
+                return await self.events.get()
+        except TimeoutError:
             return None
 
     async def close(self):

@@ -3,7 +3,7 @@
     pip install -r requirements.txt
     python framework.py NAME COUNT COMMAND
 
-Meseta's docs/develop/scheduler-api.md explains each step. As a service or job with a login of its own,
+Meseta's docs/develop/scheduler-api.md explains each step. As a service or job with its own login,
 it takes its id, its role and its user from the environment (docs/develop/task-logins.md).
 """
 

@@ -7,7 +7,7 @@ import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, delimiter, join } from 'node:path'
 
-const RATTLER = 'py-rattler==0.30.0'
+const RATTLER = 'py-rattler==0.30.2'
 
 export function fromDebian(names) {
   const apt = find('apt-get')
@@ -22,11 +22,11 @@ export function fromDebian(names) {
   return install()
 }
 
-/** Creates a virtual environment of Debian's Python, and passes `args` to its `pip install`. */
-export function fromPyPI(args, prefix) {
+/** Creates a virtual environment, by default of Debian's Python, and passes `args` to its `pip install`. */
+export function fromPyPI(args, prefix, python = '/usr/bin/python3') {
   const pip = [join(prefix, 'bin', 'python'), '-m', 'pip', '--disable-pip-version-check']
   return inTurn([
-    ['/usr/bin/python3', '-m', 'venv', prefix],
+    [python, '-m', 'venv', prefix],
     [...pip, 'install', ...args],
   ])
 }
@@ -78,7 +78,7 @@ os._exit(0)`
 
 /** Copies the jars that a POM depends on, and theirs, into a folder. */
 export function fromMaven(pom, folder) {
-  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies'
+  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies'
   const settings = [`-DoutputDirectory=${folder}`, '-DincludeScope=runtime']
   return inTurn([['mvn', '--batch-mode', '--quiet', '--file', pom, goal, ...settings]])
 }

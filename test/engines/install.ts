@@ -10,11 +10,15 @@
  * | `NAME.conda.txt` | packages of conda-forge | the prefix, as an environment |
  * | `NAME.requirements.txt` | packages of PyPI | a virtual environment in the prefix; or that of conda if it has pip, then without dependencies |
  * | `NAME.pom.xml` | jars of Maven Central | `jars/` in the prefix |
+ *
+ * Meseta's own programs in Python get the version in `.python-version`. Engines get Debian's.
  */
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
+  find,
   fromConda,
   fromDebian,
   fromMaven,
@@ -26,6 +30,11 @@ import {
 import { prefixOf } from './programs.ts'
 
 const lists = join(import.meta.dirname, 'programs')
+const ownInPython = ['python-sdk', 'nats-py', 'languages']
+const pythonVersion = readFileSync(
+  join(import.meta.dirname, '../../.python-version'),
+  'utf8',
+).trim()
 const linesOf = (path: string) => readFileSync(path, 'utf8').match(/^[^#\n].*/gm) ?? []
 
 const sources = {
@@ -33,12 +42,8 @@ const sources = {
   'unpacked.txt': (path: string, prefix: string) => unpack(linesOf(path), prefix),
   'conda.txt': (path: string, prefix: string) =>
     packages(['python3-venv']) ?? fromConda(linesOf(path), prefix),
-  'requirements.txt': (path: string, prefix: string) =>
-    existsSync(join(prefix, 'bin', 'pip'))
-      ? inTurn([[join(prefix, 'bin', 'pip'), 'install', '--no-deps', '--requirement', path]])
-      : (packages(['python3-venv']) ?? fromPyPI(['--requirement', path], prefix)),
-  'pom.xml': (path: string, prefix: string) =>
-    packages(['maven']) ?? fromMaven(path, join(prefix, 'jars')),
+  'requirements.txt': requirements,
+  'pom.xml': (path: string, prefix: string) => fromMaven(path, join(prefix, 'jars')),
 }
 
 for (const name of process.argv.slice(2)) {
@@ -61,6 +66,7 @@ function install(name: string): string | undefined {
   const stamp = join(prefix, '.installed')
   const hash = createHash('sha256')
   for (const { path } of steps) hash.update(readFileSync(path))
+  if (ownInPython.includes(name)) hash.update(pythonVersion)
   const digest = hash.digest('hex')
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === digest) return undefined
 
@@ -69,11 +75,23 @@ function install(name: string): string | undefined {
   rmSync(prefix, { recursive: true, force: true })
   mkdirSync(prefix, { recursive: true })
   for (const { path, step } of steps) {
-    const problem = step(path, prefix)
+    const problem = step(path, prefix, name)
     if (problem !== undefined) return problem
   }
   writeFileSync(stamp, digest)
   return undefined
+}
+
+function requirements(path: string, prefix: string, name: string): string | undefined {
+  const pip = join(prefix, 'bin', 'pip')
+  const args = ['--requirement', path]
+  if (existsSync(pip)) return inTurn([[pip, 'install', '--no-deps', ...args]])
+  if (!ownInPython.includes(name)) return packages(['python3-venv']) ?? fromPyPI(args, prefix)
+  const python = find(`python${pythonVersion}`)
+  if (python === undefined) return `put python${pythonVersion} on the PATH`
+  // pyenv reaches it through the user's home, which neither test hosts nor tasks can read.
+  const script = 'import os, sys; print(os.path.realpath(sys.executable))'
+  return fromPyPI(args, prefix, execFileSync(python, ['-c', script], { encoding: 'utf8' }).trim())
 }
 
 function packages(names: readonly string[]): string | undefined {

@@ -21,7 +21,7 @@ from ._messages import MesetaError, log
 
 FIRST_ATTEMPTS = 4
 PAUSE_SECONDS = 0.5
-FAILURES = (OSError, ValueError, asyncio.TimeoutError, nats.errors.Error)
+FAILURES = (OSError, ValueError, nats.errors.Error)
 
 # nats-py upgrades a plain stream to TLS, so asyncio warns needlessly whenever one ends.
 logging.getLogger("asyncio").addFilter(lambda record: "eof_received()" not in str(record.msg))
@@ -65,7 +65,7 @@ class Broker:
             try:
                 # The library reports a dead TLS connection only after it has tried to shut it down.
                 while self._client.is_connected:
-                    with contextlib.suppress(asyncio.TimeoutError):
+                    with contextlib.suppress(TimeoutError):
                         await asyncio.wait_for(self._closed.wait(), 1)
             finally:
                 writer.cancel()

@@ -23,39 +23,39 @@ RECONCILE_PART = 1000
 # Calls are sent only while the event loop is free, so a backlog of events must let it run.
 BUSY_SECONDS_MAX = 0.005
 
-Done = Awaitable[None] | None
+type Done = Awaitable[None] | None
 
 
 class Scheduler:
     """Override the callbacks that you need, with `def` or `async def`. They run one at a time."""
 
-    def on_subscribed(self, driver: "Driver") -> Done:
+    def on_subscribed(self, driver: Driver) -> Done:
         """The master has accepted the framework, for the first time or again."""
         return None
 
-    def on_disconnected(self, driver: "Driver", reason: str) -> Done:
+    def on_disconnected(self, driver: Driver, reason: str) -> Done:
         """All offers are void. The driver subscribes again."""
         return None
 
-    def on_offers(self, driver: "Driver", offers: list[Offer]) -> Done:
+    def on_offers(self, driver: Driver, offers: list[Offer]) -> Done:
         """Answer each with `launch`, `accept` or `decline`, now or soon."""
         driver.decline(offers)
         return None
 
-    def on_rescinded(self, driver: "Driver", offer_id: str) -> Done:
+    def on_rescinded(self, driver: Driver, offer_id: str) -> Done:
         """An offer that you have kept is void."""
         return None
 
-    def on_update(self, driver: "Driver", status: Status) -> Done:
+    def on_update(self, driver: Driver, status: Status) -> Done:
         """News of a task. The driver acknowledges it when this has returned."""
         return None
 
-    def on_unsatisfiable(self, driver: "Driver", need: Need, reason: str) -> Done:
+    def on_unsatisfiable(self, driver: Driver, need: Need, reason: str) -> Done:
         """No agent can ever run a task that you want."""
         log.warning("no agent can run a task: %s", reason)
         return None
 
-    def on_event(self, driver: "Driver", event: Document) -> Done:
+    def on_event(self, driver: Driver, event: Document) -> Done:
         """Any other event, such as INVERSE_OFFERS, MESSAGE or UPDATE_OPERATION_STATUS."""
         return None
 
@@ -141,7 +141,7 @@ class Driver:
         received = []
 
         async def main() -> None:
-            serving = asyncio.ensure_future(self.serve())
+            serving = asyncio.create_task(self.serve())
 
             def stop(number: int) -> None:
                 received.append(number)

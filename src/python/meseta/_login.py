@@ -39,7 +39,7 @@ class Login:
             token = re.search(r"BEGIN NATS USER JWT-+\n[\w-]+\.([\w-]+)\.", text)
             if token is None or "BEGIN USER NKEY SEED" not in text:
                 raise ValueError(f"{self._credentials} is not a credentials file")
-            self.token = json.loads(base64.urlsafe_b64decode(f"{token[1]}=="))
+            self.token = json.loads(base64.urlsafe_b64decode(token[1]))
             options["user_credentials"] = str(self._credentials)
             authorities = "".join(text.partition("-----BEGIN CERTIFICATE-----")[1:])
         ca, cert, key = (self._env.get(f"MESETA_NATS_{name}") for name in ("CA", "CERT", "KEY"))

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgpack
 
-Document = dict[str, Any]
+type Document = dict[str, Any]
 """A call, an event or a part of one, with the fields of the scheduler API."""
 
 log = logging.getLogger("meseta")

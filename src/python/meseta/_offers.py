@@ -169,7 +169,7 @@ class Offer:
     def _millis_left(self, name: str) -> int:
         return sum(piece.left for piece in self._pieces_of(name))
 
-    def _pieces_of(self, name: str) -> "Sequence[_Piece]":
+    def _pieces_of(self, name: str) -> Sequence[_Piece]:
         if self._pieces is None:
             self._pieces = {}
             for resource in sorted(self._allocation.get("resources", ()), key=_order_of_use):
