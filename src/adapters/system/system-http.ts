@@ -62,7 +62,11 @@ export const systemHttp: Http = {
     }),
   async listen({ host, port }, { headerBytesMax, connectionsMax, tls }, handle) {
     const server = serverOf(
-      { maxHeaderSize: headerBytesMax, keepAliveTimeout: keepAliveMs },
+      {
+        maxHeaderSize: headerBytesMax,
+        keepAliveTimeout: keepAliveMs,
+        ServerResponse: chunkPerWrite(),
+      },
       tls,
       // The adapter must not replace this program's globals.
       listenerOf()(
@@ -125,6 +129,23 @@ class Exchange implements HttpExchange {
 
   /** A field, so that a program may pass it on as a callback. */
   readonly cut = (): void => void this.#socket.destroy()
+}
+
+/**
+ * Responses that send each write as one chunk. Mesos sends each record of a stream so, and some of its clients rely on
+ * that. Node joins the writes of one tick, unless their socket is corked already.
+ */
+function chunkPerWrite(): ServerOptions['ServerResponse'] {
+  return class<Request extends IncomingMessage> extends http().ServerResponse<Request> {
+    override write(...args: unknown[]): boolean {
+      const { socket } = this
+      if (socket?.writableCorked === 0) {
+        socket.cork()
+        process.nextTick(() => socket.uncork())
+      }
+      return Reflect.apply(super.write, this, args)
+    }
+  }
 }
 
 function serverOf(
