@@ -177,18 +177,13 @@ async function load(
   if (!CODE.test(path)) return { contents: 'module.exports = {}' }
   if (path.endsWith('x')) throw new Error('JSX imports its runtime')
   const source = readFileSync(path, 'utf8')
-  if (!ANY_TYPESCRIPT.test(path)) return { contents: withAttributes(source) }
+  if (!ANY_TYPESCRIPT.test(path)) return { contents: source }
   const settings = settingsFor(path)
   const code = await compiled(path, settings)
   if (/^var __decorat/m.test(code)) throw new Error('decorators are always bundled')
   if (isEsModule(source) && (await needsCommonJs(code))) throw new Error('it must be converted')
   Object.assign(file, { code, settings })
-  return { contents: withAttributes(code) }
-}
-
-/** Node 20 also takes the older keyword, of which esbuild tells a plugin nothing. */
-function withAttributes(code: string): string {
-  return code.replaceAll(/\bassert(?=\s*:?\s*\{\s*type\b)/g, 'with')
+  return { contents: code }
 }
 
 /** Whether code uses the variables of CommonJS, without declaring them or asking if they exist. */

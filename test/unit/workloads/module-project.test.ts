@@ -36,7 +36,6 @@ test('a module that needs no bundle is sent as its own files', async () => {
 test('what Node itself can load is sent as it is', async () => {
   for (const code of [
     `export { default } from 'DOT/settings.json' with { type: 'json' }`,
-    `export { default } from 'DOT/settings.json' assert { type: 'json' }`,
     `export { key } from '.DOT/from-the-document.mjs'`,
     `export const require = Object, __dirname = require('pad')`,
     `export * from 'DOT/parts/price.js'`,
@@ -76,6 +75,7 @@ test('each feature that Node lacks is enough for a bundle', async () => {
   for (const code of [
     `export { Priced } from 'DOT/parts/price.ts'`,
     `export { default } from 'DOT/settings.json'`,
+    `export { default } from 'DOT/settings.json' assert { type: 'json' }`,
     `export { cents } from '@/parts/price'`,
     'export default __dirname',
     '@Object export class Till {}',
