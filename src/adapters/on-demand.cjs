@@ -5,7 +5,7 @@
 exports.loadPino = () => require('pino')
 exports.loadPinoPretty = () => require('pino-pretty')
 exports.loadNats = () => require('nats')
-exports.loadOpenTelemetry = () => require('@opentelemetry/api')
+exports.loadOpenTelemetry = () => require('opentelemetry-api-1.9')
 exports.loadHonoServer = () => require('@hono/node-server')
 exports.loadAsn1 = () => require('@peculiar/asn1-schema')
 exports.loadX509 = () => require('@peculiar/asn1-x509')

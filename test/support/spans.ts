@@ -1,13 +1,14 @@
 /** The real OpenTelemetry SDK of this process, with its spans in memory. */
 import { context, propagation, trace } from '@opentelemetry/api'
-import { NodeSDK, tracing } from '@opentelemetry/sdk-node'
+import { NodeSDK } from '@opentelemetry/sdk-node'
+import { ParentBasedSampler, SamplingDecision } from '@opentelemetry/sdk-trace'
 
 export const kinds = ['internal', 'server', 'client', 'producer', 'consumer']
 
 /** Registers it for the time of a suite, because suites share their process. The sampler follows the parent, and records a new trace while `isSampling` is true. */
 export function recordSpans(test) {
   const spans = []
-  const { RECORD_AND_SAMPLED, NOT_RECORD } = tracing.SamplingDecision
+  const { RECORD_AND_SAMPLED, NOT_RECORD } = SamplingDecision
   const root = {
     shouldSample: () => ({ decision: recorder.isSampling ? RECORD_AND_SAMPLED : NOT_RECORD }),
   }
@@ -28,7 +29,7 @@ export function recordSpans(test) {
     autoDetectResources: false,
     metricReaders: [],
     logRecordProcessors: [],
-    sampler: new tracing.ParentBasedSampler({ root }),
+    sampler: new ParentBasedSampler({ root }),
     spanProcessors: [{ onStart() {}, onEnd, async forceFlush() {}, async shutdown() {} }],
   })
   test.before(() => sdk.start())

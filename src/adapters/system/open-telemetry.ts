@@ -1,8 +1,9 @@
 /**
  * The tracer port on `@opentelemetry/api`. The user's program may have another copy of that package, as in a bundled
- * module. All copies share the SDK through a global, if it was registered with version 1.9 or later.
+ * module. All copies share the SDK through a global, but a copy finds only an SDK that was registered with its own minor
+ * version or a later one. So package.json has version 1.9, under another name.
  */
-import type * as Api from '@opentelemetry/api'
+import type * as Api from 'opentelemetry-api-1.9'
 import type { Log, Span, SpanAttributes, TraceContext, Tracer } from '../../runtime/ports.ts'
 import { flagsOf, isTraceContext, spanIdOf, traceIdOf } from '../../runtime/tracing/spans.ts'
 import { version } from '../../version.ts'

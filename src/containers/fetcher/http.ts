@@ -1,6 +1,6 @@
 /**
- * Requests a file from an HTTP server. Not with `fetch`, which decodes the body, refuses some
- * ports, and ignores proxies before Node 24.
+ * Requests a file from an HTTP server. Not with `fetch`, which decodes the body and refuses
+ * some ports.
  */
 
 import { once } from 'node:events'
@@ -61,8 +61,8 @@ async function send(
   // Most proxies allow tunnels only for HTTPS.
   const dispatcher =
     proxy === undefined
-      ? new Agent({ connect: { timeout: 0 } })
-      : new ProxyAgent({ uri: proxy.href, proxyTunnel: false })
+      ? new Agent({ connect: { timeout: 0 }, allowH2: false })
+      : new ProxyAgent({ uri: proxy.href, proxyTunnel: false, allowH2: false })
   const headers = {
     accept: '*/*',
     'accept-encoding': 'identity',
