@@ -56,8 +56,6 @@ const many = quick ? 200 : 10_000
 const windows = quick ? { count: 1, ms: 200 } : { count: 5, ms: 3000 }
 const figures: Record<string, Record<string, number>> = {}
 
-if (RESTATE !== undefined && Number.parseInt(process.versions.node, 10) < 22)
-  throw new Error("Restate's SDK needs Node 22 or later; run this benchmark with such a Node")
 if (RESTATE !== undefined && Object.keys(networkInterfaces()).length > 1) {
   const again = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...process.argv]
   // PostgreSQL needs a user other than root, and a user namespace has only one.
@@ -270,7 +268,7 @@ async function http(): Promise<void> {
   const { ports, pids, stop } = await startRestate(RESTATE, processes.directory())
   const put = overHttp(ports)
   // Its partitions start one by one.
-  for (let id = 0; id < 200; )
+  for (let id = 0; id < 200;)
     await put(String(id), '').then(
       () => id++,
       () => pause(200),

@@ -10,6 +10,7 @@
  * `@exodus/bytes`, which have most of those files, and `jsonc-parser`. The command also gets bundles
  * of its own; see `bundle.mjs`.
  */
+import './base/require-node.mjs'
 import { spawnSync } from 'node:child_process'
 import {
   copyFileSync,
@@ -82,7 +83,7 @@ async function bundle() {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     define,
     packages: 'external',
     sourcemap: true,
@@ -110,6 +111,8 @@ async function bundle() {
     esbuild.build({
       ...common,
       entryPoints: ['src/cli/main.ts'],
+      // An old Node must parse it, to say that it is too old.
+      target: 'es2022',
       plugins: [{ name: 'command-line', setup: importCommandLine }],
     }),
   ])
@@ -195,7 +198,7 @@ async function bundlePages(esbuild) {
         bundle: true,
         minify: true,
         platform: 'browser',
-        target: 'es2022',
+        target: 'es2024',
         metafile: true,
         logLevel: 'warning',
         ...options,

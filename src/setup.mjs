@@ -11,6 +11,7 @@
  * With `CI=true`, tests are never skipped. So `npm test` implies `--all` there, and a package that
  * cannot be installed is a failure.
  */
+import './base/require-node.mjs'
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -33,7 +34,6 @@ const isCi = process.env.CI === 'true'
 const isForTests =
   process.argv.includes('--all') || (isCi && process.env.npm_lifecycle_event === 'pretest')
 
-checkNode()
 if (isForTests) checkRoot()
 installDependencies()
 if (!process.argv.includes('--only-dependencies')) {
@@ -41,12 +41,6 @@ if (!process.argv.includes('--only-dependencies')) {
   await installBroker()
   installForContainers()
   if (isForTests) installForTests()
-}
-
-/** These are the versions in which `require` can load an ES module. */
-function checkNode() {
-  if (!process.features.require_module)
-    fail(`Meseta needs Node 20.19, or 22.12 or later. This is ${process.versions.node}.`)
 }
 
 /** Comes before all else, so that nobody waits for a build that is of no use. */

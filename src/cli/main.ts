@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The `meseta` command. It runs from a bundle, unless this file is the source. */
+import '../base/require-node.mjs'
 import { versionLine } from '../version.ts'
 import { bundleFor, loadBundle, readCatalog } from './load.ts'
 

@@ -160,7 +160,8 @@ function buildOptions(entry: string, destination: Destination, options: BundleOp
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20.19',
+    // COMPAT(0.9.0): its agents may run their modules on Node 20.19.
+    target: destination === 'agent' ? 'node20.19' : 'node26',
     // The default adds `module`, which Node does not know.
     conditions: [],
     keepNames: true,

@@ -84,7 +84,7 @@ async function bundle(esbuild, { name, command, hosted = [] }, { root, directory
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     // Modules are strict.
     banner: { js: `(function (module, require, BUNDLE) { 'use strict';` },
     footer: { js: '})' },

@@ -5,6 +5,7 @@
  * stays the 31st after February, and 02:30 stays 02:30 after a night without that time.
  */
 import type { Cron } from 'croner'
+// conda-forge builds the Node of the packages without Temporal.
 import { Temporal } from 'temporal-polyfill'
 import { ok, type Result } from '../../protocol/result.ts'
 import { parseSchedule, type RepeatingInterval } from './schedule-syntax.ts'

@@ -5,7 +5,7 @@ import { command } from '../options/command.ts'
 export const versionCommand = command({
   name: 'version',
   summary: 'Print the version of this command and of Node.',
-  examples: [['meseta version', 'as in "meseta 1.2.3 (node v22.0.0)"']],
+  examples: [['meseta version', 'as in "meseta 1.2.3 (node v26.0.0)"']],
   async run({ terminal }) {
     terminal.out(`${versionLine}\n`)
   },
