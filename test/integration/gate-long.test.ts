@@ -4,9 +4,12 @@ import { once } from 'node:events'
 import { existsSync, readdirSync } from 'node:fs'
 import { createServer } from 'node:https'
 import { join } from 'node:path'
+import { metaPath } from '../../actors/agent/disk/paths.ts'
 import { encode } from '../../protocol/codec.ts'
 import { GetAgents } from '../../protocol/operator/index.ts'
 import { serverPaths } from '../../protocol/servers.ts'
+import { sumKey } from '../../src/adapters/storage/checksummed-store.ts'
+import { levelStorage } from '../../src/adapters/storage/level-store.ts'
 import { callServer, trustOfServer } from '../../src/host/files/requests.ts'
 import { recordName } from '../../src/host/machine/record.ts'
 import { oldestNeighbour } from '../../src/version.ts'
@@ -80,8 +83,8 @@ async function standIn(node: string, kind: string, version: string): Promise<() 
   }
 }
 
-test('no node starts beside old ones, and none opens a store', slow, async () => {
-  const modules = [['master', '--join'], ['agent'], ['scheduler'], ['state']] as const
+test('no node starts beside old ones, and none stores anything', slow, async () => {
+  const modules = [['master', '--join'], ['scheduler'], ['state']] as const
   for (const [module, ...flags] of modules) {
     const name = `new-${module}`
     assertRefused(await meseta(startLine(name, module, ...flags), env()), /agent-1 .*, master /)
@@ -90,6 +93,16 @@ test('no node starts beside old ones, and none opens a store', slow, async () =>
     assert.equal(files, [recordName])
   }
 })
+
+test(
+  'nor does an agent, although it reads its store before it reaches a broker',
+  slow,
+  async () => {
+    assertRefused(await meseta(startLine('new-agent', 'agent'), env()), /agent-1 .*, master /)
+    const store = await levelStorage.open(metaPath(join(directory, 'new-agent')))
+    assert.equal(await store.range('', `${sumKey}\0`).finally(() => store.close()), [])
+  },
+)
 
 test('a node that runs as a task is never refused', slow, async () => {
   await assertStarts(['start', 'gateway', '--listen', '127.0.0.1:0'], { MESETA_SERVICE: 'web' })
@@ -112,7 +125,7 @@ test('an old agent cannot register, and blocks others only while it runs', slow,
 })
 
 test('an old master cannot become a member', slow, async () => {
-  await besideOld(startLine('m2', 'master', '--join'), async () => {
+  await besideOld(startLine('m2', 'master', '--no-log-auto-initialize'), async () => {
     const { code, stderr } = await meseta(['log', 'add', 'm2'], env())
     assert.is.not(code, 0)
     assert.match(stderr, /m2 runs an old Meseta, .* upgrade it first/)

@@ -205,6 +205,7 @@ async function runNode(
     // Checked first, so that an invalid option is reported at once, even without a broker.
     requireDirectories(module, options)
     refuseCopies(module, options, credentials)
+    // The gate comes later, so a module may only read its stores here.
     const children = await childrenOf({ ...hosting, options: withFormerHostnames(module, options) })
     await requirePlace(hosting, transport, login)
     return hostModule(hosting, children)
