@@ -29,7 +29,7 @@ import { serviceProblems } from './services.ts'
 import { stepsOnAny } from './steps.ts'
 import { problemsIn, withoutDetails } from './verdict.ts'
 
-export { type Facts, readAgents, readFacts, readFactsIfLed, type SchedulerFact } from './facts.ts'
+export { type Facts, readFacts, readFactsIfLed, type SchedulerFact } from './facts.ts'
 export { type Code, type Problem, severities } from './problems.ts'
 
 export interface ServerHealth extends Server {

@@ -10,13 +10,7 @@
  */
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { upgrade } from './formats.ts'
-import {
-  equalResources,
-  isAddable,
-  isIndivisible,
-  isSubtractable,
-  sameIdentity,
-} from './resource.ts'
+import { equalResources, isAddable, isIndivisible, isSubtractable } from './resource.ts'
 import { validateResource } from './validation.ts'
 import { addValues, containsValue, isEmptyValue, multiplyValue, subtractValues } from './values.ts'
 
@@ -138,11 +132,6 @@ export function transform(
   const result: Resource[] = []
   for (const resource of collection) addTo(result, change(resource))
   return asResources(result)
-}
-
-/** The first resource with the same identity and any value. */
-export function match(collection: Resources, resource: Resource): Resource | undefined {
-  return collection.find((element) => sameIdentity(element, resource))
 }
 
 /** The elements without further copies of shared resources. */

@@ -1,23 +1,19 @@
 /** The actor runtime, a separate library. Its contract: docs/reference/runtime.md. */
-export type { Accepts } from './actor/accepted.ts'
-export { child, type Handlers, type Hooks, type TableOptions, table } from './actor/behaviour.ts'
+export { child, type Handlers, type Hooks, table } from './actor/behaviour.ts'
 export type {
   AskOptions,
   Behaviour,
   ChildSpec,
   Context,
-  JobOutcome,
   RawPublish,
   RawSubscribe,
   ReplyTo,
   RequestContext,
-  RestartKind,
 } from './actor/context.ts'
 export type { AskError, Outcome } from './actor/envelope.ts'
 export {
   type DownNotice,
   describe,
-  type ExitKind,
   type ExitNotice,
   type ExitReason,
   isOrderly,
@@ -37,14 +33,13 @@ export {
   type SupervisorOptions,
   supervisor,
 } from './actor/supervisor.ts'
-export { type Actors, actorsOf, type RequestOptions, type Target } from './asking.ts'
+export { type Actors, actorsOf } from './asking.ts'
 export { CallError } from './call-error.ts'
 export { ownCgroups } from './cgroup-folders.ts'
 export { GroupChanged, joinGroup, watchGroup } from './groups/group.ts'
 export { singleton } from './groups/singleton.ts'
-export type { DeadLetter } from './inspect/dead-letters.ts'
-export { type ClusterView, type HostContext, type NodeModule, nodeModule } from './module.ts'
-export { type Interceptor, Node, type NodeOptions, startNode } from './node.ts'
+export { type HostContext, type NodeModule, nodeModule } from './module.ts'
+export { Node, type NodeOptions, startNode } from './node.ts'
 export { isPid, isToken, nameOf, type ParsedPid, type Pid, parsePid, pid } from './pid.ts'
 export * from './ports.ts'
 export {

@@ -38,9 +38,7 @@ export {
   NAME_TAKES,
   type TaskDocument,
   taskFields,
-  template,
   validateTask,
-  validateTemplate,
 } from './task-spec.ts'
 
 /** Services and jobs by their full names. */

@@ -5,9 +5,7 @@ export {
   cacheFile,
   findCachedImage,
   findImage,
-  readAllImages,
   readByDigest,
-  readCachedImage,
   recordDigest,
   scopesOf,
 } from './cache.ts'
@@ -32,4 +30,4 @@ export {
   steps,
 } from './retention.ts'
 export { seccompFilter } from './seccomp.ts'
-export { imageAdvice, imageSource, isArchiveName, repositoryOf } from './source.ts'
+export { imageAdvice, imageSource, isArchiveName } from './source.ts'

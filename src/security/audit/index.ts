@@ -10,7 +10,7 @@ import type { Context } from '../../runtime/index.ts'
 import { type Deliver, Outbox } from './outbox.ts'
 import { type AuditEntry, bounded } from './records.ts'
 
-export { type Deliver, Outbox } from './outbox.ts'
+export { Outbox } from './outbox.ts'
 export * from './records.ts'
 
 /** Records an entry. Call it in a turn of the actor that it was made for. */

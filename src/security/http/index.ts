@@ -11,7 +11,7 @@ import { KnownLogins, type LoginSource } from './known-logins.ts'
 import { type Session, Sessions, signatureFor } from './sessions.ts'
 import { signInPage } from './sign-in-page.ts'
 
-export { type Login, Logins, parseCredentials } from './credentials.ts'
+export { Logins, parseCredentials } from './credentials.ts'
 
 /**
  * `free` needs no login. `call` may read or write, depending on its body; before a write the server

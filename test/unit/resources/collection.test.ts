@@ -12,7 +12,6 @@ import {
   isDynamicallyReserved,
   isReserved,
   isSubtractable,
-  match,
   multiply,
   none,
   parseResources,
@@ -152,10 +151,8 @@ collections('neither adding nor subtracting changes its arguments', () => {
   assert.equal([a, b], before)
 })
 
-collections('match ignores the value, filter keeps what it is asked to', () => {
+collections('filter keeps what it is asked to', () => {
   const collection = parse('cpus:2;cpus(eng):3;mem:4')
-  assert.equal(match(collection, reserved(scalar('cpus', 9), fixed('eng'))), collection[1])
-  assert.is(match(collection, scalar('disk', 9)), undefined)
   same(
     filter(collection, (resource) => isReserved(resource, 'eng')),
     parse('cpus(eng):3'),

@@ -15,7 +15,6 @@ import {
   formatFault,
   isIndivisible,
   isPersistentVolume,
-  match,
   merge,
   none,
   quantitiesOf,
@@ -31,6 +30,7 @@ import {
   validateResource,
   withStack,
 } from '../../../src/resources/index.ts'
+import { sameIdentity } from '../../../src/resources/resource.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 import {
@@ -184,7 +184,7 @@ function proposeOperation(have: Resources, dice: number, size: number): OfferOpe
     ...(dice % 2 === 0 && { shared: {} }),
   }
   const space = stripVolume(resource)
-  const spaceLeft = match(have, space)?.scalar?.value ?? size
+  const spaceLeft = have.find((each) => sameIdentity(each, space))?.scalar?.value ?? size
   const proposals: OfferOperation[] = [
     {
       type: 'RESERVE',

@@ -25,11 +25,10 @@ import { reportUnread } from './unconverted.ts'
 import { Findings, type Value } from './value.ts'
 
 export { isMissing } from './disk.ts'
-export type { SecretSource } from './grants.ts'
 export { deletablePaths, leftStorage } from './own-data.ts'
-export { type ComposeFile, isCompose, loadProject, type Project } from './project.ts'
-export type { ClusterFacts, ImageConfig, Site } from './site.ts'
-export { ComposeError, findingText, type Location, warningLines } from './value.ts'
+export { isCompose, loadProject, type Project } from './project.ts'
+export type { ClusterFacts, Site } from './site.ts'
+export { findingText, type Location, warningLines } from './value.ts'
 
 export interface Converted extends Omit<Imported, 'notes'> {
   readonly at: Value
