@@ -43,7 +43,7 @@ export interface RunId {
   readonly name: string
   readonly run: number
   /** With it, a call never finds the run of a later job with the same name. */
-  readonly id: string
+  readonly id?: string
 }
 
 export function idOfRun(name: string, { number, id }: RunState): RunId {
