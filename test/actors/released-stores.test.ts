@@ -9,7 +9,7 @@ import masterModule, { type MasterOptions } from '../../actors/master/index.ts'
 import schedulerModule from '../../actors/scheduler/index.ts'
 import { state } from '../../actors/state/index.ts'
 import { decode, encode } from '../../protocol/codec.ts'
-import { FetchVariable, ListVariables } from '../../protocol/state.ts'
+import { FetchVariable, ListVariables, LocateState } from '../../protocol/state.ts'
 import { levelStorage } from '../../src/adapters/storage/level-store.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'
 import { pid } from '../../src/runtime/index.ts'
@@ -135,6 +135,28 @@ test('a state keeps its variables and their versions', async () => {
   assert.is(count.ok && count.value.version, '5f089d76-b851-4d71-ab41-840d07f0fd92')
   const large = await probe.ask(pid('state', 's1'), FetchVariable, { name: 'large' })
   assert.is(large.ok && large.value.value?.length, 50_000)
+  await w.stop()
+})
+
+test('a state that had missed two removals has no revived variable, and names the one that it changed', async () => {
+  // Node b listed `delivered` and `changed` again, and then wrote a difference to `changed`.
+  const w = world()
+  const replicas = ['a', 'b', 'c']
+  for (const node of replicas) {
+    await install(w, node, `release-0.9.0/gap/${node}`, '/log')
+    const children = [log({ path: '/log', node, replicas }), state({ node, follows: true })]
+    await w.start(node, { children })
+  }
+  await w.advance(5_000)
+  const probe = await w.probe(await w.start('client'))
+  const ask = async (message, body) => {
+    const { ok, value, error } = await probe.ask(pid('state', 'b'), message, body)
+    assert.ok(ok, error?.message)
+    return value
+  }
+  assert.equal((await ask(ListVariables, {})).names, ['changed', 'count', 'kept'])
+  assert.equal((await ask(LocateState, {})).unreadable, { count: 1, names: ['changed'] })
+  assert.is(Buffer.from((await ask(FetchVariable, { name: 'count' })).value).toString(), '1021')
   await w.stop()
 })
 
