@@ -2,7 +2,6 @@
 import type { AnyMachineSnapshot } from 'xstate'
 import type { NodeInfo } from '../../protocol/node.ts'
 import { defaultCluster } from '../../protocol/subjects.ts'
-import { withResolvers } from '../../src/base/with-resolvers.ts'
 import type { DaemonOptions, RunningDaemon } from '../../src/host/daemon/context.ts'
 import { ProblemLog } from '../../src/host/daemon/problem-log.ts'
 import type { Waiting } from '../../src/host/files/waiting.ts'
@@ -57,7 +56,7 @@ export async function startDaemon(options: DaemonOptions): Promise<RunningDaemon
     fullDisk: new ProblemLog(log, 'error', 'waiting for free disk space: '),
     keepsProxy: true,
   }
-  const failure = withResolvers<unknown>()
+  const failure = Promise.withResolvers<unknown>()
   const { name = 'host', cluster = defaultCluster } = host.file ?? {}
   const node = await startNode({
     name: `daemon-${name}`,

@@ -12,7 +12,6 @@ import {
   startNatsServer,
 } from '../adapters/nats/nats-server.ts'
 import { attempt } from '../base/attempt.ts'
-import { withResolvers } from '../base/with-resolvers.ts'
 import { BenchError } from './failure.ts'
 
 const startTimeoutMs = 120_000
@@ -43,7 +42,7 @@ export interface Started extends BenchProcess {
 }
 
 export class Processes {
-  readonly #failure = withResolvers<never>()
+  readonly #failure = Promise.withResolvers<never>()
   /** Rejects when a process ends by itself, because the figures mean nothing then. */
   readonly failed = this.#failure.promise
   readonly #root: string

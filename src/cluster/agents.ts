@@ -4,7 +4,6 @@ import { type AgentHealth, GetAgents } from '../../protocol/operator/index.ts'
 import { agentFeatures } from '../../protocol/v1/agent.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
-import { groupBy } from '../base/group-by.ts'
 import { readAgents } from '../health/facts.ts'
 import type { ClusterClient } from './connection.ts'
 import { type Caution, resolveId, resolveToEnd } from './ids.ts'
@@ -125,7 +124,7 @@ export function missingFeatures(agents: readonly AgentState[]) {
       feature.missing === undefined ? [] : { reason: feature.missing, feature, hostname },
     ),
   )
-  return [...groupBy(lacks, ({ reason }) => reason)].map(([reason, all]) => ({
+  return [...Map.groupBy(lacks, ({ reason }) => reason)].map(([reason, all]) => ({
     reason,
     isOff: all[0]!.feature.switched_off === true,
     names: [...new Set(all.map(({ feature }) => featureText(feature.name)))].join('; '),

@@ -8,7 +8,6 @@ import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError } from '../base/command-error.ts'
-import { withResolvers } from '../base/with-resolvers.ts'
 import { sendInput, withRetry } from '../sandbox/retrying.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterClient } from './connection.ts'
@@ -159,7 +158,7 @@ export function typeInto(
   const { stdin } = process
   const isRaw = terminal && stdin.isTTY
   const signals = new Signals()
-  const { promise: left, resolve: leave } = withResolvers<'left'>()
+  const { promise: left, resolve: leave } = Promise.withResolvers<'left'>()
   if (isRaw) stdin.setRawMode(true)
   if (terminal)
     signals.on('SIGWINCH', () => void write({ tty_info: windowInfo() }).catch(() => undefined))

@@ -7,7 +7,6 @@ import {
   noAnswer,
   reportIntervalMs,
 } from '../../protocol/operator/index.ts'
-import { groupBy } from '../base/group-by.ts'
 import type { Ask } from '../framework/asking.ts'
 import { pid } from '../runtime/index.ts'
 import type { ClusterClient } from './connection.ts'
@@ -46,7 +45,7 @@ export async function lookAtReplicas(ask: Ask, places: readonly Place[]): Promis
       const replicas = [{ node, status, ...(disk_error && { disk_error }) }]
       return report(node, kind, { log, replicas, ...(ensemble && { ensemble }) })
     }),
-    ...[...groupBy(answers, ({ log }) => log)].map(([log, own]) => {
+    ...[...Map.groupBy(answers, ({ log }) => log)].map(([log, own]) => {
       const all = new Set(
         own.flatMap(({ node, ensemble }) => [node, ...(ensemble?.replicas ?? [])]),
       )

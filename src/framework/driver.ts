@@ -13,7 +13,6 @@ import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
-import { extended } from '../base/extended.ts'
 import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownOperations } from './known-operations.ts'
@@ -388,7 +387,7 @@ export class Driver {
 
   #encode(call: Call): Uint8Array {
     const { streamId: stream_id } = this
-    return encodeCall(stream_id === undefined ? call : extended(call, { stream_id }))
+    return encodeCall(stream_id === undefined ? call : { ...call, stream_id })
   }
 
   #call<const Type extends Call['type'], Body extends object>(type: Type, body: Body) {

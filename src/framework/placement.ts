@@ -4,7 +4,6 @@ import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { defined } from '../base/defined.ts'
-import { extended } from '../base/extended.ts'
 import { inRanges, toMillis } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
 
@@ -195,7 +194,7 @@ export class Room {
 
   #allocated(resource: Resource): Resource {
     if (this.#role === undefined) return resource
-    return extended(resource, { allocation_info: { role: this.#role } })
+    return { ...resource, allocation_info: { role: this.#role } }
   }
 }
 

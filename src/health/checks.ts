@@ -1,6 +1,5 @@
 /** Problems that hosts have found by trying what users depend on. Each covers all hosts that have it. */
 import { checksFreshMs, type FailedCheck } from '../../protocol/host-checks.ts'
-import { groupBy } from '../base/group-by.ts'
 import type { Facts } from './facts.ts'
 import { listed, type Problem, problem } from './problems.ts'
 
@@ -60,7 +59,7 @@ export function* checkProblems(failures: readonly Failure[]): Generator<Problem>
       `the proxy on ${hostsOf(proxies)} does not serve ${proxies[0].target}: ${proxies[0].error}`,
       `As root on ${proxies[0].host}, run "meseta doctor", and read the daemon's log. Another program may have the port.`,
     )
-  const peers = [...groupBy(of('peer'), ({ target }) => target)]
+  const peers = [...Map.groupBy(of('peer'), ({ target }) => target)]
   for (const [address, all] of peers.slice(0, peersMax)) {
     const { hostname: name = address, service, error } = all[0]!
     yield problem(

@@ -2,7 +2,6 @@
 import { type DiskSpace, isFull, isNearlyFull } from '../../protocol/disk-space.ts'
 import { clockToleranceMs } from '../../protocol/operator/index.ts'
 import { mebibyte } from '../base/bytes.ts'
-import { groupBy } from '../base/group-by.ts'
 import { durationText } from '../terminal/times.ts'
 import type { Failure } from './checks.ts'
 import { contentsText, freeingAdvice } from './disk-contents.ts'
@@ -28,7 +27,7 @@ export function* diskProblems(
   known: Agents | undefined,
 ): Generator<Problem> {
   const measured = picture.reports.flatMap(({ node, disk }) => (disk ? [{ node, disk }] : []))
-  const latest = [...groupBy(measured, ({ node }) => node).values()].map(([each]) => each!)
+  const latest = [...Map.groupBy(measured, ({ node }) => node).values()].map(([each]) => each!)
   const failed = picture.logs.flatMap(({ members }) => members.filter((each) => each.disk_error))
   const tried = failures
     .filter(({ check }) => check === 'disk')
@@ -38,7 +37,7 @@ export function* diskProblems(
   const all = [...latest, ...failed, ...tried] as Array<
     Partial<(typeof latest)[0] & (typeof failed)[0]>
   >
-  for (const [host, own] of groupBy(all, ({ node = '' }) => hostOf(picture, node))) {
+  for (const [host, own] of Map.groupBy(all, ({ node = '' }) => hostOf(picture, node))) {
     const [error] = own.flatMap(({ disk_error }) => disk_error ?? [])
     // The shortest path is the directory of the whole server.
     const disks = own

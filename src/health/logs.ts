@@ -1,6 +1,5 @@
 /** Problems of the replicated logs, and of the nodes that hold their replicas. */
 import { noAnswer } from '../../protocol/operator/index.ts'
-import { groupBy } from '../base/group-by.ts'
 import { nodeName, routePort } from '../security/servers/server.ts'
 import { isDown, type LogHealth, type Picture, replicatedParts } from './picture.ts'
 import { listed, type Problem, problem } from './problems.ts'
@@ -25,7 +24,7 @@ export function withoutQuorum({ logs }: Picture, leads: boolean): LogHealth[] {
 export function* quorumProblems(picture: Picture, lost: readonly LogHealth[]): Generator<Problem> {
   const count = ({ voting, members, quorum }: LogHealth) =>
     `${voting} of ${members.length} replicas ${voting === 1 ? 'votes' : 'vote'}, and it takes ${quorum}`
-  for (const [counted, each] of groupBy(lost, count)) {
+  for (const [counted, each] of Map.groupBy(lost, count)) {
     const cause = `no quorum for ${listed(each.map(titleOf))}: ${counted}`
     yield problem('no-quorum', undefined, cause, regainQuorum(picture, each))
   }
@@ -92,7 +91,7 @@ export function silentNodes(
   const silent = replicasOf(picture).filter(
     ({ node, status }) => status === noAnswer && !explained.has(picture.nameOf(node)),
   )
-  return [...groupBy(silent, ({ node }) => node)].map(([node, own]) => {
+  return [...Map.groupBy(silent, ({ node }) => node)].map(([node, own]) => {
     return { node, kind: own[0]!.of.kind, logs: own.map(({ of }) => of) }
   })
 }
@@ -141,7 +140,7 @@ export function* lateReplicas(
     ({ node, status, disk_error }) =>
       status !== 'VOTING' && status !== noAnswer && !disk_error && !explained.has(nameOf(node)),
   )
-  for (const [name, own] of groupBy(late, ({ node }) => nameOf(node))) {
+  for (const [name, own] of Map.groupBy(late, ({ node }) => nameOf(node))) {
     const states = listed(own.map(({ status }) => status.toLowerCase()))
     yield problem(
       'replica-not-voting',
@@ -159,7 +158,7 @@ export function* routeProblems(
 ): Generator<Problem> {
   const pairs = apart.map((pair) => pair.map(nameOf).sort())
   const open = pairs.filter((pair) => !pair.some((name) => explained.has(name)))
-  for (const [names, [pair = []]] of groupBy(open, listed)) {
+  for (const [names, [pair = []]] of Map.groupBy(open, listed)) {
     const ports = servers.filter(({ name }) => pair.includes(name)).map(routePort)
     const through = ports.length > 0 ? `the TCP port ${listed(ports)}` : 'their cluster ports'
     yield problem(

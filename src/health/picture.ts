@@ -6,7 +6,6 @@ import {
   reportFreshMs,
   type ServerView,
 } from '../../protocol/operator/index.ts'
-import { groupBy } from '../base/group-by.ts'
 import { nodeName, type Server } from '../security/servers/server.ts'
 import { latestEnsembles } from './ensembles.ts'
 
@@ -50,7 +49,7 @@ export function pictureOf(all: readonly AgedReport[]): Picture {
   const views = reports.flatMap(({ node: by, logs }) =>
     logs.flatMap(({ log, replicas }) => replicas.map((view) => ({ by, log, view }))),
   )
-  const viewsOf = groupBy(views, ({ log, view }) => `${log}@${view.node}`)
+  const viewsOf = Map.groupBy(views, ({ log, view }) => `${log}@${view.node}`)
   const latest = (log: string, node: string, by: string) =>
     viewsOf.get(`${log}@${node}`)?.find((each) => each.by === by)?.view
   const misses = (log: string, by: string, node: string) =>
@@ -124,7 +123,7 @@ function logsOf(reports: readonly AgedReport[], viewOf: Picture['viewOf']): LogH
       return { kind, log, ensemble, replica: { status }, isFresh: age_ms < reportFreshMs }
     }),
   )
-  return [...groupBy(told, ({ kind, log }) => `${kind}/${log}`).values()].flatMap((group) => {
+  return [...Map.groupBy(told, ({ kind, log }) => `${kind}/${log}`).values()].flatMap((group) => {
     // Old reports only tell of a log whose replicas have all fallen silent.
     const fresh = group.filter(({ isFresh }) => isFresh)
     const status = fresh.length > 0 ? 'VOTING' : noAnswer

@@ -1,6 +1,5 @@
 /** Replicated states of services that would lose their quorum with one host. */
 import type { ServiceState, StateReplicas } from '../../protocol/work/index.ts'
-import { groupBy } from '../base/group-by.ts'
 import type { Facts } from './facts.ts'
 import { listed, type Problem, problem } from './problems.ts'
 
@@ -33,7 +32,7 @@ export function quorumRisk(
   if (replicas === undefined || replicas.count === 1 || hosts < 2) return undefined
   const { count, placed, tied } = replicas
   const spare = spareReplicas(count)
-  const crowded = [...groupBy(placed, ({ hostname }) => hostname)].filter(
+  const crowded = [...Map.groupBy(placed, ({ hostname }) => hostname)].filter(
     ([, own]) => own.length > spare,
   )
   const [first] = crowded

@@ -1,5 +1,4 @@
 /** Problems of the servers of `meseta init`: their addresses, their ports, and whether they run. */
-import { groupBy } from '../base/group-by.ts'
 import { nodeName, type Server } from '../security/servers/server.ts'
 import { silentNodeProblem } from './logs.ts'
 import { daemonName, elsewhere, isDown, type Picture, replicatedParts } from './picture.ts'
@@ -12,7 +11,7 @@ const settlingMs = 20_000
 /** @param hasQuorum without one, no server can be removed or replaced */
 export function* serverProblems(picture: Picture, hasQuorum: boolean): Generator<Problem> {
   const { reports, servers, nameOf } = picture
-  const told = groupBy(
+  const told = Map.groupBy(
     reports.flatMap(({ server }) => server ?? []),
     ({ id }) => id,
   )

@@ -1,6 +1,5 @@
 /** Gives each file of a program, and of the packages that it needs, its path in the module. */
 import { dirname, join, relative } from 'node:path'
-import { groupBy } from '../base/group-by.ts'
 import { layOut } from './layout.ts'
 import type { ModuleFiles, Source } from './module-files.ts'
 import type { Need } from './package-needs.ts'
@@ -29,7 +28,7 @@ export function assemble(program: Program, main: string, needs: readonly Need[])
   const folders = [...new Set([...homes, ...links.map(({ folder }) => folder)])]
   const ownerOf = (path: string) =>
     packageOf(path)?.folder ?? folders.find((folder) => path.startsWith(`${folder}/`)) ?? root
-  const linksFrom = groupBy(links, ({ importer }) => ownerOf(importer))
+  const linksFrom = Map.groupBy(links, ({ importer }) => ownerOf(importer))
   // A computed `require` in a bundle starts its search in the bundle's folder.
   const fromRoot = [...(linksFrom.get(root) ?? []), ...needs.flatMap(({ shared = [] }) => shared)]
   const moved = new Map(
@@ -46,7 +45,7 @@ export function assemble(program: Program, main: string, needs: readonly Need[])
       ({ name, folder }) => [name, folder] as const,
     ),
   )
-  const filesOf = groupBy(
+  const filesOf = Map.groupBy(
     needs.flatMap(({ files }) => files),
     ownerOf,
   )

@@ -1,7 +1,6 @@
 /** The warnings about what the user's own code may use, and does not get. */
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, posix, relative, resolve } from 'node:path'
-import { groupBy } from '../base/group-by.ts'
 import { commonFolder } from './assembly.ts'
 import { fileOf } from './named-files.ts'
 import { filesIn, findPackage, packageName } from './packages.ts'
@@ -49,7 +48,9 @@ function doubtsOfFile(file: string, references: readonly Reference[], supply: Su
   const branchOf = (path: string) =>
     relative(dirname(file), path).replace(/^((?:\.\.\/)*[^/]+).*/, '$1')
   const left = matched.filter((path) => !supply.hasFile(path))
-  const folders = [...groupBy(left, branchOf).values()].map((paths) => shown(commonFolder(paths)))
+  const folders = [...Map.groupBy(left, branchOf).values()].map((paths) =>
+    shown(commonFolder(paths)),
+  )
   const packages = pathsOf(guesses, 'require')
     .filter((specifier) => !specifier.startsWith('.') && findPackage(specifier, file))
     .map(packageName)

@@ -7,7 +7,6 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../protocol/work/task-files.ts'
-import { groupBy } from '../base/group-by.ts'
 import { type Assembly, assemble } from './assembly.ts'
 import { doubtsOf, shown } from './doubts.ts'
 import type { Fits, ModuleFiles } from './module-files.ts'
@@ -210,7 +209,10 @@ class Collection {
       ([file, { isBundled }]) => isBundled && CODE.test(file) && isFile(file) && packageOf(file),
     )
     let loadsByName = false
-    for (const [folder, inputs] of groupBy(bundled, ([file]) => packageOf(file)?.folder ?? '')) {
+    for (const [folder, inputs] of Map.groupBy(
+      bundled,
+      ([file]) => packageOf(file)?.folder ?? '',
+    )) {
       const name = folder.replace(/^.*\/node_modules\//, '')
       if (FOR_TRANSPORTS.test(name) && !ownTexts.some((text) => USES_TRANSPORT.test(text))) continue
       const found = await needsOfPackage(

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { groupBy } from '../base/group-by.ts'
 import { hasSecretForm, looksSecret } from '../base/input/looks-secret.ts'
 import { CODE } from './typescript.ts'
 
@@ -41,7 +40,7 @@ export function ignoredByGit(paths: readonly string[]): Set<string> {
   // A copy of a project may have its .gitignore, but no repository.
   const treeOf = (path: string) => folderWith('.git', path) ?? folderWith('.gitignore', path)
   return new Set(
-    [...groupBy(paths, treeOf)].flatMap(([tree, own]) =>
+    [...Map.groupBy(paths, treeOf)].flatMap(([tree, own]) =>
       tree === undefined ? [] : ignoredIn(tree, own),
     ),
   )

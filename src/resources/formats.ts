@@ -7,7 +7,6 @@
  */
 
 import type { ReservationInfo, Resource } from '../../protocol/v1/resources.ts'
-import { extended } from '../base/extended.ts'
 import { omit } from '../base/omit.ts'
 
 /**
@@ -35,7 +34,7 @@ export function downgrade(resource: Resource, format: ResourceFormat): Resource 
   const { reservations } = resource
   const rest = omit(resource, 'reservations')
   const [bottom, ...refinements] = reservations ?? []
-  if (reservations === undefined || bottom === undefined) return extended(rest, { role: '*' })
+  if (reservations === undefined || bottom === undefined) return { ...rest, role: '*' }
   const kept = format === 'endpoint' ? { reservations } : {}
   if (refinements.length > 0) return format === 'endpoint' ? resource : undefined
   const role = bottom.role ?? '*'

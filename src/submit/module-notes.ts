@@ -2,7 +2,6 @@
 import { realpathSync } from 'node:fs'
 import { basename } from 'node:path'
 import { counted } from '../base/counted.ts'
-import { groupBy } from '../base/group-by.ts'
 import { noteOnce, warnOnce } from '../base/input/warn-once.ts'
 import type { ModuleFiles } from '../modules/module-files.ts'
 import { hasSecrets, ignoredByGit, privateFiles } from '../modules/private-files.ts'
@@ -37,7 +36,7 @@ export function noteModuleFiles(
 }
 
 function packageLines(paths: readonly string[]): string[] {
-  const packages = [...groupBy(paths, (path) => PACKAGE.exec(path)?.[1] ?? '')].filter(
+  const packages = [...Map.groupBy(paths, (path) => PACKAGE.exec(path)?.[1] ?? '')].filter(
     ([name]) => !name.startsWith('.'),
   )
   const withData = packages.flatMap(([name, files]) => {
@@ -66,7 +65,7 @@ export function warnOfPrivateFiles(subject: string, sent: Iterable<string>): voi
   // If git ignores all the code, it is the output of a build.
   const isBuilt = code.length > 0 && code.every((file) => ignored.has(file))
   const found = [...privateFiles(isBuilt ? files.filter(hasSecrets) : files)]
-  for (const [why, group] of groupBy(found, ([, why]) => why)) {
+  for (const [why, group] of Map.groupBy(found, ([, why]) => why)) {
     const names = atMost(
       NAMED_MAX,
       group.map(([file]) => file),

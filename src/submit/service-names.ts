@@ -1,7 +1,6 @@
 /** Tells users under which names a service is reached, and on which agents that does not work. */
 import { domainNameOf, hostNameOf } from '../../protocol/domains.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
-import { groupBy } from '../base/group-by.ts'
 import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { protocolOf, servicePortOf } from '../workloads/network.ts'
@@ -32,7 +31,7 @@ function lackOf(agent: Agents[number]): string | undefined {
 
 /** `h1, h2 (it does not run as root)` */
 function lackingAgents(agents: Agents, reasonOf: typeof lackOf): string | undefined {
-  const groups = [...groupBy(agents, reasonOf)].flatMap(([reason, lacking]) => {
+  const groups = [...Map.groupBy(agents, reasonOf)].flatMap(([reason, lacking]) => {
     if (reason === undefined) return []
     const names = lacking.map(({ agent_info }) => agent_info.hostname)
     const more = names.length > HOSTS_SHOWN ? ` and ${names.length - HOSTS_SHOWN} more` : ''

@@ -3,7 +3,6 @@ import { GetAgents } from '../../protocol/operator/index.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import type { WorkHome, WorkStorage } from '../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
-import { groupBy } from '../base/group-by.ts'
 import { idOf } from '../cluster/agents.ts'
 import { forEachAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -136,7 +135,7 @@ export async function findOrphanedVolumes(
     return name === undefined || present.has(name) ? [] : { ...each, name, index: Number(index) }
   })
   const orphans: OrphanedVolume[] = []
-  const byService = [...groupBy(ofRemoved, ({ name }) => name)]
+  const byService = [...Map.groupBy(ofRemoved, ({ name }) => name)]
   await forEachAtOnce(byService, REQUESTS_AT_ONCE, async ([name, all]) => {
     const kept = await homesOf(anyRole, qualifyName(name, '*')).catch(ignoreRefusal)
     if (kept === undefined) return

@@ -1,4 +1,3 @@
-import { groupBy } from '../../src/base/group-by.ts'
 import { small, withAgents } from '../support/simulated-fleet.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -14,7 +13,7 @@ test(
       await w.world.advance(10_000)
       const instances = await w.instances('web')
       assert.is(instances.length, 4000)
-      const byHost = [...groupBy(instances, ({ hostname }) => hostname).values()]
+      const byHost = [...Map.groupBy(instances, ({ hostname }) => hostname).values()]
       assert.is(byHost.length, 2100)
       assert.is(Math.max(...byHost.map(({ length }) => length)), 2)
     }),

@@ -1,5 +1,4 @@
 /** Instances spread over hosts, whatever the offers are like. */
-import { groupBy } from '../../src/base/group-by.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld, type WorkWorldOptions } from '../support/work-world.ts'
 
@@ -32,7 +31,7 @@ async function limited(limit: Record<string, number>, options: WorkWorldOptions)
 /** The numbers of instances on the hosts, once `count` have a place, the highest first. */
 async function spreadOf(w: WorkWorld, name: string, count: number, limitMs = 2000) {
   await w.until(async () => (await w.instances(name)).length === count, limitMs)
-  const byHost = groupBy(await w.instances(name), ({ hostname }) => hostname)
+  const byHost = Map.groupBy(await w.instances(name), ({ hostname }) => hostname)
   return [...byHost.values()].map(({ length }) => length).sort((a, b) => b - a)
 }
 
@@ -111,7 +110,7 @@ test('the data of an instance counts on its host while the instance is down', as
     const homes = async () =>
       (await w.call({ type: 'GET_STORAGE', get_storage: { name: 'db' } })).get_storage.homes
     await w.until(async () => (await homes()).length === 3, 2000)
-    assert.is(groupBy(await homes(), (home: { hostname: string }) => home.hostname).size, 3)
+    assert.is(Map.groupBy(await homes(), (home: { hostname: string }) => home.hostname).size, 3)
     await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'db' } })
     await w.until(async () => w.running().length === 0)
     await w.stop()

@@ -1,7 +1,6 @@
 /** The allocator and the placement decide similar things, so a reader of both must not meet two types with one name. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { groupBy } from '../../src/base/group-by.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('tidy: vocabulary')
@@ -24,7 +23,7 @@ function exportedTypesIn(folder: string) {
 test('no two exported types of the allocator and the placement have the same name', () => {
   const types = ['actors/allocator', 'actors/scheduler/placement'].map(exportedTypesIn)
   for (const ofFolder of types) assert.ok(ofFolder.length > 30, `${ofFolder.length} types`)
-  const duplicates = [...groupBy(types.flat(), ({ name }) => name)]
+  const duplicates = [...Map.groupBy(types.flat(), ({ name }) => name)]
     .filter(([, same]) => same.length > 1)
     .map(([name, same]) => `${name}: ${same.map(({ path }) => path).join(', ')}`)
   assert.equal(duplicates, [])

@@ -28,7 +28,6 @@
  * - gang: tasks that are of use only if they all start together.
  */
 import { EndProtection } from '../../../protocol/allocator.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger/ledger.ts'
@@ -103,7 +102,7 @@ export function recallsForAccept({ client, agent }: Acquisition): Recallable[] {
 
 /** Tells the master to lend the recalled offers. */
 export function lendRecalled(recalls: readonly Recallable[], master: Pid, cx: Context): void {
-  for (const [{ framework, role }, own] of groupBy(recalls, ({ holder }) => holder)) {
+  for (const [{ framework, role }, own] of Map.groupBy(recalls, ({ holder }) => holder)) {
     const agent_ids = own.map(({ agent }) => agent.id)
     cx.send(master, EndProtection, { framework_id: framework.id, role, agent_ids })
   }

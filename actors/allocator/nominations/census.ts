@@ -15,7 +15,6 @@
  * - workload: a service or a job. The tasks of a framework that names none count as one workload.
  */
 import type { ListedOccupant } from '../../../protocol/allocator-listing.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { expectedRemaining } from '../../../src/base/remaining.ts'
 import { merge } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundles/bundle.ts'
@@ -47,7 +46,7 @@ export function* takeCensus(
     `${offer} ${framework_id} ${workload}`
   const everywhere = agents.flatMap(({ occupants }) => occupants)
   const estimators = new Map(
-    [...groupBy(everywhere, keyOf)].map(([key, peers]) => [
+    [...Map.groupBy(everywhere, keyOf)].map(([key, peers]) => [
       key,
       expectedRemaining(peers.map(ageMsOf)),
     ]),

@@ -14,7 +14,6 @@
  */
 
 import type { GangMember, ListedUnit } from '../../../protocol/allocator-listing.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { merge, quantitiesOf } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'
@@ -42,7 +41,7 @@ export class Preemptibles {
       const agent = cluster.agents.get(agent_id)
       return agent === undefined || listed.state === 'ENDING' ? [] : { agent, listed }
     })
-    this.#members = groupBy(staying, ({ listed }) => listed.gang)
+    this.#members = Map.groupBy(staying, ({ listed }) => listed.gang)
   }
 
   /** The preemptibles on the agent, youngest first. Those with an infinite cost are left out. */

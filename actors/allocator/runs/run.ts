@@ -29,7 +29,6 @@
  *   served.
  */
 import type { Share } from '../../../protocol/allocator.ts'
-import { extended } from '../../../src/base/extended.ts'
 import {
   add,
   filter,
@@ -196,7 +195,7 @@ export class Run implements RunInfo {
   #offerLent(agent: Agent, client: Client): boolean {
     if (!agent.active || !agent.listed || agent.gone || agent.available === EMPTY) return false
     const offer = makeLentOffer(this.#cluster, client, agent, this.queuedMs)
-    if (offer !== EMPTY) this.#shares.push(extended(shareOf(agent, client, offer), { lent: true }))
+    if (offer !== EMPTY) this.#shares.push({ ...shareOf(agent, client, offer), lent: true })
     return true
   }
 
@@ -263,9 +262,7 @@ export class Run implements RunInfo {
     if (preemption !== undefined) changeOffers(preemption, client, agent, bundle, 1)
     if ((bundle.traits & Trait.SHARED) !== 0) this.#addOfferedShared(agent, bundle)
     const share = shareOf(agent, client, bundle)
-    this.#shares.push(
-      exclusiveMs === undefined ? share : extended(share, { exclusive_ms: exclusiveMs }),
-    )
+    this.#shares.push(exclusiveMs === undefined ? share : { ...share, exclusive_ms: exclusiveMs })
   }
 
   #addOfferedShared(agent: Agent, { resources }: Bundle): void {

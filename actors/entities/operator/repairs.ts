@@ -29,7 +29,6 @@ import {
 } from '../../../protocol/state.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { counted } from '../../../src/base/counted.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type {
   Repairs,
   ServiceAccess,
@@ -87,7 +86,7 @@ async function list(
   const gaps: string[] = []
   for (const node of service.nodes) {
     try {
-      for (let offset = 0, more = true; more; ) {
+      for (let offset = 0, more = true; more;) {
         const page = await service.askHost(node, ListStuck, { offset })
         if (offset === 0 && page.is_checking) gaps.push(`${node} is still checking its entities`)
         if (offset === 0 && page.is_cut) gaps.push(`${node} has more than it can list`)
@@ -103,7 +102,7 @@ async function list(
   if ((await service.state.ask(LocateState, {})).fault !== undefined)
     return { items, gaps: [...gaps, 'the state cannot be read'] }
   const names = await namesIn(service.state, GIVEN_UP_PREFIX, (name) => isWanted(givenUpItem(name)))
-  for (let done = 0; done < names.length; ) {
+  for (let done = 0; done < names.length;) {
     const page = names.slice(done, done + NAMES_MAX)
     const request = { names: page, allows_unreadable: true }
     const { variables } = await service.state.ask(FetchVariables, request)
@@ -192,7 +191,7 @@ async function retry(
   progress: Progress,
 ): Promise<void> {
   const waiting = items.filter(({ kind }) => kind !== 'given-up')
-  await forAll([...groupBy(waiting, ({ to }) => nameOf(to)).values()], async (own) => {
+  await forAll([...Map.groupBy(waiting, ({ to }) => nameOf(to)).values()], async (own) => {
     await service.askEntity(own[0]!.to, RETRY, null)
     progress(own.length)
   })

@@ -9,7 +9,6 @@ import {
 } from '../../../protocol/operator/index.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { readList } from '../../../src/base/paging.ts'
 import type { GatewayContext } from '../context.ts'
 import { ignoring } from '../http/responses.ts'
@@ -38,7 +37,7 @@ export async function askMaster(
 
 /** Pages contain frameworks without their offers. */
 function withOffers(answer: Document, offers: readonly Offer[]): Record<string, unknown> {
-  const own = groupBy(offers, (offer) => offer.framework_id.value)
+  const own = Map.groupBy(offers, (offer) => offer.framework_id.value)
   const join = (body: Document) =>
     mapDocuments(body, 'frameworks', (framework) => {
       const { id } = framework.framework_info as FrameworkInfo

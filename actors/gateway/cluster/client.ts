@@ -7,7 +7,6 @@
 import { encode } from '../../../protocol/codec.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { withResolvers } from '../../../src/base/with-resolvers.ts'
 import { SchedulerCalls } from '../../../src/cluster/scheduler-calls.ts'
 import type { ChildSpec, Context, Outcome, Pid } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
@@ -96,7 +95,7 @@ export class OwnCluster {
     step: (cx: Context, settle: (value: T) => void, refuse: (error: CallRefused) => void) => void,
   ): Promise<T> {
     if (this.#ended) return Promise.reject(ended())
-    const { promise, resolve, reject } = withResolvers<T>()
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
     const refuse = (error: unknown) => {
       this.#waiting.delete(reject)
       reject(error)

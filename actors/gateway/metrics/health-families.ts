@@ -1,5 +1,4 @@
 /** The judgement of `meseta status`, as series. */
-import { groupBy } from '../../../src/base/group-by.ts'
 import { type Family, single } from '../../../src/base/metrics/prometheus.ts'
 import type { Health } from '../../../src/health/index.ts'
 
@@ -18,17 +17,19 @@ export function healthFamilies({ healthy, problems, notices, logs, backups }: He
       name: 'meseta_problems',
       type: 'gauge',
       help: 'Problems that "meseta doctor" explains, by their code and the host or node.',
-      samples: [...groupBy(labelled, (labels) => JSON.stringify(labels)).values()].map((same) => ({
-        labels: same[0]!,
-        value: same.length,
-      })),
+      samples: [...Map.groupBy(labelled, (labels) => JSON.stringify(labels)).values()].map(
+        (same) => ({
+          labels: same[0]!,
+          value: same.length,
+        }),
+      ),
     },
     {
       name: 'meseta_log_spare_replicas',
       type: 'gauge',
       help: 'Voting replicas of a log beyond its quorum; negative if it has none.',
       // Several states have logs of one name.
-      samples: [...groupBy(logs, ({ log }) => log)].map(([log, same]) => ({
+      samples: [...Map.groupBy(logs, ({ log }) => log)].map(([log, same]) => ({
         labels: { log },
         value: Math.min(...same.map(({ voting, quorum }) => voting - quorum)),
       })),

@@ -1,7 +1,6 @@
 /** Metrics of the actors on masters' nodes, including the log's replica. */
 
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { byLabel, type Family } from '../../../src/base/metrics/prometheus.ts'
 
 /** A sum or a maximum over the actors of one kind on one node. */
@@ -52,7 +51,7 @@ const measures: readonly Measure[] = [
 
 export function nodeFamilies(nodes: readonly NodeInfo[]): Family[] {
   const byKind = nodes.flatMap(({ node, actors }) =>
-    [...groupBy(actors, ({ label }) => label)].map(([label, own]) => ({
+    [...Map.groupBy(actors, ({ label }) => label)].map(([label, own]) => ({
       labels: { node, label },
       own,
     })),

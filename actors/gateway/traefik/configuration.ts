@@ -1,6 +1,5 @@
 /** Converts routes to the dynamic configuration of Traefik 3. Pure. */
 import { type Route, type RouteTarget, splitRoute } from '../../../protocol/routes.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { normalizedPath } from '../../../src/base/input/url-path.ts'
 import { isShared, rankOf } from '../../../src/proxy/table.ts'
 
@@ -144,12 +143,14 @@ function addStream({ routers, services }: Sections, name: string, route: Route):
   const serving = targets.filter(({ weight }) => weight > 0)
   // Traefik refuses a service without servers.
   if (serving.length === 0) return
-  const versions = [...groupBy(serving, ({ version }) => String(version))].map(([version, own]) => {
-    const servers = own.map((target) => ({ address: addressOf(target) }))
-    services[`${name}.v${version}`] = { loadBalancer: { servers } }
-    const share = own.reduce((sum, { weight }) => sum + weight, 0)
-    return { name: `${name}.v${version}`, weight: Math.max(1, Math.round(share)) }
-  })
+  const versions = [...Map.groupBy(serving, ({ version }) => String(version))].map(
+    ([version, own]) => {
+      const servers = own.map((target) => ({ address: addressOf(target) }))
+      services[`${name}.v${version}`] = { loadBalancer: { servers } }
+      const share = own.reduce((sum, { weight }) => sum + weight, 0)
+      return { name: `${name}.v${version}`, weight: Math.max(1, Math.round(share)) }
+    },
+  )
   services[name] = { weighted: { services: versions } }
   routers[name] = {
     entryPoints: [`${kind}-${listen}`],

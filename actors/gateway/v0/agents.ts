@@ -1,7 +1,6 @@
 /** Agents in the format of Mesos' older endpoints. */
 
 import type { AgentInfo, AgentState, Resource } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import {
   attributesToV0,
   isReserved,
@@ -94,7 +93,7 @@ export function capabilityNames(
 
 function byReservation(list: readonly Resource[] = []) {
   const all = [...resources(list)]
-  const reserved = groupBy(
+  const reserved = Map.groupBy(
     all.filter((each) => isReserved(each)),
     reservationRole,
   )

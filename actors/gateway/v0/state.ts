@@ -3,7 +3,6 @@
 import type { Reply } from '../../../protocol/message.ts'
 import type { GetFlags, GetMaster, GetOffers } from '../../../protocol/operator/index.ts'
 import type { FrameworkState, VersionInfo } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { entryOf } from '../entry-of.ts'
 import { masterLog } from '../files/handlers.ts'
 import { lazyMap } from '../http/lazy-json.ts'
@@ -88,15 +87,15 @@ export function frameworksDocument(
   id: string | null = null,
 ): Document {
   const rows = [...contents.tasks].filter((row) => id === null || row.framework === id)
-  const tasks = groupBy(rows, ({ framework }) => framework)
-  const offered = groupBy(offers, (offer) => offer.framework_id.value)
-  const executors = groupBy(
+  const tasks = Map.groupBy(rows, ({ framework }) => framework)
+  const offered = Map.groupBy(offers, (offer) => offer.framework_id.value)
+  const executors = Map.groupBy(
     contents.executors,
     ({ executor_info }) => executor_info.framework_id?.value ?? '',
   )
   const whole = (framework: FrameworkState) => {
     const own = framework.framework_info.id?.value ?? ''
-    const lists = groupBy(tasks.get(own) ?? [], ({ list }) => list)
+    const lists = Map.groupBy(tasks.get(own) ?? [], ({ list }) => list)
     const ofList = (list: TaskList) =>
       lazyMap(lists.get(list) ?? [], (row) => taskObject(row.document()))
     return {

@@ -5,7 +5,6 @@
  */
 
 import type { ClusterEvent } from '../../../protocol/events.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { type Context, child, table } from '../../../src/runtime/index.ts'
 import { noAcls } from '../../../src/security/acl/index.ts'
 import { ownerOfLogin } from '../../../src/security/acl/owners.ts'
@@ -109,7 +108,7 @@ function toMesosEvent(event: ClusterEvent): Document {
 
 /** In the format of GET_STATE. */
 function stateOf(contents: Contents): Document {
-  const lists = groupBy(contents.tasks, ({ list }) => list)
+  const lists = Map.groupBy(contents.tasks, ({ list }) => list)
   const tasksIn = (list: TaskList) => (lists.get(list) ?? []).map((row) => row.document())
   return {
     get_tasks: {

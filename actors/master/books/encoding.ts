@@ -17,7 +17,6 @@ import type {
   Resource,
   Unavailability,
 } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/base/extended.ts'
 import { type Resources, toWire } from '../../../src/resources/index.ts'
 import { Slab } from './slab.ts'
 import type { Agent, CompactBatch, Framework, MasterState, Offer, OfferBatch } from './state.ts'
@@ -258,5 +257,5 @@ function offeredResources(
   const written = toWire(resources as Resources, format)
   const documents = written.ok ? written.value : [...resources]
   if (!capabilities.has('MULTI_ROLE')) return documents
-  return documents.map((resource) => extended(resource, { allocation_info: { role } }))
+  return documents.map((resource) => ({ ...resource, allocation_info: { role } }))
 }

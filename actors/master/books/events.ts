@@ -10,7 +10,6 @@ import { seriesEncoder } from '../../../protocol/series/index.ts'
 import { abridged, excessText } from '../../../protocol/sizes.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'
 import type { OperationStatus, TaskStatus } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/base/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count, counterNames } from './counters.ts'
 import { type Framework, isActive, type MasterState } from './state.ts'
@@ -31,7 +30,7 @@ export function sendEvent(
   reply?: string,
 ): void {
   if (framework.phase !== 'connected' && framework.phase !== 'subscribing') return
-  const whole = extended(event, { epoch: state.epoch, stream_id: framework.streamId })
+  const whole = { ...event, epoch: state.epoch, stream_id: framework.streamId }
   let data = encodeEvent(whole, framework.format)
   if (data.length > cx.maxPayload) {
     const fields = { framework: framework.id, bytes: data.length, limit: cx.maxPayload }
@@ -95,7 +94,7 @@ export function announce(
   cx: Context,
 ): void {
   const { epoch } = state
-  const whole = extended(event, { epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 })
+  const whole = { ...event, epoch, sequence: ++state.lastEvent, timestamp: cx.now() / 1000 }
   let data = encodeClusterEvent(whole, 'json')
   // Without it, subscribers would find a gap in the sequence.
   if (data.length > cx.maxPayload) {

@@ -1,6 +1,5 @@
 /** Transitions of lent offers: an offer is lent, and it is taken when others use its resources. */
 import { LENT_OFFERS_MAX, LendResources } from '../../../protocol/allocator.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import {
   contains,
   distinct,
@@ -45,7 +44,7 @@ export function rescindConflicts(
   if (!offers.some(({ share }) => share.lent)) return
   const unused = unusedOf(agent)
   const conflicts: Offer[] = []
-  for (const own of groupBy(offers, ({ framework }) => framework).values()) {
+  for (const own of Map.groupBy(offers, ({ framework }) => framework).values()) {
     let left = subtract(unused, unshared(resourcesOf(own.filter(({ share }) => !share.lent))))
     for (const offer of own.filter(({ share }) => share.lent)) {
       const offered = unshared(resourcesOf([offer]))

@@ -6,7 +6,6 @@
 import type { Share } from '../../../protocol/allocator.ts'
 import { serialIn } from '../../../protocol/compact-offers.ts'
 import { Chain, type ChainLink } from '../../../src/base/chain.ts'
-import { extended } from '../../../src/base/extended.ts'
 import type { Agent, Framework, Offer, OfferBatch } from './state.ts'
 import { type OpenOffers, open } from './write.ts'
 
@@ -153,7 +152,7 @@ export class OfferTable implements OpenOffers {
   lend({ serial, share }: Offer): void {
     const batch = this.#batches[this.#placeOf(serial)]!
     const index = serial - batch.first
-    const lent = extended(share, { lent: true })
+    const lent = { ...share, lent: true }
     batch.shares[index] = lent
     batch.entries[index]!.share = lent
     batch.lent++

@@ -2,7 +2,6 @@
 
 import type { Share } from '../../../protocol/allocator.ts'
 import { isTerminal, type Resource, type Task } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import {
   add,
   merge,
@@ -38,7 +37,7 @@ export function sharesOf(
 }
 
 const partsByRole = oncePerDocument((list: readonly Resource[]) => {
-  const byRole = groupBy(list, ({ allocation_info }) => allocation_info?.role ?? '*')
+  const byRole = Map.groupBy(list, ({ allocation_info }) => allocation_info?.role ?? '*')
   return [...byRole].map(([role, parts]) => ({
     role,
     resources: [...resources(parts.map(withoutAllocation))],

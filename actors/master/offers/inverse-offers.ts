@@ -6,7 +6,6 @@
 import type { InverseAllocation } from '../../../protocol/allocator.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { InverseOffer as Document, Filters, OfferId } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { sendEvent } from '../books/events.ts'
 import {
@@ -53,7 +52,7 @@ export function makeInverseOffers(
     made.push(addInverseOffer(state, { framework, agent, unavailability, createdMs }))
   }
   if (unasked.length > 0) returnInverseOffers(state, unasked, undefined, cx)
-  for (const [framework, batch] of groupBy(made, ({ framework }) => framework)) {
+  for (const [framework, batch] of Map.groupBy(made, ({ framework }) => framework)) {
     for (let i = 0; i < batch.length; i += EVENT_INVERSE_OFFERS_MAX) {
       const part = batch.slice(i, i + EVENT_INVERSE_OFFERS_MAX)
       const inverse_offers = { inverse_offers: part.map(inverseOfferDocument) }

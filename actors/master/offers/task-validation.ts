@@ -9,7 +9,6 @@ import {
   type Resource,
   type TaskInfo,
 } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/base/extended.ts'
 import { isCatchable } from '../../../src/containers/signals.ts'
 import {
   checkClaim,
@@ -107,7 +106,7 @@ export function normaliseExecutor(
 
 function allocated(resource: Resource, role: string): Resource {
   if (resource.allocation_info?.role !== undefined) return resource
-  return extended(resource, { allocation_info: { role } })
+  return { ...resource, allocation_info: { role } }
 }
 
 function withType(check: NonNullable<TaskInfo['health_check']>) {

@@ -5,7 +5,6 @@ import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { type MasterCall, validateMasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { extended } from '../../../src/base/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { answerList, continueList, entries, isPaged } from '../../../src/runtime/paging/index.ts'
 import { refusalOfLogin } from '../../../src/security/acl/index.ts'
@@ -169,13 +168,12 @@ function carryOut(
     case 'GET_OFFERS':
       return list({
         get_offers: {
-          offers: entries(seenOffers(state.offers.values(), may), (offer) =>
+          offers: entries(seenOffers(state.offers.values(), may), (offer) => ({
+            ...offerDocument(offer),
             // The framework's own copy names the role only if it has MULTI_ROLE.
-            extended(offerDocument(offer), {
-              allocation_info: { role: offer.share.role },
-              ...(offer.share.lent && { lent: true }),
-            }),
-          ),
+            allocation_info: { role: offer.share.role },
+            ...(offer.share.lent && { lent: true }),
+          })),
         },
       })
     case 'GET_OPERATIONS':

@@ -5,7 +5,6 @@ import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import type { CallOf } from '../../../protocol/scheduler.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/index.ts'
-import { extended } from '../../../src/base/extended.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
 import { reportDrop } from '../books/dropped-calls.ts'
@@ -36,7 +35,7 @@ export function updateStatus(
   const status =
     reported.agent_id?.value === agent.id
       ? reported
-      : extended(reported, { agent_id: { value: agent.id } })
+      : { ...reported, agent_id: { value: agent.id } }
   const forwarded = sendStatus(state, framework, status, cx)
   const task = framework.tasks.get(status.task_id.value)
   count(state, task === undefined ? 'master/invalid_status_updates' : 'master/valid_status_updates')

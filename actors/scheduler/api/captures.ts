@@ -7,7 +7,6 @@ import { domainNameOf, serviceDomain } from '../../../protocol/domains.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { isBelow } from '../../../src/base/input/url-path.ts'
 import { type Acls, isWithin } from '../../../src/security/acl/index.ts'
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'
@@ -74,7 +73,7 @@ export function refusalOfCapture(
   )
   const byName = new Map(present.map((each) => [each.name, each]))
   const routed = present.flatMap(({ team, rules }) => rules.map((rule) => ({ ...rule, team })))
-  const byHost = groupBy(routed, ({ host }) => host)
+  const byHost = Map.groupBy(routed, ({ host }) => host)
   for (const [name, document] of Object.entries(wanted)) {
     const own = addedTo(byName.get(name), partyOf(name, [document]))
     const isHeld = ({ host, path }: Rule) =>

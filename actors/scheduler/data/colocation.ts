@@ -4,7 +4,6 @@
  * else where their oldest task runs. So a group without data follows when its host is drained or lost.
  */
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
@@ -109,7 +108,7 @@ export function membersIn({ workloads }: Stock): Member[] {
 function connected(members: readonly Member[]): Member[][] {
   const keysOf = ({ storage, labels }: Member) => [...storage, ...labels.map((each) => ` ${each}`)]
   const ties = members.flatMap((member) => keysOf(member).map((key) => ({ key, member })))
-  const byKey = groupBy(ties, ({ key }) => key)
+  const byKey = Map.groupBy(ties, ({ key }) => key)
   const left = new Set(members)
   return members.flatMap((first) => {
     if (!left.delete(first)) return []

@@ -2,7 +2,6 @@
 import type { Finding } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { mountsIn } from '../../../src/workloads/uses.ts'
 import { because, refusalAbout } from '../core/reasons.ts'
@@ -126,7 +125,7 @@ export function withSizesOf(
   documents: WorkloadDocuments,
 ): Map<string, NamedStorage> {
   const all = new Map(namedStorage)
-  for (const [name, mounts] of groupBy(mountsIn(documents), ({ name }) => name)) {
+  for (const [name, mounts] of Map.groupBy(mountsIn(documents), ({ name }) => name)) {
     const storage = all.get(name) ?? { name, created_ms: 0, size: 0 }
     all.set(name, { ...storage, size: sizeAfter(storage, mounts) })
   }
@@ -149,7 +148,7 @@ export function declareStorage(
   documents: WorkloadDocuments,
   owner: string | undefined,
 ): string[] {
-  const byName = groupBy(mountsIn(documents), ({ name }) => name)
+  const byName = Map.groupBy(mountsIn(documents), ({ name }) => name)
   for (const [name, mounts] of byName) {
     const present = state.namedStorage.get(name)
     const before = JSON.stringify(present)

@@ -4,7 +4,6 @@
  * has another one; and long variables. So a task causes writes of the same size in any array.
  */
 import { pack } from '../../../protocol/codec.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredRecord } from '../core/store.ts'
 import { Parts, type SplitDocument, type Splittable, split } from '../core/store-parts.ts'
@@ -163,7 +162,7 @@ function pageNumber(index: number): number {
 }
 
 function membersByPage(members: readonly TaskRecord[]): Map<number, TaskRecord[]> {
-  return groupBy(members, ({ index }) => pageNumber(index))
+  return Map.groupBy(members, ({ index }) => pageNumber(index))
 }
 
 function encodedMembers(members: readonly TaskRecord[]): Map<number, Uint8Array> {

@@ -21,7 +21,6 @@
 
 import type { Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -217,7 +216,7 @@ export class DriverAdmission {
     if (own.count === 0) return { allows: nowhere, obstacle: 'services' }
 
     const space = spaceOf(survey, role, [...services, ...this.#drivers])
-    const kinds = [...groupBy(this.#drivers, kindOf).values()].map((all) => {
+    const kinds = [...Map.groupBy(this.#drivers, kindOf).values()].map((all) => {
       const first = all[0] as Driver
       return {
         ...first,
@@ -328,14 +327,14 @@ function spaceOf(
   role: string,
   lasting: readonly LastingTask[],
 ): Space {
-  const byAgent = groupBy(lasting, ({ agentId }) => agentId)
+  const byAgent = Map.groupBy(lasting, ({ agentId }) => agentId)
   const isForeign = (resource: Resource) => usableBy(role, [resource]).length === 0
   const free = new Map(
     agents.map(({ agent_info, total_resources }) => {
       const id = agent_info.id?.value ?? ''
       const usable = usableBy(role, total_resources)
       const rest = amountsIn(usable)
-      for (const [other, all] of groupBy(byAgent.get(id) ?? [], (each) => each.role)) {
+      for (const [other, all] of Map.groupBy(byAgent.get(id) ?? [], (each) => each.role)) {
         // Tasks of another role first use the resources that Mesos has reserved for their role. If
         // they use 5 cpus and 4 are reserved, they take 1 cpu from this role.
         const reserved = amountsIn(usableBy(other, total_resources).filter(isForeign))

@@ -9,7 +9,6 @@
  * ports. While nobody else uses a port, one team may take 1,000, and must leave 200.
  */
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { allowanceOf, hasSeveralTeams, teamOf } from '../../../src/security/acl/team-shares.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
@@ -27,7 +26,7 @@ export type PortsToLeave = (offer: Offer, free: number) => number
 export function portsToLeave({ rules, roles, tasks }: Core): PortsToLeave | undefined {
   const teams = rules.known
   if (!hasSeveralTeams(teams)) return undefined
-  const group = () => groupBy(tasks.values(), ({ task }) => task.agent_id)
+  const group = () => Map.groupBy(tasks.values(), ({ task }) => task.agent_id)
   let byAgent: ReturnType<typeof group> | undefined
   return ({ agent_id, allocation_info }, free) => {
     const team = teamOf(teams, allocation_info?.role ?? roles.main)

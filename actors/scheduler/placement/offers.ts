@@ -16,7 +16,6 @@
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { resources } from '../../../src/resources/index.ts'
 import {
   type Amounts,
@@ -118,7 +117,7 @@ export function launchAll(
     (all, hook) => hook.select?.(all) ?? all,
     assignment.launches,
   )
-  for (const [offer, own] of groupBy(admitted, ({ placed }) => placed.offer)) {
+  for (const [offer, own] of Map.groupBy(admitted, ({ placed }) => placed.offer)) {
     const role = offer.allocation_info?.role ?? ''
     launcher.launch(take(offer), own, () => {
       if (assignment.revived.has(role)) reviveSoon(state, role)
@@ -144,7 +143,7 @@ export function launchAll(
   }
   const others = [...parts.keys()].filter((offer) => !isCollected(decision, offer))
   driver.decline(others.flatMap(take), { refuse_seconds: REFUSE_SECONDS })
-  const declined = groupBy(
+  const declined = Map.groupBy(
     decision.claims.length > 0 ? others : [],
     ({ agent_id }) => agent_id.value,
   )
@@ -204,7 +203,7 @@ function askForClaims(
 ): void {
   const { cx, askedMs, decision, agents, surveyor } = state
   const nowMs = cx.monotonic()
-  const byRole = groupBy(decision.claims, ({ want }) => want.role)
+  const byRole = Map.groupBy(decision.claims, ({ want }) => want.role)
   for (const [role, atMs] of askedMs) if (nowMs - atMs >= ASK_MS) askedMs.delete(role)
   for (const [role, claims] of byRole) {
     const atMs = askedMs.get(role)
@@ -291,7 +290,7 @@ function hasNewAgent({ offers, surveyor: { last } }: PlacementState): boolean {
 function fittingCounter(offers: Iterable<Offer>): (waiter: Waiter, most: number) => number {
   let sizes: Amounts[] | undefined
   return ({ group }, most) => {
-    sizes ??= [...groupBy(offers, ({ agent_id }) => agent_id.value).values()].map((own) => {
+    sizes ??= [...Map.groupBy(offers, ({ agent_id }) => agent_id.value).values()].map((own) => {
       const sum = noAmounts()
       for (const { name, scalar } of own.flatMap((each) => each.resources ?? []))
         addAmounts(sum, { [name]: scalar?.value })
@@ -346,7 +345,10 @@ function reviveSoon({ cx, driver, isRevived }: PlacementState, role: string): vo
  * The result maps each joined offer to the offers that it consists of.
  */
 function joinOffers(offers: Iterable<Offer>): Map<Offer, readonly Offer[]> {
-  const byPlace = groupBy(offers, (each) => `${each.allocation_info?.role} ${each.agent_id.value}`)
+  const byPlace = Map.groupBy(
+    offers,
+    (each) => `${each.allocation_info?.role} ${each.agent_id.value}`,
+  )
   return new Map(
     [...byPlace.values()].map((parts) => {
       const last = parts.at(-1) as Offer

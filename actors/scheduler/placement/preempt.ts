@@ -12,7 +12,6 @@
 
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
@@ -89,7 +88,7 @@ export function preempt(state: PlacementState, group: TaskGroup, rank: number): 
   // A global service has a fixed agent for each task, so victims are chosen on each of those agents
   // separately.
   const pinned = new Set(group.pending.map(({ agentId }) => agentId))
-  const byAgent = groupBy(lower, ({ task }) => task.agent_id)
+  const byAgent = Map.groupBy(lower, ({ task }) => task.agent_id)
   const choices =
     pendingTask.agentId === undefined
       ? [victimsFor(request, group.together ? group.pending.length : 1, agents, lower)]

@@ -14,7 +14,6 @@
  * again.
  */
 
-import { groupBy } from '../../../src/base/group-by.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { Misfit } from '../core/reasons.ts'
 import { canBind } from '../data/volumes/bindings.ts'
@@ -60,14 +59,14 @@ export class OfferPool {
   /** The offers, in one list for each value of the attribute. */
   by(attribute: string): readonly Offers[] {
     const lists = this.#byAttribute.get(attribute) ?? [
-      ...groupBy(this.offers, (each) => each.valueOf(attribute) ?? '').values(),
+      ...Map.groupBy(this.offers, (each) => each.valueOf(attribute) ?? '').values(),
     ]
     this.#byAttribute.set(attribute, lists)
     return lists
   }
 
   onAgent(agentId: string): OfferPool {
-    this.#byAgent ??= groupBy(this.offers, ({ offer }) => offer.agent_id.value)
+    this.#byAgent ??= Map.groupBy(this.offers, ({ offer }) => offer.agent_id.value)
     return new OfferPool(this.#byAgent.get(agentId) ?? [])
   }
 

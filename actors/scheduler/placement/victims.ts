@@ -3,7 +3,6 @@
  * These tasks are the victims. The choice is a pure function, and kills nothing itself.
  */
 import type { Offer, Resource } from '../../../protocol/v1/index.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { AMOUNT_NAMES, totalOf } from '../../../src/workloads/fit/amounts.ts'
 import { placesOf } from '../../../src/workloads/fit/attributes.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
@@ -33,7 +32,7 @@ export function victimsFor(
   agents: readonly Offer[],
   candidates: readonly Victim[],
 ): Map<string, readonly Victim[]> {
-  const byAgent = groupBy(candidates, ({ task }) => task.agent_id)
+  const byAgent = Map.groupBy(candidates, ({ task }) => task.agent_id)
   const slots = agents
     .flatMap((offer) => slotsOn(offer, request, count, byAgent.get(offer.agent_id.value) ?? []))
     .sort((a, b) => a.victims.length - b.victims.length)

@@ -6,7 +6,6 @@ import type { AgentState } from '../../../protocol/v1/state.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { isPartTaskId, splitTaskId } from '../../../protocol/work/names.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Origin, originOf } from '../core/labels.ts'
 import { readList } from '../core/requests.ts'
@@ -45,7 +44,7 @@ export function survey(
       const own = [...completed_tasks, ...live].filter(
         ({ framework_id }) => framework_id.value === frameworkId,
       )
-      const parts = groupBy(
+      const parts = Map.groupBy(
         own.filter(({ task_id }) => isPartTaskId(task_id.value)),
         ({ task_id }) => splitTaskId(task_id.value).task_id,
       )

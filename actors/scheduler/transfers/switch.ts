@@ -1,6 +1,5 @@
 /** The last step of a transfer, which a new leader completes. */
 import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach } from '../core/state.ts'
 import { bindingOf, setBinding } from '../data/holders.ts'
@@ -27,7 +26,7 @@ export function sideId({ id }: TransferRecord, mode: 'read' | 'write'): string {
 }
 
 export function sourcesByAgent(record: TransferRecord): Side[] {
-  const byAgent = groupBy(partsOf(record), ({ source }) => source?.agent_id)
+  const byAgent = Map.groupBy(partsOf(record), ({ source }) => source?.agent_id)
   return [...byAgent.values()].flatMap((parts) => sideOf(record, 'read', parts) ?? [])
 }
 
@@ -56,7 +55,7 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
   const { cx } = state
   const { id, volumes, agent_id, host } = sideOf(record, 'write') as Side
   const parts = partsOf(record).filter(({ target }) => target !== undefined)
-  for (let agent = agent_id; ; ) {
+  for (let agent = agent_id; ;) {
     if (parts.some((part) => bindingOf(state, part)?.id !== part.target?.id))
       throw new TransferFailure('the instance has got other volumes in the meantime')
     const outcome = yield* request(cx, { agent }, SwitchVolumes, { id, volumes })

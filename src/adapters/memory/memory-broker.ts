@@ -7,7 +7,6 @@
  * It also carries a whole cluster in one process where no broker is available.
  */
 
-import { groupBy } from '../../base/group-by.ts'
 import {
   type Clock,
   type Connection,
@@ -243,7 +242,7 @@ class Broker extends Faults implements MemoryBroker, BrokerSide {
       else queued.push(interest)
     }
     // As in NATS, equal names on different patterns are different groups.
-    const groups = groupBy(queued, ({ subject, queue }) => `${subject} ${queue}`)
+    const groups = Map.groupBy(queued, ({ subject, queue }) => `${subject} ${queue}`)
     for (const members of groups.values()) receivers.push(members[this.#choose(members.length)]!)
     return receivers
   }

@@ -3,7 +3,6 @@ import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { notFound, resolveId } from '../../cluster/ids.ts'
@@ -145,7 +144,7 @@ const listing: Listing<Row> = {
 
 /** The actors of a node, each below its parent. */
 function rowsOf(node: NodeInfo): Row[] {
-  const children = groupBy(node.actors, ({ parent }) => parent)
+  const children = Map.groupBy(node.actors, ({ parent }) => parent)
   const below = (parent: string | undefined, depth: number): Row[] =>
     (children.get(parent) ?? []).flatMap((actor) => [
       { node, actor, depth },

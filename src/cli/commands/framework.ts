@@ -8,7 +8,6 @@ import {
 import { loginKinds } from '../../../protocol/task-logins.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { findAgent } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import {
@@ -285,7 +284,7 @@ function whyListing({ color }: Terminal): Listing<OfferExplanation> {
 /** `12 agents: 10 REFUSED, 2 HELD`, the most frequent first. */
 function summaryOf(explanations: readonly OfferExplanation[]): string {
   const agents = new Set(explanations.map(({ agent_id }) => agent_id.value)).size
-  const parts = [...groupBy(explanations, ({ reason }) => reason)]
+  const parts = [...Map.groupBy(explanations, ({ reason }) => reason)]
     .sort(([, a], [, b]) => b.length - a.length)
     .map(([reason, all]) => `${all.length} ${reason}`)
   return `${counted(agents, 'agent')}: ${parts.join(', ')}`

@@ -2,7 +2,6 @@ import { ReserveResources, UnreserveResources } from '../../../protocol/operator
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
 import { notFound, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
@@ -133,7 +132,7 @@ function parse(text: string): Resource[] {
 /** Static reservations belong to the agent's configuration. Only dynamic ones can be removed. */
 function dynamicOnes(all: readonly Reservation[]) {
   const dynamic = all.filter(({ stack }) => stack.at(-1)?.type === 'DYNAMIC')
-  return [...groupBy(dynamic, nameOf)].map(([id, all]) => {
+  return [...Map.groupBy(dynamic, nameOf)].map(([id, all]) => {
     const [reservation] = all as [Reservation]
     const name = `${reservation.agent.agent_info.hostname}/${reservation.role}`
     return { id, names: [name], label: name, reservation, all }

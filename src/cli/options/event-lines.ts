@@ -1,7 +1,6 @@
 /** The output of commands that show events as they happen. */
 import { toJson } from '../../../protocol/json.ts'
 import { nextSignal } from '../../base/signals.ts'
-import { withResolvers } from '../../base/with-resolvers.ts'
 import type { OutputFormat } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
@@ -11,7 +10,7 @@ export function eventLines<Event>(
   terminal: Terminal,
   line: (event: Event, terminal: Terminal) => string,
 ) {
-  const enough = withResolvers()
+  const enough = Promise.withResolvers<void>()
   let left = count === 0 ? Number.POSITIVE_INFINITY : count
   const show = (event: Event) => {
     if (left === 0) return

@@ -4,7 +4,6 @@ import { systemPorts } from '../../adapters/index.ts'
 import { unlessFull, whenThereIsRoom } from '../../adapters/storage/full-disk.ts'
 import { rewrite } from '../../adapters/storage/whole-file.ts'
 import { onSignals } from '../../base/signals.ts'
-import { withResolvers } from '../../base/with-resolvers.ts'
 import { importFile } from '../../bundled.ts'
 import { connectCluster } from '../../cluster/connection.ts'
 import { installedFile } from '../../installed.ts'
@@ -38,7 +37,7 @@ export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Pr
     startDaemon(options: DaemonOptions): Promise<RunningDaemon>
   }
   const systemd = serviceManager(process.env, (problem) => log.write('warn', problem))
-  const started = withResolvers<RunningDaemon>()
+  const started = Promise.withResolvers<RunningDaemon>()
   const stopping = new AbortController()
   let notified: Promise<void> | undefined
   onSignals(async (signal) => {

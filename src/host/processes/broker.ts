@@ -1,7 +1,6 @@
 /** A supervised nats-server, which loads new files without a restart. */
 import { CommandError } from '../../base/command-error.ts'
 import { withTimeout } from '../../base/time.ts'
-import { withResolvers } from '../../base/with-resolvers.ts'
 import type { Clock } from '../../runtime/ports.ts'
 import { type ChildOptions, SupervisedChild } from './child.ts'
 import type { ProcessPorts } from './ports.ts'
@@ -70,7 +69,7 @@ export class Broker {
     const { child } = this
     // One that is starting may have read the old files, and reads the new ones when it restarts.
     if (!child.isReady) return child.restart('SIGKILL')
-    const { promise, resolve } = withResolvers<string>()
+    const { promise, resolve } = Promise.withResolvers<string>()
     this.#reloads.add(resolve)
     child.signal('SIGHUP')
     const line =

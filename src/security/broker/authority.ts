@@ -13,7 +13,6 @@
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
 import { defined } from '../../base/defined.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import {
   accountOfRole,
@@ -331,7 +330,7 @@ export class Authority {
     const names: string[] = []
     this.#change(() => {
       const holders = this.holders.filter((each) => each.role === role)
-      const valid = groupBy(
+      const valid = Map.groupBy(
         this.issued.filter(({ revoked }) => revoked === undefined),
         ({ name }) => name,
       )

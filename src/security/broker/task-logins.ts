@@ -6,7 +6,6 @@
 import { createHash } from 'node:crypto'
 import { subjects } from '../../../protocol/subjects.ts'
 import { principalOfTask, type TaskLogin } from '../../../protocol/task-logins.ts'
-import { groupBy } from '../../base/group-by.ts'
 import type { Random } from '../../runtime/ports.ts'
 import { keyOf, publicKeyFrom, seedFrom } from './keys.ts'
 import { sharedSubjects } from './roles.ts'
@@ -54,7 +53,7 @@ export function accountsOfTasks(
   logins: readonly TaskLogin[],
 ): Account[] {
   const valid = logins.filter((login) => login.issuer === issuer)
-  return [...groupBy(valid, accountOf)].map(([key, own]) => {
+  return [...Map.groupBy(valid, accountOf)].map(([key, own]) => {
     const frameworks = [...new Set(own.flatMap(({ framework }) => framework ?? []))].sort()
     return {
       name: 'tasks',

@@ -6,7 +6,6 @@ import {
   type ServiceState,
 } from '../../../protocol/work/index.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import type { Application } from '../../workloads/import/compose/application/index.ts'
@@ -126,7 +125,7 @@ function problemOf(
   { failures, unhealthySinceMs }: Watch,
   nowMs: number,
 ): string | undefined {
-  for (const all of groupBy([...failures.values()], ({ index }) => index).values()) {
+  for (const all of Map.groupBy([...failures.values()], ({ index }) => index).values()) {
     const [first, last] = [all[0]!, all.at(-1)!]
     if (all.length >= FAILURES_MAX && last.ended - first.ended >= FAILING_SECONDS)
       return `keeps failing: ${last.reason}`

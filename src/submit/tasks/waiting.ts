@@ -5,7 +5,6 @@
 import { ExplainOffers, GetAgents } from '../../../protocol/operator/index.ts'
 import type { Offer } from '../../../protocol/v1/offer.ts'
 import { CommandError } from '../../base/command-error.ts'
-import { groupBy } from '../../base/group-by.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { hasAttribute } from '../../workloads/fit/attributes.ts'
@@ -137,7 +136,7 @@ export function summaryOf(verdicts: readonly Verdict[]): Reason {
     return { kind: 'able', text }
   }
   const lacks = verdicts.flatMap(({ lacks }) => lacks)
-  const groups = groupBy(lacks, (lack) => lack.split(':')[0])
+  const groups = Map.groupBy(lacks, (lack) => lack.split(':')[0])
   const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, listedMax)
   const reasons = sorted.map(([, all]) => `${all[0]} (${all.length})`).join('; ')
   const text = `none of ${verdicts.length} agents has room: ${reasons}`

@@ -1,7 +1,6 @@
 /** One process that runs the product's code: a daemon or a command. Once it is killed, its ports are dead. */
 import { InvariantError } from '../../../src/base/invariant.ts'
 import { sleep } from '../../../src/base/time.ts'
-import { withResolvers } from '../../../src/base/with-resolvers.ts'
 import { Host } from '../../../src/host/files/host.ts'
 import type { HostPorts } from '../../../src/host/ports/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
@@ -23,7 +22,7 @@ export class Session {
   isAlive = true
   /** The first version that a daemon has received and could not write. */
   unsaved: { readonly shared: SharedAuthority; readonly sinceMs: number } | undefined
-  readonly #ending = withResolvers<undefined>()
+  readonly #ending = Promise.withResolvers<undefined>()
 
   constructor(computer: Computer) {
     const { world } = computer

@@ -2,7 +2,6 @@
 
 import { nodeProblemCodes } from '../../../../protocol/work/problems.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import type { Code, Problem } from '../../../../src/health/index.ts'
 import { lacksInstances, shownState } from '../../../../src/health/service-state.ts'
 import { link } from '../../../../src/ui/address.ts'
@@ -92,7 +91,7 @@ const texts: Readonly<Partial<Record<AgentCondition, readonly [one: string, many
 
 /** Agents that an operator has taken out of service, grouped by state. */
 function inactiveAgentAlerts({ agents }: Contents): Alert[] {
-  const groups = groupBy(agents.values(), conditionOf)
+  const groups = Map.groupBy(agents.values(), conditionOf)
   return Object.entries(texts).flatMap(([state, [one, many]]): Alert[] => {
     const [first, ...others] = groups.get(state as AgentCondition) ?? []
     if (first === undefined) return []

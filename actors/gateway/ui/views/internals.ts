@@ -5,7 +5,6 @@ import type { Message, Reply } from '../../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo, ReadLog } from '../../../../protocol/node.ts'
 import { GetHealthReports, GetMaster, noAnswer } from '../../../../protocol/operator/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import { parsePid } from '../../../../src/runtime/index.ts'
 import { noAcls, permissionsForMetrics } from '../../../../src/security/acl/index.ts'
 import type {
@@ -120,7 +119,7 @@ export async function linesView(page: Page): Promise<LinesView> {
 
 /** Children below their parents, busiest first. */
 function treeOf(actors: readonly ActorInfo[]): ActorRow[] {
-  const children = groupBy(actors, ({ parent }) => parent)
+  const children = Map.groupBy(actors, ({ parent }) => parent)
   const rows: ActorRow[] = []
   const visit = (parent: string | undefined, depth: number) => {
     const siblings = children.get(parent) ?? []

@@ -5,7 +5,6 @@
 
 import type { OfferExplanation } from '../../../../protocol/operator/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import type { OfferReasons } from '../../../../src/ui/view-models/index.ts'
 import { askMaster } from '../../cluster/ask-master.ts'
 import { msOf } from '../rows.ts'
@@ -30,7 +29,7 @@ export async function explainOffers(
 
 /** The most frequent reasons first. For a filter, includes when the first one ends. */
 export function groupByReason(explanations: readonly OfferExplanation[]): Reason[] {
-  const groups = groupBy(explanations, ({ reason, role }) => `${reason}\n${role}`)
+  const groups = Map.groupBy(explanations, ({ reason, role }) => `${reason}\n${role}`)
   return [...groups.values()]
     .map((same): Reason => {
       const { reason, role, message, hostname: host } = same[0]!

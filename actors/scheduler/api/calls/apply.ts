@@ -1,7 +1,6 @@
 /** Applies documents, or tells what they would change. */
 
 import type { Finding, Reason } from '../../../../protocol/work/index.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import { boundsOf } from '../../../../src/workloads/linux-spec.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type {
@@ -64,7 +63,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       ...(plan ? updateWarnings(state.placement, documents, all) : []),
       ...writerWarnings(state.data, all, (each) => maySee(caller, existing(each))),
     ]
-    const byDocument = groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
+    const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
     const storage = plan ? [] : declareStorage(state.data, documents, owner)
     const changes = all.map((change) => {
       const { workload, document } = change

@@ -6,7 +6,6 @@ import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
 import { StatVolumes } from '../../../../protocol/volume-copies.ts'
 import type { UnusedVolume } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../../src/resources/service-storage.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
 import { storageOf } from '../../../../src/workloads/uses.ts'
@@ -63,7 +62,9 @@ export class UnusedVolumes {
     askAgents(cx, (agents) => {
       if (!agents.ok) return end()
       this.#agents = agents.value.length
-      this.#sightings = groupBy(agents.value.flatMap(sightingsOn), ({ holder }) => keyOf(holder))
+      this.#sightings = Map.groupBy(agents.value.flatMap(sightingsOn), ({ holder }) =>
+        keyOf(holder),
+      )
       this.#askAges(end)
     })
   }
@@ -150,7 +151,7 @@ function keyOf(holder: Holder): string {
 
 function sightingsOn(agent: AgentState): Sighting[] {
   const volumes = (agent.total_resources ?? []).filter(({ disk }) => disk?.persistence)
-  const byHolder = groupBy(volumes, (volume) => JSON.stringify(holderOf(volume)))
+  const byHolder = Map.groupBy(volumes, (volume) => JSON.stringify(holderOf(volume)))
   return [...byHolder.values()].flatMap((total_resources) => {
     const holder = holderOf(total_resources[0] as Resource)
     return holder === undefined ? [] : { holder, agent: { ...agent, total_resources } }

@@ -12,7 +12,6 @@
  * are free.
  */
 import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
-import { groupBy } from '../../../../src/base/group-by.ts'
 import {
   isPersistentVolume,
   isReserved,
@@ -94,7 +93,7 @@ export function capacityOf(survey: ClusterSurvey): Capacity {
 
 function measure(survey: ClusterSurvey): Capacity {
   const hosts = survey.agents.map((agent) => hostOf(agent, survey.own.byAgent.get(idOf(agent))))
-  const byRole = groupBy(
+  const byRole = Map.groupBy(
     hosts.flatMap(({ exclusive }) => exclusive),
     ({ role }) => role,
   )
@@ -124,7 +123,7 @@ function hostOf(agent: AgentState, own: SomeAmounts = {}): Host {
   const foreign = atLeastNothing(addAmounts(amountsIn(allocated), own, -1))
   const size = addAmounts(amountsIn(total), foreign, -1)
   const exclusive = [
-    ...groupBy(
+    ...Map.groupBy(
       total.filter((each) => isReserved(each)),
       reservationRole,
     ),
@@ -157,7 +156,7 @@ function common(resources: readonly Resource[] = []): Resource[] {
  * is 2, and not 1.
  */
 function consumedByOthers({ consumed, own, storage }: ClusterSurvey): Map<string, Amounts> {
-  const reserved = groupBy(storage, (each) => topRoleOf(reservationRole(each)))
+  const reserved = Map.groupBy(storage, (each) => topRoleOf(reservationRole(each)))
   const others = [...consumed].map(([role, all]) => {
     const rest = addAmounts(toAmounts(all), own.byTopRole.get(role) ?? {}, -1)
     const least = amountsIn(reserved.get(role) ?? [])

@@ -8,7 +8,6 @@
  */
 import { CommandError } from '../../../base/command-error.ts'
 import { defined } from '../../../base/defined.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { unusedNotices } from '../../../health/unused-volumes.ts'
 import { describeService } from '../../../submit/client.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
@@ -74,7 +73,7 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
 
   // Data that exists is replaced for all instances of a service, or for none. Lost data has nothing to lose.
   const keyOf = ({ loss, name, service }: DueStep) => (loss === 'all' ? name : service)
-  const groups = [...groupBy(due.filter(isIntact), keyOf).values()]
+  const groups = [...Map.groupBy(due.filter(isIntact), keyOf).values()]
   const replace = (steps: readonly DueStep[], volumes?: ProvisionalVolumes) =>
     attempt(steps, async () => {
       const { service, loss } = steps[0] as DueStep

@@ -11,7 +11,6 @@ import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { exitCodes } from '../../../base/command-error.ts'
 import { onStopSignals } from '../../../base/signals.ts'
-import { withResolvers } from '../../../base/with-resolvers.ts'
 import { commandTransport } from '../../../cluster/connection.ts'
 import { unixUser } from '../../../cluster/unix-user.ts'
 import {
@@ -109,7 +108,7 @@ type Hooks = Pick<
 >
 
 function taskRunOf({ work: { specs, group }, options, terminal }: FollowRun, hooks: Hooks) {
-  const { promise: finished, resolve } = withResolvers<undefined>()
+  const { promise: finished, resolve } = Promise.withResolvers<undefined>()
   const preemptions: PreemptionNotes = new PreemptionNotes(
     (text) => terminal.note(text),
     (id) => tasks.progress.some(({ taskId, done }) => taskId === id && !done),
@@ -182,7 +181,7 @@ function noteSurvivors(all: readonly TaskProgress[], terminal: Terminal): void {
  * second signal ends the program immediately.
  */
 function stopReason(timeoutMs: number | undefined, terminal: Terminal) {
-  const { promise: asked, resolve: resolveAsked } = withResolvers<string>()
+  const { promise: asked, resolve: resolveAsked } = Promise.withResolvers<string>()
   let count = 0
   const forgetSignals = onStopSignals((signal) => {
     if (++count > 1) process.exit(exitCodes.interrupted)

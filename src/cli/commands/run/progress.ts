@@ -1,6 +1,5 @@
 /** The progress of `meseta run`: a live line on a terminal, plain lines in a pipe. */
 
-import { groupBy } from '../../../base/group-by.ts'
 import type { TaskProgress } from '../../../framework/index.ts'
 import { exitStatusOf } from '../../../sandbox/task.ts'
 import { LiveLines } from '../../../terminal/live.ts'
@@ -48,7 +47,7 @@ export function countingProgress(terminal: Terminal, tasks: number): Progress {
         for (const task of failed.slice(0, listedMax)) terminal.note(endOf(task, terminal))
         if (failed.length > listedMax) terminal.note(`and ${failed.length - listedMax} more`)
       }
-      const ends = groupBy(all, ({ state }) => state)
+      const ends = Map.groupBy(all, ({ state }) => state)
       const text = [...ends].map(([state, tasks]) => `${tasks.length} ${state}`).join(', ')
       terminal.out(`${all.length} tasks in ${age(startedMs)}: ${text}\n`)
     },

@@ -10,7 +10,6 @@ import {
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import { defined } from '../../../base/defined.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { visibleAgents } from '../../../cluster/agents.ts'
 import {
   type ClusterClient,
@@ -305,7 +304,7 @@ export const rebalance = clusterCommand({
       return 0
     }
     const code = await follow(client, new Map([[name, earlier]]), terminal)
-    const byHost = groupBy(await listInstances(client, name), ({ hostname }) => hostname)
+    const byHost = Map.groupBy(await listInstances(client, name), ({ hostname }) => hostname)
     const hosts = [...byHost.keys()].sort().map((host) => `${byHost.get(host)?.length} on ${host}`)
     terminal.out(`${name} runs ${hosts.join(', ')}\n`)
     return code

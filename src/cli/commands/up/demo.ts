@@ -4,7 +4,6 @@
  */
 
 import type { MasterAgents } from '../../../../protocol/operator/index.ts'
-import { withResolvers } from '../../../base/with-resolvers.ts'
 import {
   connectScheduler,
   type TaskProgress,
@@ -53,7 +52,7 @@ export async function runDemo({ ports, cluster, agents, terminal }: DemoOptions)
     agents.agents.map(({ agent_info }) => [agent_info.id?.value ?? '', agent_info.hostname]),
   )
   const show = display(terminal, names)
-  const { promise: finished, resolve: done } = withResolvers<readonly TaskProgress[]>()
+  const { promise: finished, resolve: done } = Promise.withResolvers<readonly TaskProgress[]>()
   const run = new TaskRun({
     tasks: specs(agents),
     onProgress: (changed) => show.changed(changed, run.progress),

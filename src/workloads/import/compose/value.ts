@@ -3,7 +3,6 @@
  * whatever it did not read can be reported.
  */
 
-import { groupBy } from '../../../base/group-by.ts'
 import { type Field, integer } from '../../fields.ts'
 
 export interface Location {
@@ -36,7 +35,7 @@ export function findingText({ file, line, path, problem }: Finding): string {
 /** One line for each warning. What holds for the same key of many services is said once. */
 export function warningLines(findings: readonly Finding[]): string[] {
   const warnings = findings.filter(({ isError }) => !isError)
-  const alike = groupBy(warnings, (each) =>
+  const alike = Map.groupBy(warnings, (each) =>
     each.path[0] === 'services' ? [each.path[2], each.problem].join(' ') : findingText(each),
   )
   return [...alike.values()].map(([first, ...others]) => {
