@@ -6,6 +6,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
+#include <format>
 #include <fstream>
 #include <iterator>
 #include <memory>
@@ -13,7 +14,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <queue>
-#include <sstream>
+#include <ranges>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -49,7 +50,7 @@ class Broker {
     auto credentials = variable("MESETA_NATS_CREDENTIALS", "");
     try {
       check(natsOptions_Create(&options_));
-      auto urls = split(url);
+      auto urls = url | std::views::split(',') | std::ranges::to<std::vector<std::string>>();
       std::vector<const char*> servers;
       for (const auto& each : urls) servers.push_back(each.c_str());
       check(natsOptions_SetServers(options_, servers.data(), servers.size()));
@@ -74,11 +75,12 @@ class Broker {
       // A broker reports a forbidden subject only later. The round trip waits for that.
       check(natsConnection_Flush(client_));
     } catch (const Failure& error) {
-      throw Failure("cannot log in at " + url + ": " + error.what() +
-                    "\nCheck MESETA_NATS_URL and MESETA_NATS_CREDENTIALS.");
+      throw Failure(std::format(
+          "cannot log in at {}: {}\nCheck MESETA_NATS_URL and MESETA_NATS_CREDENTIALS.", url,
+          error.what()));
     }
-    if (last_error().find("Permissions Violation") != std::string::npos) {
-      throw Failure("the login is not for the framework " + name_ + " of " + cluster_);
+    if (last_error().contains("Permissions Violation")) {
+      throw Failure(std::format("the login is not for the framework {} of {}", name_, cluster_));
     }
   }
 
@@ -117,7 +119,7 @@ class Broker {
     std::ifstream file(credentials);
     if (!file) throw Failure("cannot read " + credentials);
     std::string text(std::istreambuf_iterator<char>(file), {});
-    if (text.find("BEGIN NATS USER JWT") == std::string::npos) {
+    if (!text.contains("BEGIN NATS USER JWT")) {
       throw Failure(credentials + " is not a credentials file");
     }
     auto start = text.find("-----BEGIN CERTIFICATE-----");
@@ -162,13 +164,6 @@ class Broker {
     if (status == NATS_OK) return;
     const char* details = nats_GetLastError(nullptr);
     throw Failure(details != nullptr ? details : natsStatus_GetText(status));
-  }
-
-  static std::vector<std::string> split(const std::string& list) {
-    std::vector<std::string> items;
-    std::istringstream stream(list);
-    for (std::string item; std::getline(stream, item, ',');) items.push_back(item);
-    return items;
   }
 
   const std::string name_;

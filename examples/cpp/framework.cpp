@@ -1,6 +1,7 @@
 // A framework that runs a command COUNT times, each with its number in INDEX.
+// It needs GCC 16 and CMake 4.4.
 //
-//     apt install cmake g++ make pkg-config libnats-dev nlohmann-json3-dev
+//     apt install make pkg-config libnats-dev nlohmann-json3-dev
 //     cmake -B build && cmake --build build
 //     build/framework NAME COUNT COMMAND
 //
@@ -12,9 +13,11 @@
 #include <charconv>
 #include <csignal>
 #include <cstdint>
-#include <iostream>
+#include <cstdio>
+#include <format>
 #include <limits>
 #include <map>
+#include <print>
 #include <random>
 #include <set>
 #include <thread>
@@ -35,8 +38,6 @@ const std::set<std::string> kLostStates = {"TASK_DROPPED", "TASK_GONE", "TASK_GO
 
 constexpr int kRunning = -1;
 std::atomic<int> exit_code = kRunning;  // set to stop; global because signal handlers do that
-
-void say(const std::string& line) { std::cout << line << std::endl; }
 
 json id(const std::string& value) { return {{"value", value}}; }
 
@@ -85,8 +86,8 @@ class Framework {
     json answer = broker_.request(call("SUBSCRIBE", subscribe));
     if (answer.contains("error")) {
       std::string code = answer["error"]["code"], message = answer["error"]["message"];
-      if (kFinalErrors.count(code)) throw Failure(message);
-      say("cannot subscribe yet: " + message);
+      if (kFinalErrors.contains(code)) throw Failure(message);
+      std::println("cannot subscribe yet: {}", message);
       return;
     }
     stream_id_ = answer["stream_id"].get<std::string>();
@@ -95,11 +96,11 @@ class Framework {
     patience_ = std::chrono::duration<double>(3 * interval);
     heard_at_ = Clock::now();
     greeted_ = false;
-    say("subscribed in epoch " + std::to_string(epoch_));
+    std::println("subscribed in epoch {}", epoch_);
   }
 
   void lose_subscription(const std::string& reason) {
-    if (stream_id_) say("subscribing again: " + reason);
+    if (stream_id_) std::println("subscribing again: {}", reason);
     stream_id_.reset();
   }
 
@@ -161,14 +162,14 @@ class Framework {
 
   json new_task(unsigned index, const json& agent_id) {
     // Each attempt has its own id, so a late update cannot be mistaken for that of another.
-    auto task_id = std::to_string(index) + "-" + std::to_string(random_());
+    auto task_id = std::format("{}-{:016x}", index, random_());
     launched_[task_id] = {index, agent_id};
     json resources = json::array();
     for (const auto& [name, size] : kTaskSize) {
       resources.push_back({{"name", name}, {"type", "SCALAR"}, {"scalar", {{"value", size}}}});
     }
     json variables = json::array({{{"name", "INDEX"}, {"value", std::to_string(index)}}});
-    return {{"name", name_ + "-" + std::to_string(index)},
+    return {{"name", std::format("{}-{}", name_, index)},
             {"task_id", id(task_id)},
             {"agent_id", agent_id},
             {"resources", resources},
@@ -182,13 +183,13 @@ class Framework {
       // Reconciliation mostly repeats what is known.
       if (status.contains("uuid") || state != "TASK_RUNNING") {
         auto message = status.contains("message") ? " " + status.value("message", "") : "";
-        say("task " + std::to_string(index) + ": " + state + message);
+        std::println("task {}: {}{}", index, state, message);
       }
       if (state == "TASK_FINISHED") {
         launched_.erase(found);
       } else if (state == "TASK_FAILED" || state == "TASK_ERROR") {
         exit_code = 1;
-      } else if (kLostStates.count(state)) {
+      } else if (kLostStates.contains(state)) {
         launched_.erase(found);
         waiting_.push(index);
         send("REVIVE", json::object());
@@ -209,7 +210,7 @@ class Framework {
     if (epoch_ == 0) return;
     for (int attempt = 0; attempt < 10; ++attempt) {
       json error = broker_.request(call("TEARDOWN"))["error"];
-      if (error.is_null() || error["code"] == "FRAMEWORK_REMOVED") return say("torn down");
+      if (error.is_null() || error["code"] == "FRAMEWORK_REMOVED") return std::println("torn down");
       if (error["code"] == "NOT_SUBSCRIBED" || error["code"] == "UNKNOWN_FRAMEWORK") subscribe();
       else if (error["code"] == "NO_LEADER") std::this_thread::sleep_for(std::chrono::seconds(2));
       else throw Failure(error["message"].get<std::string>());
@@ -253,9 +254,10 @@ std::optional<unsigned> parse_count(std::string_view text) {
 int main(int argc, char* argv[]) {
   auto count = argc == 4 ? parse_count(argv[2]) : std::nullopt;
   if (!count) {
-    std::cerr << "usage: framework NAME COUNT COMMAND\n";
+    std::println(stderr, "usage: framework NAME COUNT COMMAND");
     return 2;
   }
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);
   for (int number : {SIGINT, SIGTERM}) std::signal(number, [](int got) { exit_code = 128 + got; });
   try {
     std::string framework_id = variable("MESETA_FRAMEWORK_ID", argv[1]);
@@ -263,7 +265,7 @@ int main(int argc, char* argv[]) {
     broker.connect();
     return Framework(broker, framework_id, argv[1], *count, argv[3]).run();
   } catch (const Failure& failure) {
-    std::cerr << "error: " << failure.what() << '\n';
+    std::println(stderr, "error: {}", failure.what());
     return 1;
   }
 }

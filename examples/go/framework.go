@@ -11,13 +11,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+	"uuid"
 )
 
 const taskCPUs, taskMem = 0.25, 32
@@ -176,7 +176,7 @@ func (f *Framework) onOffer(offer Offer) {
 
 func (f *Framework) newTask(index int, agentID ID) Object {
 	// Each attempt has its own id, so a late update cannot be mistaken for that of another.
-	taskID := ID{fmt.Sprintf("%d-%016x", index, rand.Uint64())}
+	taskID := ID{fmt.Sprintf("%d-%s", index, uuid.New())}
 	f.launched[taskID] = launch{index, agentID}
 	variables := []Object{{"name": "INDEX", "value": strconv.Itoa(index)}}
 	return Object{

@@ -1,10 +1,10 @@
 /**
  * The example frameworks in Python, Java, C++ and Go. Each test runs them all at once. CI runs only
- * Python, which needs no compiler.
+ * Python, which needs no compiler. The others are built with the tools on the PATH.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, readdirSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { connect, JSONCodec, type Msg } from 'nats'
@@ -26,12 +26,11 @@ const examples = resolve(import.meta.dirname, '..', '..', 'examples')
 const prefix = program(isPartialRun ? 'nats-py' : 'languages')
 const built = temporaryDirectory('languages')
 const thrifty = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto']
-const jars = join(prefix, 'jars', '*')
 
 /** The name of each language is also that of its framework and its login. */
 const commands = {
   python: [join(prefix, 'bin', 'python'), '-B', join(examples, 'python', 'framework.py')],
-  java: ['java', ...thrifty, '-cp', `${built}:${jars}`, 'Framework'],
+  java: ['java', ...thrifty, '-jar', join(built, 'java', 'target', 'framework.jar')],
   cpp: [join(built, 'framework')],
   go: [join(built, 'go-framework')],
 }
@@ -125,17 +124,11 @@ function work() {
   }
 }
 
-// Before the hooks, whose time is limited: with an empty cache, Go first compiles its standard library.
+// Before the hooks, whose time is limited: with empty caches, Go and Maven first download much.
 if (!isPartialRun) {
-  const go = join(program('go'), 'bin', 'go')
-  await run(go, ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
-  test.before(compile)
-}
-
-async function compile(): Promise<void> {
-  const sources = join(examples, 'java', 'src', 'main', 'java')
-  const files = readdirSync(sources).map((name) => join(sources, name))
-  await run('javac', [...thrifty.map((flag) => `-J${flag}`), '-cp', jars, '-d', built, ...files])
+  await run('go', ['build', '-o', commands.go[0]!], { cwd: join(examples, 'go') })
+  cpSync(join(examples, 'java'), join(built, 'java'), { recursive: true })
+  await run('mvn', ['--batch-mode', '--quiet', 'package'], { cwd: join(built, 'java') })
   await run('cmake', ['-S', join(examples, 'cpp'), '-B', built])
   await run('cmake', ['--build', built])
 }

@@ -1,5 +1,7 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import module java.base;
+
 import io.nats.client.AuthenticationException;
 import io.nats.client.Connection;
 import io.nats.client.ConnectionListener.Events;
@@ -7,21 +9,6 @@ import io.nats.client.ErrorListener;
 import io.nats.client.Message;
 import io.nats.client.Nats;
 import io.nats.client.Options;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.CertificateFactory;
-import java.time.Duration;
-import java.util.Map;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 import org.json.JSONObject;
 
 /**
@@ -51,7 +38,7 @@ final class Broker implements AutoCloseable, ErrorListener {
       options.connectionTimeout(Duration.ofSeconds(10)).maxReconnects(-1).errorListener(this);
       // By default, it takes minutes to notice that a broker's host is dead.
       options.pingInterval(Duration.ofSeconds(5));
-      options.connectionListener((connection, event) -> onChange(event));
+      options.connectionListener((_, event) -> onChange(event));
       if (credentials != null) {
         options.sslContext(trustAuthorityIn(credentials)).credentialPath(credentials);
       }

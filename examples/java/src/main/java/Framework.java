@@ -1,13 +1,5 @@
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-import java.util.Queue;
-import java.util.Set;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
+import module java.base;
+
 import org.json.JSONObject;
 
 /**
@@ -20,7 +12,7 @@ import org.json.JSONObject;
  *
  * Meseta's docs/develop/scheduler-api.md explains each step.
  */
-public final class Framework {
+final class Framework {
   private static final Map<String, Double> TASK_SIZE = Map.of("cpus", 0.25, "mem", 32.0);
   // SUBSCRIBE would fail again with these errors.
   private static final Set<String> FINAL_ERRORS =
@@ -82,7 +74,7 @@ public final class Framework {
     if (error != null) {
       var message = error.getString("message");
       if (FINAL_ERRORS.contains(error.getString("code"))) throw new Failure(message);
-      System.out.println("cannot subscribe yet: " + message);
+      IO.println("cannot subscribe yet: " + message);
       return;
     }
     streamId = answer.getString("stream_id");
@@ -90,11 +82,11 @@ public final class Framework {
     patience = 3 * answer.getJSONObject("subscribed").getDouble("heartbeat_interval_seconds");
     heardAt = System.nanoTime();
     greeted = false;
-    System.out.println("subscribed in epoch " + epoch);
+    IO.println("subscribed in epoch " + epoch);
   }
 
   private void loseSubscription(String reason) {
-    if (streamId != null) System.out.println("subscribing again: " + reason);
+    if (streamId != null) IO.println("subscribing again: " + reason);
     streamId = null;
   }
 
@@ -181,7 +173,7 @@ public final class Framework {
       // Reconciliation mostly repeats what is known.
       if (status.has("uuid") || !state.equals("TASK_RUNNING")) {
         var line = "task " + task.index() + ": " + state + " " + status.optString("message");
-        System.out.println(line.strip());
+        IO.println(line.strip());
       }
       if (state.equals("TASK_FINISHED")) {
         launched.remove(taskId);
@@ -207,7 +199,7 @@ public final class Framework {
     for (int attempt = 0; attempt < 10; attempt++) {
       var error = broker.request(call("TEARDOWN", null)).optJSONObject("error");
       if (error == null || error.getString("code").equals("FRAMEWORK_REMOVED")) {
-        System.out.println("torn down");
+        IO.println("torn down");
         return;
       }
       switch (error.getString("code")) {
@@ -244,7 +236,7 @@ public final class Framework {
     return amount;
   }
 
-  public static void main(String[] args) throws InterruptedException {
+  static void main(String[] args) throws InterruptedException {
     if (args.length != 3 || !args[1].matches("\\d{1,9}")) {
       System.err.println("usage: framework NAME COUNT COMMAND");
       System.exit(2);
