@@ -172,7 +172,7 @@ export function hostCacheDirectory(): string | undefined {
 /**
  * The folder with the classes of the cluster manager. They are compiled once for each release of Spark.
  * @param directories where to keep them; the first that can be written
- * @throws CommandError NOT_FOUND without Java, START_FAILED if they do not compile
+ * @throws CommandError NOT_FOUND without a Java that suits Spark, START_FAILED if they do not compile
  */
 export async function clusterManagerFor(
   spark: Installation,
@@ -191,6 +191,7 @@ export async function clusterManagerFor(
       javaAdvice,
     )
   }
+  await refuseTooNewJava(spark, java, env)
   const source = installedData('src/engines/spark/MesetaClusterManager.scala')
   const digest = createHash('sha256').update(readFileSync(source)).digest('hex').slice(0, 16)
   const name = `${spark.coreJar.replace(/\.jar$/, '')}-${digest}`
@@ -236,6 +237,25 @@ export async function clusterManagerFor(
   } finally {
     rmSync(draft, { recursive: true, force: true })
   }
+}
+
+/** Java 24 broke `Subject.getSubject`, without which Spark before 4.2 cannot open a file. */
+async function refuseTooNewJava(
+  spark: Installation,
+  java: string,
+  env: Environment,
+): Promise<void> {
+  const release = /-(\d+\.\d+)\./.exec(spark.coreJar)?.[1]
+  if (release === undefined || release.localeCompare('4.2', 'en', { numeric: true }) >= 0) return
+  // A Java that does not start says why when it is used.
+  const { stderr } = await run(java, ['-version'], { env }).catch(() => ({ stderr: '' }))
+  const version = Number(/ version "(\d+)/.exec(stderr)?.[1])
+  if (version >= 24)
+    throw new CommandError(
+      'NOT_FOUND',
+      `Spark ${release} does not support Java ${version}, which is ${java} on ${hostname()}`,
+      'Set JAVA_HOME to a Java 17, or install Spark 4.2 or later.',
+    )
 }
 
 const javaAdvice =

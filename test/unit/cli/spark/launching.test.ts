@@ -9,7 +9,11 @@ import { heapThatFits } from '../../../../src/engines/spark/defaults.ts'
 import { driverJob } from '../../../../src/engines/spark/driver-job.ts'
 import { restoredForDriver } from '../../../../src/engines/spark/driver-variables.ts'
 import { executorTask } from '../../../../src/engines/spark/executor-task.ts'
-import { environmentOf, findSpark } from '../../../../src/engines/spark/installation.ts'
+import {
+  clusterManagerFor,
+  environmentOf,
+  findSpark,
+} from '../../../../src/engines/spark/installation.ts'
 import { sparkArguments } from '../../../../src/engines/spark/options.ts'
 import { meseta } from '../../../support/meseta.ts'
 import { optionsOf, template } from '../../../support/spark.ts'
@@ -85,6 +89,20 @@ test('Spark is found through a link on the PATH, or in the packages of Python', 
     await findSpark({ SPARK_HOME: folder }).catch(String),
     /SPARK_HOME is .* has no jars/,
   )
+})
+
+test('Spark before 4.2 is refused on Java 24 or later', async () => {
+  const outcome = (release: string, java: string) => {
+    const JAVA_HOME = folderWith({ 'bin/java': `#!/bin/sh\necho 'openjdk version "${java}"' >&2` })
+    const spark = { ...template.spark, coreJar: `spark-core_2.13-${release}.jar` }
+    return clusterManagerFor(spark, { JAVA_HOME }, [JAVA_HOME], () => {}).then(() => 'runs', String)
+  }
+  assert.match(await outcome('4.1.2', '25.0.3'), 'Spark 4.1 does not support Java 25')
+  assert.match(await outcome('3.5.10', '24'), 'Spark 3.5 does not support Java 24')
+  assert.is(await outcome('3.5.10', '1.8.0_402'), 'runs')
+  assert.is(await outcome('4.1.2', '21.0.1'), 'runs')
+  assert.is(await outcome('4.2.0', '25.0.3'), 'runs')
+  assert.is(await outcome('4.10.0', '25.0.3'), 'runs')
 })
 
 test('the variables of spark-env.sh count', async () => {
