@@ -13,6 +13,7 @@ const nodetool = (index: number, line: string) =>
 keepsAcknowledgedWrites(cluster, {
   service: 'cassandra',
   async setUp() {
+    await cluster.linkJava17()
     const prefix = program('cassandra')
     await cluster.link('/opt/cassandra/lib', `${prefix}/jars`)
     await cluster.apply('cassandra', {

@@ -10,9 +10,10 @@ const cluster = new Cluster(test, { agents: 4 })
 keepsAcknowledgedWrites(cluster, {
   service: 'kafka',
   async setUp() {
+    await cluster.linkJava17()
     await cluster.link('/opt/kafka/libs', `${program('kafka')}/jars`)
     await cluster.apply('kafka')
-    return `exec java -cp '/opt/kafka/libs/*' /opt/meseta/test/engines/clients/KafkaWriter.java`
+    return `exec /opt/java17/bin/java -cp '/opt/kafka/libs/*' /opt/meseta/test/engines/clients/KafkaWriter.java`
   },
   replace: (_index, wipe) => wipe(),
 })

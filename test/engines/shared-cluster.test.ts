@@ -34,6 +34,7 @@ cluster.test('HDFS, Kafka and an MPI program run side by side', async () => {
   program('mpi')
   await installHadoop(cluster)
   await applySmallHdfs(cluster, { role: 'storage' })
+  await cluster.linkJava17()
   await cluster.link('/opt/kafka/libs', `${program('kafka')}/jars`)
   await cluster.apply('kafka', {
     role: 'streams',
@@ -45,9 +46,12 @@ cluster.test('HDFS, Kafka and an MPI program run side by side', async () => {
   })
   await cluster.healthy('storage/namenode', 'storage/datanode', 'streams/kafka')
 
-  producer = cluster.start(`exec java -cp '/opt/kafka/libs/*' ${clients}/KafkaWriter.java`, {
-    options: '--role streams --interactive',
-  })
+  producer = cluster.start(
+    `exec /opt/java17/bin/java -cp '/opt/kafka/libs/*' ${clients}/KafkaWriter.java`,
+    {
+      options: '--role streams --interactive',
+    },
+  )
   const compile = 'mpicc.openmpi -o /usr/local/bin/ring /opt/meseta/test/data/mpi-ring.c'
   await Promise.all(cluster.agents.map((host) => host.run(compile)))
   mpi = cluster.server.start('exec meseta mpi --role science -n 2 ring wait')

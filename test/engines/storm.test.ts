@@ -31,6 +31,7 @@ async function countsOn(when: string): Promise<void> {
 
 cluster.test('a topology is submitted as the manual says, and counts', async () => {
   const storm = `${program('storm')}/jars`
+  await cluster.linkJava17()
   await cluster.link('/opt/zookeeper/lib', `${program('zookeeper')}/jars`)
   await cluster.link('/opt/storm/lib', storm)
   await cluster.link('/opt/storm/lib-worker', storm)
@@ -38,9 +39,9 @@ cluster.test('a topology is submitted as the manual says, and counts', async () 
   await cluster.healthy(...services)
 
   await cluster.server.run(`cd /tmp && export JAVA_TOOL_OPTIONS='${thriftyJava.JAVA_TOOL_OPTIONS}' &&
-    javac -proc:none -cp '/opt/storm/lib-worker/*' -d classes /opt/meseta/test/engines/clients/Counting.java &&
+    /opt/java17/bin/javac -proc:none -cp '/opt/storm/lib-worker/*' -d classes /opt/meseta/test/engines/clients/Counting.java &&
     jar --create --file app.jar -C classes . &&
-    meseta job run --send app.jar --mem 512MB --wait submit -- java -cp '/opt/storm/lib-worker/*:app.jar' \\
+    meseta job run --send app.jar --mem 512MB --wait submit -- /opt/java17/bin/java -cp '/opt/storm/lib-worker/*:app.jar' \\
       -Dstorm.jar=app.jar -Dstorm.options='nimbus.seeds=["nimbus"]' Counting`)
   const output = await cluster.meseta('job logs submit')
   leaderAddress = /^leader (.*)/m.exec(output)?.[1]

@@ -1,5 +1,6 @@
 #!/bin/sh
 # java.sh CLASS [ARGUMENT...]: runs a class of Hadoop with the settings in this folder.
+export PATH="/opt/java17/bin:$PATH"
 home=${HADOOP_HOME:-/opt/hadoop}
 path=$(cd "$(dirname "$0")" && pwd)
 for part in common hdfs yarn yarn/timelineservice mapreduce; do

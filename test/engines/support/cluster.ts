@@ -138,6 +138,12 @@ export class Cluster {
     await Promise.all(this.hosts.all.map((host) => host.run(command)))
   }
 
+  /** Links Debian's Java 17 where the recipes look for it. The hosts' default Java may be too new for an engine. */
+  linkJava17(): Promise<void> {
+    const architecture = process.arch === 'x64' ? 'amd64' : process.arch
+    return this.link('/opt/java17', `/usr/lib/jvm/java-17-openjdk-${architecture}`)
+  }
+
   /** Applies `examples/engines/NAME.toml`, with the files beside it. */
   async apply(name: string, { env, edit, role }: ApplyOptions = {}): Promise<void> {
     const document = parse(readFileSync(join(examples, `${name}.toml`), 'utf8')) as Document

@@ -12,6 +12,7 @@ export const hadoopJava = `/opt/meseta/${settings}/java.sh`
 
 /** Gives each host what the examples ask for: the layout of the release archive, and the users. */
 export async function installHadoop(cluster: Cluster): Promise<void> {
+  await cluster.linkJava17()
   await cluster.link(`${share}/common/lib`, `${program('hadoop')}/jars`)
   // The servers need these folders. Only the archive has their web pages.
   const script = `mkdir -p ${share}/hdfs/webapps/{hdfs,datanode,secondary,static} &&
