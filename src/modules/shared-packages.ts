@@ -4,7 +4,7 @@
  * needs no project, and the process has one instance of each. The same hooks compile its TypeScript.
  */
 import { readFileSync } from 'node:fs'
-import Module, { type LoadHook, type ResolveFnOutput, type ResolveHook } from 'node:module'
+import Module, { type LoadHookSync, type ResolveHookSync, registerHooks } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import manifest from '../../package.json' with { type: 'json' }
 import { installedFile } from '../installed.ts'
@@ -24,9 +24,8 @@ export const hasCompiler = /(?:^|[\s=/])(?:tsx|ts-node)(?:$|[\s/])/.test(
 /** The `code` of the error for a project that needs a later release of Meseta. */
 export const NEWER_MESETA = 'NEWER_MESETA'
 
-/** What Node's types of version 20 lack. */
+/** Node's private loader of CommonJS. */
 interface Loader {
-  registerHooks?(hooks: { resolve: ResolveHook; load?: LoadHook }): void
   _resolveFilename(request: string, parent?: { filename?: string }, ...rest: unknown[]): string
 }
 
@@ -38,28 +37,19 @@ const compiled = new Map<string, string | undefined>()
 const loaded = new Map<string, string>()
 let isShared = false
 
-/** Node's hook for the data of `register`. */
-export function initialize(given: Compiled = new Map()): void {
-  for (const [url, code] of given) compiled.set(url, code)
-}
-
 /**
  * Applies to all later imports of this process.
  * @param typeScript given if the module is TypeScript
  */
 export function sharePackages(typeScript?: Compiled): void {
   if (isShared && typeScript === undefined) return
-  const loader = Module as unknown as Loader
-  // Before Node 22.15, hooks need a thread of their own.
-  if (loader.registerHooks === undefined) Module.register(ownUrl, { data: typeScript })
-  else {
-    initialize(typeScript)
-    // A hook for `load` changes how Node loads CommonJS, so other modules go without it.
-    loader.registerHooks({ resolve, ...(typeScript && { load }) })
-  }
+  for (const [url, code] of typeScript ?? []) compiled.set(url, code)
+  // A hook for `load` changes how Node loads CommonJS, so other modules go without it.
+  registerHooks({ resolve, ...(typeScript && { load }) })
   if (isShared) return
   isShared = true
-  // Those hooks do not see `require`, and the others cannot change where it looks.
+  // A hook cannot change where `require` looks.
+  const loader = Module as unknown as Loader
   const resolveFilename = loader._resolveFilename.bind(loader)
   const own = Object.assign(new Module(ownFile), {
     filename: ownFile,
@@ -72,7 +62,7 @@ export function sharePackages(typeScript?: Compiled): void {
 }
 
 /** Node's hook for `import`. */
-export const resolve: ResolveHook = (specifier, context, next) => {
+const resolve: ResolveHookSync = (specifier, context, next) => {
   const { parentURL = '' } = context
   const isInTypeScript = /^file:.*\.m?ts(?:$|\?)/.test(parentURL)
   if (isInTypeScript && /^\.\.?\//.test(specifier)) {
@@ -85,19 +75,17 @@ export const resolve: ResolveHook = (specifier, context, next) => {
     const resolved = next(specifier, context)
     const code = loaded.get(parentURL)
     if (code === undefined || context.conditions?.includes('require')) return resolved
-    const asTscDoes = (found: ResolveFnOutput) => ({
-      ...found,
-      url: importedUrl(found.url, specifier, fileURLToPath(parentURL), code),
-    })
-    // Hooks in a thread of their own are asynchronous, and the others must not be.
-    return resolved instanceof Promise ? resolved.then(asTscDoes) : asTscDoes(resolved)
+    return {
+      ...resolved,
+      url: importedUrl(resolved.url, specifier, fileURLToPath(parentURL), code),
+    }
   }
   if (SHARED.test(replaced)) return next(replaced, { ...context, parentURL: ownUrl })
   return { url: pathToFileURL(replaced).href, shortCircuit: true }
 }
 
 /** Node's hook for the files of `import`. */
-export const load: LoadHook = (url, context, next) => {
+const load: LoadHookSync = (url, context, next) => {
   const path = url.startsWith('file:') ? fileURLToPath(url) : ''
   const ready = compiled.get(url)
   compiled.delete(url)

@@ -1,4 +1,4 @@
-/** Compiles a user's TypeScript file by file, for every supported Node. It checks no types. */
+/** Compiles a user's TypeScript file by file, for the Node that runs it. It checks no types. */
 import { readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename } from 'node:path'

@@ -38,7 +38,7 @@ export function httpServer(answer: Answer, clock: Clock, tls?: TlsOptions): Serv
     maxHeaderSize: HEADER_BYTES_MAX,
     // Node's refusal has no body.
     requireHostHeader: false,
-    // Node 26 parses the body of an offer, which then cannot be read again. Node 20 lacks the option.
+    // Node parses the body of an offer, so `declineUpgrade` could not have it read again.
     shouldUpgradeCallback: (request: IncomingMessage) =>
       !hasBody(request) || forwardsUpgrade(request),
   }

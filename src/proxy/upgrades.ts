@@ -1,5 +1,5 @@
 /**
- * Requests that offer another protocol, such as WebSocket. Node stops parsing after their headers
+ * Requests that offer another protocol, such as WebSocket. Node stops parsing after their body
  * and hands over the connection. This file makes ordinary requests of them again, so that the same
  * rules apply to all.
  */
@@ -52,8 +52,8 @@ export function forwardUpgrade(
 ): void {
   readBody(request, client, clock, (body) => {
     const response = new ServerResponse(request)
-    // Bytes that were sent ahead belong to the other protocol. After a body, the versions of Node
-    // leave the connection in different states.
+    // Bytes that were sent ahead belong to the other protocol. After a body, Node hands over a
+    // stream that no server can take back.
     response.shouldKeepAlive =
       body.length + client.readableLength === 0 &&
       !tokensOf(request.headers.connection).includes('close')
@@ -85,13 +85,12 @@ function readBody(
   const timer = clock.setTimeout(() => client.destroy(), CLIENT_MS)
   client.once('close', () => clock.clearTimeout(timer))
   const read = () => {
-    // Node 26 parses the body. Earlier versions leave it on the connection.
-    const body: Buffer | null = request.read(length) ?? client.read(length)
+    const body: Buffer | null = request.read(length)
     if (body === null) return
     clock.clearTimeout(timer)
-    for (const each of [request, client]) each.off('readable', read)
+    request.off('readable', read)
     if (body.length === length) done(body)
     else client.destroy()
   }
-  for (const each of [request, client]) each.on('readable', read)
+  request.on('readable', read)
 }

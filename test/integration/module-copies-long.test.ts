@@ -5,7 +5,6 @@ import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
 import { version } from '../../src/version.ts'
 import { userEnvironment } from '../support/cluster.ts'
-import { installNewestNode } from '../support/newest-node.ts'
 import {
   type Files,
   ordinaryProject,
@@ -17,19 +16,21 @@ import { assert, suite } from '../support/suite.ts'
 
 const test = suite('modules and copies of packages')
 const root = resolve(import.meta.dirname, '..', '..')
-const newest = (await installNewestNode()) ?? ''
-const nodes = [process.execPath, newest]
 
-function run(cwd: string, args: readonly string[], node = process.execPath) {
+function run(cwd: string, args: readonly string[]) {
   const env = { ...userEnvironment(), NODE_OPTIONS: '' }
-  const { status, stdout, stderr } = spawnSync(node, args, { cwd, env, encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    cwd,
+    env,
+    encoding: 'utf8',
+  })
   return { status, text: stdout + stderr }
 }
 
 /** The module's help, which shows its summary. */
-function load(files: Files, node?: string) {
+function load(files: Files) {
   const args = ['start', `./${Object.keys(files)[0]}`, '--help']
-  return run(project(files), [join(root, 'dist/src/cli/main.js'), ...args], node)
+  return run(project(files), [join(root, 'dist/src/cli/main.js'), ...args])
 }
 
 const moduleWith = (code: string, summary: string) => `
@@ -64,12 +65,10 @@ const importsAll: Files = {
 }
 
 test("a module and its files get the command's packages, without a project and beside older copies", () => {
-  for (const node of nodes) {
-    for (const copies of [{}, { ...copy('meseta', '0.3.0'), ...copy('xstate', '5.2.0') }]) {
-      const { text } = load({ ...importsAll, ...copies }, node)
-      assert.match(text, 'shared: true,true,true,true')
-      assert.not.match(text, 'Warning')
-    }
+  for (const copies of [{}, { ...copy('meseta', '0.3.0'), ...copy('xstate', '5.2.0') }]) {
+    const { text } = load({ ...importsAll, ...copies })
+    assert.match(text, 'shared: true,true,true,true')
+    assert.not.match(text, 'Warning')
   }
 })
 
@@ -81,12 +80,10 @@ test("a project keeps an XState that the command's cannot stand in for", () => {
 })
 
 test('a project with a later Meseta is refused, with both versions', () => {
-  for (const node of nodes) {
-    const { status, text } = load({ ...importsAll, ...copy('meseta', '99.0.0') }, node)
-    assert.match(text, new RegExp(`Meseta 99.0.0 from .*node_modules/meseta.* older ${version}`))
-    assert.match(text, 'npx meseta start')
-    assert.is(status, 2)
-  }
+  const { status, text } = load({ ...importsAll, ...copy('meseta', '99.0.0') })
+  assert.match(text, new RegExp(`Meseta 99.0.0 from .*node_modules/meseta.* older ${version}`))
+  assert.match(text, 'npx meseta start')
+  assert.is(status, 2)
 })
 
 const here = '.'
@@ -102,21 +99,19 @@ const typed: Files = {
   'package.json': '{ "type": "commonjs" }',
 }
 
-test('TypeScript runs on every Node, and errors name its lines', () => {
-  for (const node of nodes) {
-    assert.match(load(typed, node).text, /^typed large$/m)
-    assert.match(load({ 'module.mts': '\n\nlet a: = 1' }, node).text, 'module.mts:3: Unexpected')
-  }
+test('TypeScript runs, and errors name its lines', () => {
+  assert.match(load(typed).text, /^typed large$/m)
+  assert.match(load({ 'module.mts': '\n\nlet a: = 1' }).text, 'module.mts:3: Unexpected')
 })
 
-test("an ordinary project runs on every Node, with the command's packages", () => {
+test("an ordinary project runs with the command's packages", () => {
   const module = moduleWith(
     `import { report } from '@/report'
     import { setup } from 'xstate'`,
     `report + ' ' + (setup === require('meseta/xstate').setup)`,
   )
   const files = { 'src/module.ts': module, ...ordinaryProject, ...copy('xstate', '5.2.0') }
-  for (const node of nodes) assert.match(load(files, node).text, `${ordinaryReport} true`)
+  assert.match(load(files).text, `${ordinaryReport} true`)
 })
 
 test('a program that its author has bundled needs no other file, not even for its log', async () => {
@@ -144,10 +139,8 @@ test('TypeScript imports names from CommonJS, and computed paths share their mod
     'seen.ts': 'export const seen: string[] = []',
     'plugin.ts': `import { seen } from 'DOT/seen.js'\nseen.push('plugin' as string)`,
   }
-  for (const node of nodes) {
-    assert.match(load({ 'module.ts': named, ...padFromPnpm }, node).text, '__named')
-    assert.match(load(computed, node).text, 'seen: plugin')
-  }
+  assert.match(load({ 'module.ts': named, ...padFromPnpm }).text, '__named')
+  assert.match(load(computed).text, 'seen: plugin')
 })
 
 test('a default import of CommonJS means what it means for tsc, but code for Node keeps working', () => {
@@ -155,16 +148,15 @@ test('a default import of CommonJS means what it means for tsc, but code for Nod
     'node_modules/greet/package.json': '{}',
     'node_modules/greet/index.js': `exports.__esModule = true\nexports.default = () => 'greeted'`,
   }
-  for (const node of nodes)
-    for (const [call, type] of [
-      ['greet()', 'commonjs'],
-      ['greet.default()', 'commonjs'],
-      ['greet.default()', 'module'],
-    ]) {
-      const module = moduleWith(`import greet from 'greet'`, call!)
-      const files = { 'module.ts': module, 'package.json': JSON.stringify({ type }), ...greet }
-      assert.match(load(files, node).text, /^greeted$/m, `${call} in ${type}`)
-    }
+  for (const [call, type] of [
+    ['greet()', 'commonjs'],
+    ['greet.default()', 'commonjs'],
+    ['greet.default()', 'module'],
+  ]) {
+    const module = moduleWith(`import greet from 'greet'`, call!)
+    const files = { 'module.ts': module, 'package.json': JSON.stringify({ type }), ...greet }
+    assert.match(load(files).text, /^greeted$/m, `${call} in ${type}`)
+  }
 })
 
 test('a worker is loaded like its module, also one that starts its own file', () => {
@@ -183,7 +175,7 @@ test('a worker is loaded like its module, also one that starts its own file', ()
     'lib/price.ts': 'export const cents: number = 900',
     'tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./lib/*"] } } }',
   }
-  for (const node of nodes) assert.match(load(files, node).text, /^900 given null$/m)
+  assert.match(load(files).text, /^900 given null$/m)
 })
 
 test('what tsc writes loads, for each kind of module', () => {
@@ -201,7 +193,7 @@ test('what tsc writes loads, for each kind of module', () => {
     })
     run(directory, [tsc, '--noCheck', '--module', module, 'module.ts'])
     const args = [join(root, 'dist/src/cli/main.js'), 'start', './module.js', '--help']
-    for (const node of nodes) assert.match(run(directory, args, node).text, /^large$/m, module)
+    assert.match(run(directory, args).text, /^large$/m, module)
   }
 })
 

@@ -39,8 +39,7 @@ async function answerCall(request: Request, context: GatewayContext): Promise<Re
   const stream_id = fromUuid(uuid ?? '') ?? noStream
   try {
     const subject = context.subjects.frameworkCall(call.framework_id.value)
-    // Unlike a spread with a new field, this creates no hidden class for each call.
-    const sent = Object.assign(shortened(call, context), { stream_id })
+    const sent = { ...shortened(call, context), stream_id }
     const send = () => context.cluster.call(subject, sent)
     const isRetried = call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS'
     await (isRetried ? context.cluster.retries.send(send) : send())

@@ -54,7 +54,7 @@ const wildcards: Readonly<Record<string, string>> = { '*': '.*', '?': '.', '{': 
 function regexOf(part: string): RegExp {
   const source = part.replace(/\\(.)|\[[!^]?[^\]]+\]|./gs, (token, escaped?: string) => {
     if (escaped === undefined && token.length > 1) return token.replace(/^\[!/, '[^')
-    return wildcards[token] ?? (escaped ?? token).replace(/[\\^$.*+?()[\]{}|]/, '\\$&')
+    return wildcards[token] ?? RegExp.escape(escaped ?? token)
   })
   try {
     return new RegExp(`^${source}$`, 's')

@@ -70,10 +70,7 @@ async function serve(
   }
 }
 
-/**
- * `socket.authorized` is not enough. Node 20 and 22 set it for a resumed session that never had a
- * certificate (nodejs/node#35317), and a connection or session can outlive its certificate.
- */
+/** `socket.authorized` is not enough: a connection or a resumed session can outlive its certificate and its authority. */
 function peerOf(socket: TLSSocket, ca: string): PeerCertificate | undefined {
   const peer = socket.authorized ? socket.getPeerX509Certificate() : undefined
   const isValid =

@@ -220,7 +220,7 @@ export class Host {
       ...['unshare', '--net', '--mount', '--uts', '--ipc', '--cgroup', '--pid', '--fork'],
       ...['--time', '--monotonic', back, '--boottime', back],
       ...['sh', join(import.meta.dirname, 'boot.sh'), String(this.#number), subnet],
-      ...[String(this.#switch.pid), project, this.#profile.node],
+      ...[String(this.#switch.pid), project, process.execPath],
       ...(this.#profile.workstation ?? []),
     ])
     let init: number | undefined

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { installNewestBroker } from '../newest-broker.ts'
-import { installNewestNode } from '../newest-node.ts'
 import { temporaryDirectory } from '../temp.ts'
 
 const execute = promisify(execFile)
@@ -11,7 +10,6 @@ const names = ['plain', 'workstation'] as const
 export type ProfileName = (typeof names)[number]
 
 export interface Profile {
-  readonly node: string
   readonly locale: string
   /** The last arguments of `workstation.sh`. */
   readonly workstation?: readonly [packages: string, broker: string]
@@ -20,7 +18,7 @@ export interface Profile {
 let workstation: Promise<Profile> | undefined
 
 export async function profileOf(name = process.env.MESETA_TEST_HOSTS || 'plain'): Promise<Profile> {
-  if (name === 'plain') return { node: process.execPath, locale: 'C.UTF-8' }
+  if (name === 'plain') return { locale: 'C.UTF-8' }
   if (name !== 'workstation') throw new Error(`test hosts are ${names.join(' or ')}, not ${name}`)
   workstation ??= prepareWorkstation()
   return workstation
@@ -29,11 +27,9 @@ export async function profileOf(name = process.env.MESETA_TEST_HOSTS || 'plain')
 /** The packages are only unpacked on the hosts, so this machine gets no firewall and no resolver. */
 async function prepareWorkstation(): Promise<Profile> {
   const packages = temporaryDirectory('workstation')
-  const [node] = await Promise.all([
-    installNewestNode(),
+  await Promise.all([
     execute('apt-get', ['download', 'ufw', 'systemd-resolved'], { cwd: packages }),
     execute('localedef', ['-i', 'de_DE', '-f', 'UTF-8', join(packages, 'de_DE.utf8')]),
   ])
-  if (node === undefined) throw new Error('a workstation needs the newest Node')
-  return { node, locale: 'de_DE.UTF-8', workstation: [packages, installNewestBroker()] }
+  return { locale: 'de_DE.UTF-8', workstation: [packages, installNewestBroker()] }
 }

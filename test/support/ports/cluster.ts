@@ -59,13 +59,7 @@ export class Cluster {
   target = { agent: '', framework: '', task: '', container: '', sandbox: '' }
   /** The token of an operator. */
   token = ''
-  readonly #node: string
   readonly #started: Started[] = []
-
-  /** @param node the program that runs its processes */
-  constructor(node: string) {
-    this.#node = node
-  }
 
   async start(): Promise<void> {
     const { directory, host, site } = this
@@ -154,7 +148,7 @@ export class Cluster {
 
   #begin(...args: string[]): Started {
     const env = { ...userEnvironment(), MESETA_AGENT_NAMES: 'true' }
-    const started = new Started(spawn(this.#node, [...mesetaCommand(), ...args], { env }))
+    const started = new Started(spawn(process.execPath, [...mesetaCommand(), ...args], { env }))
     this.#started.push(started)
     return started
   }

@@ -21,10 +21,9 @@ import { wrongOutcomes } from './table.ts'
 const ports = [...otherPorts, ...gatewayPorts, clientPort, routePort, joinPort]
 const slow = { timeoutMs: 300_000 }
 
-/** @param node the program that runs the cluster */
-export function runTests(name: string, node: string): void {
-  const test = suite(name)
-  const cluster = new Cluster(node)
+export function runTests(): void {
+  const test = suite('ports')
+  const cluster = new Cluster()
   test.before(() => cluster.start())
   test.after.each(closeConnections)
   test.after(() => cluster.stop())

@@ -28,20 +28,15 @@ function plainMessage(type: MessageType, document: Document): Document {
     const field = type.byName.get(name)
     const plain = field === undefined ? undefined : plainField(field, value)
     if (plain === value) continue
-    changed ??= copyOf(document)
+    changed ??= { ...document }
     changed[name] = plain
   }
   for (const { name, standard } of type.standards) {
     if (document[name] !== undefined) continue
-    changed ??= copyOf(document)
+    changed ??= { ...document }
     changed[name] = standard
   }
   return changed ?? document
-}
-
-/** Unlike the result of a spread, this copy takes new fields without a new hidden class each time. */
-function copyOf(document: Document): Record<string, unknown> {
-  return Object.assign({}, document)
 }
 
 function plainField({ type, label }: Field, value: unknown): unknown {

@@ -57,7 +57,7 @@ const references: Readonly<Record<string, string>> = {
 function inShellLine(line: string, placeholder: string): string {
   // The open quotes and command substitutions, in which quoting begins anew.
   const open: string[] = []
-  const literal = placeholder.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')
+  const literal = RegExp.escape(placeholder)
   return line.replaceAll(new RegExp(String.raw`${literal}|\\.|\$\(|["'()]`, 'gs'), (token) => {
     const quote = open.at(-1)
     if (token === placeholder) return references[quote ?? ''] ?? '"$MESETA_ITEM"'

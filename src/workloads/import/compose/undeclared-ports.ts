@@ -82,7 +82,7 @@ export function mentionsOf(
   names: readonly string[],
   { env, command, files }: Wording,
 ): { readonly isNamed: boolean; readonly ports: Port[] } {
-  const name = `(?:${names.map((each) => each.replaceAll(/[^\w-]/g, '\\$&')).join('|')})`
+  const name = `(?:${names.map(RegExp.escape).join('|')})`
   const find = (text: string, before: string, after: string) =>
     captured(text, new RegExp(`${before}(?<![\\w.-])${name}(?![\\w.-])${after}`, 'gi'))
   const own = [command, ...Object.values(env)].join('\n')
