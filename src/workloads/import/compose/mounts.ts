@@ -151,7 +151,6 @@ export class Mounts {
       )
   }
 
-  /** In stored documents without labels, each replica of the same file has data of its own. */
   #warnOfSharing({ at, type, target, isReadOnly }: Mount, kind: Store['kind']): void {
     const { value, stored } = this.#outline
     const isShared = type !== 'path' && (kind === 'named' || kind === 'live') && !isReadOnly
@@ -245,7 +244,6 @@ export class Mounts {
       return
     }
     this.labels[label] = fingerprintOf(source)
-    // In stored documents without labels, the same file gives the instance a copy.
     const isChosen = this.#stores.wasLive(mount) || this.#project.top.get('x-meseta', 'folders')
     if (type === 'folder' && !isReadOnly && !isChosen && !isEmptyFolder(source))
       this.#warn(
