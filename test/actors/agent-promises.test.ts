@@ -234,7 +234,7 @@ test('every task ends once, in order, and nothing unknown is left behind', {
   timeoutMs: 180_000,
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(story, async ({ latencyMs, steps }) => {
+    fc.property(story, async ({ latencyMs, steps }) => {
       const scene = await Scene.start()
       const { lab } = scene
       lab.world.ports('a').disk.setFaults({ latencyMs: () => latencyMs })

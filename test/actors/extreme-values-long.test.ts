@@ -26,7 +26,8 @@ const maxPayload = 1024 * 1024
 const runs = {
   numRuns: seedVariable in process.env ? 25 : 4,
   endOnFailure: true,
-  includeErrorInReport: true,
+  noDefaultPlugins: true,
+  plugins: [fc.defaultReporter({ includeErrorInReport: true })],
 }
 const slow = { timeoutMs: 600_000 }
 const encoding = fc.constantFrom(...encodings)
@@ -139,7 +140,7 @@ async function runTasks(cluster: ExtremeCluster, via: Encoding, ofExecutor: Enco
 test('any description of a framework is refused, or travels with its tasks', slow, async () => {
   const changes = changesOf(SubscribeCall.body, ['subscribe'])
   const kind = fc.constantFrom<Kind>('command', 'executor')
-  const property = fc.asyncProperty(
+  const property = fc.property(
     encoding,
     encoding,
     kind,
@@ -170,7 +171,7 @@ test(
         changes: changesOf(AcceptCall.body, ['accept', 'operations', '0', within]),
       }),
     }))
-    const property = fc.asyncProperty(
+    const property = fc.property(
       encoding,
       encoding,
       fc.oneof(...cases),
@@ -201,61 +202,52 @@ test(
 )
 
 test('any other call of a framework is answered', slow, async () => {
-  const property = fc.asyncProperty(
-    encoding,
-    callOf(schedulerCalls),
-    async (via, { type, changes }) => {
-      const cluster = await withTask(via, 'executor')
-      await cluster.execute('json', executorSubscribe)
-      const { id, agent_id } = await cluster.offer()
-      const known = {
-        framework_id,
-        framework_info,
-        agent_id,
-        task_id,
-        executor_id,
-        offer_ids: [id],
-      }
-      const message = named(schedulerCalls, type)
-      const call = { [type.toLowerCase()]: {}, ...leastOf(message.body, known) }
-      await cluster.schedule(via, extreme([via, 'scheduler.Call'], message, call, changes))
-      await cluster.acknowledgeAll(via)
-      await cluster.check()
-    },
-  )
+  const property = fc.property(encoding, callOf(schedulerCalls), async (via, { type, changes }) => {
+    const cluster = await withTask(via, 'executor')
+    await cluster.execute('json', executorSubscribe)
+    const { id, agent_id } = await cluster.offer()
+    const known = {
+      framework_id,
+      framework_info,
+      agent_id,
+      task_id,
+      executor_id,
+      offer_ids: [id],
+    }
+    const message = named(schedulerCalls, type)
+    const call = { [type.toLowerCase()]: {}, ...leastOf(message.body, known) }
+    await cluster.schedule(via, extreme([via, 'scheduler.Call'], message, call, changes))
+    await cluster.acknowledgeAll(via)
+    await cluster.check()
+  })
   await fc.assert(property, runs)
 })
 
 test('any status of an executor is refused, or reaches its framework', slow, async () => {
   const updates = callOf([named(executorCalls, 'UPDATE')])
   const calls = fc.oneof(updates, callOf(executorCalls))
-  const property = fc.asyncProperty(
-    encoding,
-    encoding,
-    calls,
-    async (via, own, { type, changes }) => {
-      const cluster = await withTask(via, 'executor')
-      assert.is(await cluster.execute(own, executorSubscribe), undefined)
-      const message = named(executorCalls, type)
-      const known = { framework_id, executor_id, task_id, state: 'TASK_RUNNING' }
-      const ordinary = leastOf(message.body, known)
-      if (type === 'UPDATE')
-        Object.assign(ordinary.update.status, {
-          source: 'SOURCE_EXECUTOR',
-          uuid: new Uint8Array(16),
-        })
-      const call = extreme([own, 'executor.Call'], message, ordinary, changes)
-      const refusal = await cluster.execute(own, call)
-      await cluster.acknowledgeAll(via)
-      const { status } = call.update ?? {}
-      if (refusal === undefined && status?.task_id.value === task_id.value && !status.agent_id)
-        assert.equal(
-          cluster.updates.map(({ state }) => state),
-          [status.state],
-        )
-      await cluster.check()
-    },
-  )
+  const property = fc.property(encoding, encoding, calls, async (via, own, { type, changes }) => {
+    const cluster = await withTask(via, 'executor')
+    assert.is(await cluster.execute(own, executorSubscribe), undefined)
+    const message = named(executorCalls, type)
+    const known = { framework_id, executor_id, task_id, state: 'TASK_RUNNING' }
+    const ordinary = leastOf(message.body, known)
+    if (type === 'UPDATE')
+      Object.assign(ordinary.update.status, {
+        source: 'SOURCE_EXECUTOR',
+        uuid: new Uint8Array(16),
+      })
+    const call = extreme([own, 'executor.Call'], message, ordinary, changes)
+    const refusal = await cluster.execute(own, call)
+    await cluster.acknowledgeAll(via)
+    const { status } = call.update ?? {}
+    if (refusal === undefined && status?.task_id.value === task_id.value && !status.agent_id)
+      assert.equal(
+        cluster.updates.map(({ state }) => state),
+        [status.state],
+      )
+    await cluster.check()
+  })
   await fc.assert(property, runs)
 })
 
@@ -264,7 +256,7 @@ test('any call of an operator to a master or an agent is answered', slow, async 
     fc.tuple(fc.constant('master.Call' as const), callOf(masterCalls)),
     fc.tuple(fc.constant('agent.Call' as const), callOf(agentCalls)),
   )
-  const property = fc.asyncProperty(encoding, calls, async (via, [top, { type, changes }]) => {
+  const property = fc.property(encoding, calls, async (via, [top, { type, changes }]) => {
     const cluster = await withTask('json', 'command')
     const isForMaster = top === 'master.Call'
     const message = named(isForMaster ? masterCalls : agentCalls, type)

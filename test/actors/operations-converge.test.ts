@@ -173,7 +173,7 @@ test('master, allocator and agent agree on all resources in the end, whatever di
     pauseMs: fc.constantFrom(0, 1, 7, 30, 1200),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 3, maxLength: 14 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 3, maxLength: 14 }), async (steps) => {
       const scene = await Scene.start()
       const { world } = scene.m
       world.ports('a').disk.setFaults({ latencyMs: () => 5 })

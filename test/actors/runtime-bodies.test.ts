@@ -133,7 +133,7 @@ test('an answer from another node is checked against its declaration', async () 
 const anything = (string: fc.Arbitrary<string>) =>
   fc.anything({ key: string, values: [string, fc.double(), fc.integer(), fc.uint8Array()] })
 
-test('the wire gives what a local copy gives', () => {
+test('the wire gives what a local copy gives', async () => {
   const units = fc.array(
     fc.nat(0xffff).map((unit) => String.fromCharCode(unit)),
     { maxLength: 80 },
@@ -142,16 +142,16 @@ test('the wire gives what a local copy gives', () => {
     fc.string({ maxLength: 80 }),
     units.map((each) => each.join('')),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(anything(text), (value) =>
       deepStrictEqual(readValue(writeValues([value])), copy([value])),
     ),
   )
 })
 
-test('the wire is plain MessagePack, which other libraries read and write', () => {
+test('the wire is plain MessagePack, which other libraries read and write', async () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 40 }).filter((each) => each !== '__proto__')
-  fc.assert(
+  await fc.assert(
     fc.property(anything(text), (value) => {
       deepStrictEqual(unpack(writeValues([value])), copy([value]))
       deepStrictEqual(readValue(pack([value])), unpack(pack([value])))

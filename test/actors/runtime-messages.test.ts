@@ -258,7 +258,7 @@ test('forged frames have no effect', async () => {
   const a = await w.start('a', { children: [worker({ journal: log, traps: true })] })
   const enemy = await w.run(w.broker.transport('enemy').connect({ name: 'enemy' }))
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (bytes) => {
+    fc.property(fc.uint8Array({ maxLength: 100 }), async (bytes) => {
       enemy.publish('meseta.pid.a.worker', new Uint8Array(bytes))
       await w.settle()
     }),

@@ -4,8 +4,8 @@ import { assert, suite } from '../support/suite.ts'
 
 const test = suite('chain')
 
-test('a chain holds what a set would hold, in the same order, even if links are removed twice', () => {
-  fc.assert(
+test('a chain holds what a set would hold, in the same order, even if links are removed twice', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(), { freq: 2 }), { size: 'medium' }), (steps) => {
       const [chain, model, links] = [new Chain(), new Set(), []]
       for (const step of steps) {

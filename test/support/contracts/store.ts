@@ -165,7 +165,7 @@ export function storeContract(test: Suite, make: () => StoreSubject): void {
     const store = await storage.open(path)
     let run = 0
     const key = fc.string({ unit: 'binary', minLength: 1, maxLength: 6 })
-    const property = fc.asyncProperty(fc.uniqueArray(key, { maxLength: 20 }), async (keys) => {
+    const property = fc.property(fc.uniqueArray(key, { maxLength: 20 }), async (keys) => {
       run += 1
       const prefix = `${run}/`
       await wait(store.commit(keys.map((each) => put(prefix + each, 'x'))))

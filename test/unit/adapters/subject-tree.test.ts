@@ -23,7 +23,7 @@ test('wildcards stand for one token, or for one or more at the end', () => {
   }
 })
 
-test('the tree finds what a linear comparison finds, after any additions and removals', () => {
+test('the tree finds what a linear comparison finds, after any additions and removals', async () => {
   const token = fc.constantFrom('a', 'b', 'c')
   const subject = fc.array(token, { minLength: 1, maxLength: 4 }).map((all) => all.join('.'))
   const pattern = fc
@@ -36,7 +36,7 @@ test('the tree finds what a linear comparison finds, after any additions and rem
     fc.record({ type: fc.constantFrom('add', 'remove'), pattern, value: fc.nat(3) }),
     fc.record({ type: fc.constant('match'), subject }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const tree = new SubjectTree<number>()
       const pairs = new Map<string, { pattern: string; value: number }>()

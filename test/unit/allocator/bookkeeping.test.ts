@@ -262,7 +262,7 @@ test('a shared volume is offered while it is in use, and counts once for each us
   assert.is(b.share('r', 'sharing'), 0)
 })
 
-test('nothing is held twice, and free and held resources add up to the total', () => {
+test('nothing is held twice, and free and held resources add up to the total', async () => {
   const step = fc.oneof(
     fc.constant({ act: 'run' as const }),
     fc.record({
@@ -275,7 +275,7 @@ test('nothing is held twice, and free and held resources add up to the total', (
       pick: fc.nat(3),
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const b = books()
       const texts = ['cpus:4;mem:1024;ports:[1-10]', 'cpus:2;cpus(r1):2;mem:512', 'cpus:1;mem:32']

@@ -85,9 +85,9 @@ test('more copies of a shared volume can be held, but the total stays', () => {
   assert.is(b.share('eng', 'f'), 1)
 })
 
-test('no operation changes the total of any resource', () => {
+test('no operation changes the total of any resource', async () => {
   const amounts = fc.array(fc.integer({ min: 1, max: 120 }), { maxLength: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(amounts, (list) => {
       const b = books()
       b.agent('a', 'cpus:100;disk:100')

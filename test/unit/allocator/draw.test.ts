@@ -20,9 +20,9 @@ test('weights 1 to 5 are drawn first in the proportions of the table', () => {
   }
 })
 
-test('each is drawn once, and again after refilling', () => {
+test('each is drawn once, and again after refilling', async () => {
   const weights = fc.array(fc.double({ min: 1e-6, max: 1e6, noNaN: true }), { maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(weights, fc.integer(), (list, seed) => {
       const urn = new WeightedSampler(Float64Array.from(list))
       const random = stream(seed)

@@ -486,8 +486,8 @@ function perform(b: Books, step: Step, out: Share[]): void {
   else if (out.length > 0) b.recover(out.splice(pick % out.length, 1), step.refuse)
 }
 
-test('quota accounts equal a fresh count, and no run exceeds a limit', () => {
-  fc.assert(
+test('quota accounts equal a fresh count, and no run exceeds a limit', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const b = books({ minAllocatableResources: '' })
       const out: Share[] = []
@@ -524,8 +524,8 @@ test('quota accounts equal a fresh count, and no run exceeds a limit', () => {
   )
 })
 
-test('a run skips exactly those agents whose resources no client could use', () => {
-  fc.assert(
+test('a run skips exactly those agents whose resources no client could use', async () => {
+  await fc.assert(
     fc.property(steps, fc.constantFrom(drf, random), (list, policy) => {
       const b = books({ policy })
       const out: Share[] = []

@@ -179,7 +179,7 @@ test('unsatisfiable requests are reported with the reason, even if all agents ar
 })
 
 // Whatever is offered, declined, used and asked for.
-test('offers are never larger than the requests, and none is withheld for ever', () => {
+test('offers are never larger than the requests, and none is withheld for ever', async () => {
   const amounts = fc.record({
     cpus: fc.integer({ min: 1, max: 4 }),
     mem: fc.integer({ min: 1, max: 4 }),
@@ -194,7 +194,7 @@ test('offers are never larger than the requests, and none is withheld for ever',
     fc.record({ do: fc.constant('lose' as const), which: fc.nat(4) }),
     fc.record({ do: fc.constant('run' as const) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.integer(), (steps, seed) => {
       const b = books({}, seed)
       b.framework('f')

@@ -271,14 +271,14 @@ test('random weighs a subtree by its own weight, whatever is below it', () => {
   for (const [role, share] of Object.entries(expected)) near(first[role] ?? 0, share)
 })
 
-test('moving one node into place gives the same order as a full sort', () => {
+test('moving one node into place gives the same order as a full sort', async () => {
   const step = fc.record({
     role: fc.constantFrom('a', 'b', 'c', 'd/x', 'd/y', 'd', 'e/x/y'),
     act: fc.constantFrom('allocate', 'release', 'activate', 'deactivate', 'weigh', 'grow'),
     cpus: fc.integer({ min: 0, max: 9 }),
     mem: fc.integer({ min: 0, max: 9 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const roles = ['a', 'b', 'c', 'd/x', 'd/y', 'd', 'e/x/y']
       const incremental = sorter()

@@ -312,9 +312,9 @@ test('skipping changes no offer', () => {
     assert.equal(offersOf(seed, false), offersOf(seed, true), `seed ${seed}`)
 })
 
-test('a tree of maxima finds the same values as a scan', () => {
+test('a tree of maxima finds the same values as a scan', async () => {
   const change = fc.tuple(fc.nat(40), fc.integer({ min: -1, max: 5 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), fc.nat(5), (changes, least) => {
       const tree = new MaxTree()
       for (const [index, value] of changes) tree.set(index, value)

@@ -45,9 +45,9 @@ test('apply takes back what is printed', () => {
   assertRoundTrip('job', { sum: { ...task, after: [{ job: 'a', on: 'end' }], time_limit: '1h' } })
 })
 
-test('any text survives', () => {
+test('any text survives', async () => {
   const unit = fc.constantFrom(...'a1 \n\r\t\'"\\#[]=,\u007f\u00a0é', "'''")
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, minLength: 1 }), (text) =>
       assertRoundTrip('service', { web: { command: text, env: { V: text }, cpus: 0.5 } }),
     ),

@@ -83,7 +83,7 @@ async function sent(name: TopMessage, format: (typeof formats)[number], document
 for (const name of answers)
   test(`a client understands each ${name} alike in both formats`, slow, async () => {
     for (const [, any] of anyOfEachType(name)) {
-      const property = fc.asyncProperty(any, async (document) => {
+      const property = fc.property(any, async (document) => {
         const meant = understood(name, protobuf, written(name, protobuf, document))
         // The cluster sends bytes as such in MessagePack, and as Base64 in JSON.
         for (const given of [read(name, document), document])
@@ -104,21 +104,21 @@ const validators = {
 }
 
 for (const name of calls)
-  test(`each ${name} means the same in both formats`, slow, () => {
+  test(`each ${name} means the same in both formats`, slow, async () => {
     for (const [type, any] of anyOfEachType(name)) {
       const property = fc.property(any, (document) => {
         const ofProtobuf = read(name, document)
         assert.equal(toJson(ofProtobuf), document)
         assert.equal(validators[name](ofProtobuf), validators[name](document), type)
       })
-      fc.assert(property, runs)
+      await fc.assert(property, runs)
     }
   })
 
 test(
   "the schemas take every task, executor, framework and status that has Mesos' form",
   slow,
-  () => {
+  async () => {
     for (const [name, schema] of Object.entries({
       TaskInfo,
       ExecutorInfo,
@@ -131,7 +131,7 @@ test(
         assert.is(check(taken), undefined)
         assert.equal(toJson(taken), document)
       })
-      fc.assert(property, { numRuns: 30 })
+      await fc.assert(property, { numRuns: 30 })
     }
   },
 )

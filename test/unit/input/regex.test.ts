@@ -57,7 +57,7 @@ test('Unicode classes are supported', () => {
   assert.not(match('\\pL+', 'r12'))
 })
 
-test('matches are the same as in JavaScript', () => {
+test('matches are the same as in JavaScript', async () => {
   const char = fc.constantFrom('a', 'b', '1', '-', ' ', '_', 'é', '\n', '😀')
   const leaf = fc.constantFrom(
     ...['a', 'b', '1', '-', 'é', '😀', '.', '\\d', '\\W', '\\s', '\\.', '[ab]', '[^a1]', '[a-c1]'],
@@ -75,7 +75,7 @@ test('matches are the same as in JavaScript', () => {
     ),
   }))
   const text = fc.array(char, { maxLength: 8 }).map((chars) => chars.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(tree, text, (source, input) => {
       // JavaScript's \s and . differ in exotic line ends, which are not among the characters here.
       const expected = new RegExp(`^(?:${source})$`, 'u').test(input)

@@ -17,8 +17,8 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ type: fc.constant('cut' as const), begin: fc.nat(60) }),
 )
 
-test('intervals hold what a plain set would, and neither overlap nor touch', () => {
-  fc.assert(
+test('intervals hold what a plain set would, and neither overlap nor touch', async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 30 }), fc.nat(60), (operations, probe) => {
       const intervals = new Intervals()
       const model = new Set<number>()

@@ -10,7 +10,7 @@ for (const size of [1, 3, 5]) {
     test(title, { timeoutMs: 60_000 }, async () => {
       const seen: Record<string, number> = {}
       await fc.assert(
-        fc.asyncProperty(fc.integer(), async (seed) => {
+        fc.property(fc.integer(), async (seed) => {
           const walk = new Walk({ size, seed, steps: 1200, wipes })
           await walk.run()
           for (const [what, count] of Object.entries(walk.seen)) {

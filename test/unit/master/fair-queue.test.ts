@@ -62,9 +62,9 @@ test('bytes are bounded, and a sender that uses them all leaves others their par
   assert.is(push(queue, 'greedy', 100), true)
 })
 
-test("every item is returned once, each sender's in order", () => {
+test("every item is returned once, each sender's in order", async () => {
   const items = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c', 'd'), fc.nat()))
-  fc.assert(
+  await fc.assert(
     fc.property(items, fc.integer({ min: 1, max: 9 }), (sent, max) => {
       const queue = fairQueue<readonly [string, number]>(limits)
       for (const item of sent) push(queue, item[0], item)

@@ -37,17 +37,17 @@ test('turns are one interval apart, and none is saved up', () => {
   assert.equal(takeTurns(two, 9000), [3])
 })
 
-test('calls are never served out of order or faster than the rate', () => {
+test('calls are never served out of order or faster than the rate', async () => {
   const arrivals = fc.array(fc.integer({ min: 0, max: 300 }), { maxLength: 60 })
   const rate = fc.integer({ min: 1, max: 50 })
-  fc.assert(
+  await fc.assert(
     fc.property(arrivals, rate, fc.integer({ min: 1, max: 20 }), (gaps, qps, capacity) => {
       const one = limiter(qps, capacity)
       const served: Array<readonly [item: number, atMs: number]> = []
       const full: number[] = []
       let nowMs = 0
       const serve = (toMs: number) => {
-        for (; one.waiting.length > 0 && one.nextMs <= toMs; ) {
+        for (; one.waiting.length > 0 && one.nextMs <= toMs;) {
           const atMs = one.nextMs
           for (const item of takeTurns(one, atMs)) served.push([item, atMs])
         }

@@ -4,13 +4,13 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('tables')
 
-test('tables are maps; the empty one is shared and stays empty', () => {
+test('tables are maps; the empty one is shared and stays empty', async () => {
   const step = fc.record({
     add: fc.boolean(),
     key: fc.constantFrom('a', 'b', 'c'),
     value: fc.nat(),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       let table: ReadonlyMap<string, number> = noEntries
       const expected = new Map<string, number>()

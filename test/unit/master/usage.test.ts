@@ -99,8 +99,8 @@ function finish<T>(work: Generator<unknown, T>): T {
   }
 }
 
-test('sums by role include all tasks, executors and offers', () => {
-  fc.assert(
+test('sums by role include all tasks, executors and offers', async () => {
+  await fc.assert(
     fc.property(fc.array(someAgent, { maxLength: 8 }), (agents) => {
       const state = books(agents)
       const usage = finish(measureUsage(state))

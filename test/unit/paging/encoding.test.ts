@@ -35,9 +35,9 @@ function spliced(whole: unknown, format: Format): unknown {
   )
 }
 
-test('a message made of pieces equals the message encoded at once', () => {
+test('a message made of pieces equals the message encoded at once', async () => {
   for (const format of ['json', 'msgpack'] as const) {
-    fc.assert(
+    await fc.assert(
       fc.property(answer, (whole) => {
         const plain = JSON.parse(JSON.stringify(whole, (_, each) => each ?? null))
         const said = decode(encode(plain, format))
@@ -48,8 +48,8 @@ test('a message made of pieces equals the message encoded at once', () => {
   }
 })
 
-test('the size of a piece is its size on the wire', () => {
-  fc.assert(
+test('the size of a piece is its size on the wire', async () => {
+  await fc.assert(
     fc.property(answer, (whole) => {
       for (const format of ['json', 'msgpack'] as const) {
         assert.is(sizeOf(encodePiece(whole, format)), encode(whole, format).length)

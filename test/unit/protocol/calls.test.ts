@@ -265,14 +265,14 @@ for (const [name, members, validate] of families) {
     for (const each of members) assert.match(each.doc, /^[A-Z].*[.?]$/)
   })
 
-  test(`${name}: any value gets a verdict, never an exception`, () => {
+  test(`${name}: any value gets a verdict, never an exception`, async () => {
     const types = fc.constantFrom(...members.map((each) => each.name), 'UNKNOWN', 'x')
     const fields = fc.constantFrom(
       'framework_id',
       'executor_id',
       ...members.map((each) => each.name.toLowerCase()),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(types, fc.dictionary(fields, fc.anything({ maxDepth: 4 })), (type, rest) => {
         assert.type(validate({ ...rest, type }).ok, 'boolean')
       }),

@@ -18,12 +18,12 @@ test('every type is read as msgpackr reads it, also in forms that msgpackr does 
   }
 })
 
-test('any document is read as msgpackr reads it', () => {
+test('any document is read as msgpackr reads it', async () => {
   const parts = fc.tuple(
     fc.jsonValue({ stringUnit: 'grapheme' }),
     fc.uint8Array({ size: 'medium' }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (value) => assert.equal(read(pack(value)), unpack(pack(value)))),
     { numRuns: 1000 },
   )

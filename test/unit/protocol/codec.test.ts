@@ -51,8 +51,8 @@ function errorOf(bytes: Uint8Array, limits = decodeLimits): string {
   return result.error
 }
 
-test('a value encoded in MessagePack decodes to the same value', () => {
-  fc.assert(
+test('a value encoded in MessagePack decodes to the same value', async () => {
+  await fc.assert(
     fc.property(record(bytesLeaf), (value) => {
       const result = decode(encode(value))
       assert.is(result.ok && result.value.format, 'msgpack')
@@ -61,9 +61,9 @@ test('a value encoded in MessagePack decodes to the same value', () => {
   )
 })
 
-test('a value encoded in JSON decodes to the same value and is known as JSON', () => {
+test('a value encoded in JSON decodes to the same value and is known as JSON', async () => {
   const finite = leaf.filter((value) => typeof value !== 'number' || Number.isFinite(value))
-  fc.assert(
+  await fc.assert(
     fc.property(record(finite), (value) => {
       const result = decode(encode(value, 'json'))
       assert.is(result.ok && result.value.format, 'json')
@@ -72,8 +72,8 @@ test('a value encoded in JSON decodes to the same value and is known as JSON', (
   )
 })
 
-test('random bytes give a value or an error message, never an exception', () => {
-  fc.assert(
+test('random bytes give a value or an error message, never an exception', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const result = decode(bytes)
       if (!result.ok) assert.ok(result.error.length > 0)
@@ -82,9 +82,9 @@ test('random bytes give a value or an error message, never an exception', () => 
   )
 })
 
-test('bytes that begin like maps, arrays and strings of any claimed length never throw', () => {
+test('bytes that begin like maps, arrays and strings of any claimed length never throw', async () => {
   const heads = fc.constantFrom(0x8f, 0x9f, 0xc4, 0xc6, 0xd9, 0xdb, 0xdc, 0xdd, 0xde, 0xdf)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(heads, fc.uint8Array({ maxLength: 9 }))), (parts) => {
       decode(concat(parts.map(([head, tail]) => Uint8Array.of(head, ...tail))))
     }),
@@ -92,8 +92,8 @@ test('bytes that begin like maps, arrays and strings of any claimed length never
   )
 })
 
-test('a payload cut off anywhere is refused', () => {
-  fc.assert(
+test('a payload cut off anywhere is refused', async () => {
+  await fc.assert(
     fc.property(record(bytesLeaf), fc.double({ min: 0, max: 0.9999, noNaN: true }), (value, at) => {
       const whole = encode(value)
       const error = errorOf(whole.subarray(0, Math.floor(whole.length * at)))
@@ -203,7 +203,7 @@ test('whole numbers travel as integers of up to 64 bits, others as float64', () 
   assert.is(typeOf(5_000_000_000n), 'd3')
 })
 
-test('a large integer is found wherever it is, and nothing else is changed', () => {
+test('a large integer is found wherever it is, and nothing else is changed', async () => {
   const large = fc.oneof(
     fc.maxSafeInteger(),
     fc.constantFrom(5e9, -5e9, 2 ** 63, -(2 ** 63), 1.8e18),
@@ -211,7 +211,7 @@ test('a large integer is found wherever it is, and nothing else is changed', () 
   )
   // Bytes and texts that look like the beginning of a float64.
   const decoy = fc.constantFrom(Uint8Array.of(0xcb, 0x41, 0xf2, 0, 0, 0, 0, 0, 0), '\u02c1A\u02c2B')
-  fc.assert(
+  await fc.assert(
     fc.property(record(fc.oneof(large, decoy, leaf)), (value) => {
       const bytes = encode(value)
       assert.equal(contentOf(decode(bytes)), value)
@@ -244,8 +244,8 @@ test('encoded buffers are never overwritten by later ones', () => {
   assert.equal(Uint8Array.from(first), copy)
 })
 
-test('a map spliced from encoded parts decodes like the whole map', () => {
-  fc.assert(
+test('a map spliced from encoded parts decodes like the whole map', async () => {
+  await fc.assert(
     fc.property(record(bytesLeaf), record(bytesLeaf), (first, second) => {
       for (const name of Object.keys(first)) delete second[name]
       const spliced = joinFields(encodeFields(first), encodeFields(second))

@@ -158,8 +158,8 @@ test('a field called __proto__ does not change the prototype', () => {
   assert.is(Object.getPrototypeOf(clean), Object.prototype)
 })
 
-test('normalising never throws and is complete after one pass', () => {
-  fc.assert(
+test('normalising never throws and is complete after one pass', async () => {
+  await fc.assert(
     fc.property(fc.anything({ maxDepth: 4 }), (value) => {
       const once = fromJson(Mapped, value)
       assert.equal(fromJson(Mapped, once), once)

@@ -70,10 +70,10 @@ for (const [name, read, validate] of [
   ['Call', readCall, validateCall],
   ['Event', readEvent, validateEvent],
 ]) {
-  test(`it reads any ${name} of Mesos as the general decoder does, or not at all`, () => {
+  test(`it reads any ${name} of Mesos as the general decoder does, or not at all`, async () => {
     let taken = 0
     for (const [, arbitrary] of anyOfEachType(`scheduler.${name}`)) {
-      for (const given of fc.sample(arbitrary, 20))
+      for (const given of await fc.sample(arbitrary, 20))
         for (const message of [given, validate(given).value ?? {}])
           if (agrees(encode(message), read, validate)) taken++
     }
@@ -81,10 +81,10 @@ for (const [name, read, validate] of [
   })
 }
 
-test('a damaged message is read as the general decoder does, or not at all', () => {
+test('a damaged message is read as the general decoder does, or not at all', async () => {
   const change = fc.tuple(fc.nat(), fc.nat(255))
   const calls = fc.constantFrom(acknowledge, launchOf([{ ...task, name: '' }]))
-  fc.assert(
+  await fc.assert(
     fc.property(calls, fc.array(change, { minLength: 1, maxLength: 2 }), (call, changes) => {
       const bytes = Uint8Array.from(encode(call))
       for (const [at, byte] of changes) bytes[at % bytes.length] = byte
@@ -116,11 +116,11 @@ test('it leaves undeclared fields, invalid calls and large messages to the gener
   assert.is(readEvent(encode(updateOf(nested(100)))), undefined)
 })
 
-test('a recent text is never taken for another', () => {
+test('a recent text is never taken for another', async () => {
   const bytes = Buffer.alloc(64)
   const view = new DataView(bytes.buffer)
   const texts = fc.string({ unit: fc.constantFrom('a', 'b', '\0'), maxLength: 48, size: 'max' })
-  for (const text of fc.sample(texts, 10_000))
+  for (const text of await fc.sample(texts, 10_000))
     assert.is(recentText(view, 64, 1, bytes.write(text, 1)), text)
 })
 

@@ -14,7 +14,7 @@ for (const format of ['json', 'msgpack']) {
       documents.map((each) => hex(encode(each, format))),
     )
 
-  test(`any document has the bytes of the general encoder, also the second time (${format})`, () => {
+  test(`any document has the bytes of the general encoder, also the second time (${format})`, async () => {
     const kinds = {
       withBigInt: format === 'json',
       withDate: true,
@@ -22,7 +22,7 @@ for (const format of ['json', 'msgpack']) {
       withNullPrototype: true,
     }
     const series = seriesEncoder()
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything(kinds), (value) => agree([{ value }, { value }], series)),
       { numRuns: 2000 },
     )
@@ -41,7 +41,7 @@ for (const format of ['json', 'msgpack']) {
     agree([Object.create({ inherited: 1 }), { list: [undefined] }])
   })
 
-  test(`fields may change their order, their value and its type (${format})`, () => {
+  test(`fields may change their order, their value and its type (${format})`, async () => {
     const numbers = [
       0,
       -0,
@@ -64,7 +64,7 @@ for (const format of ['json', 'msgpack']) {
       values,
       maxDepth: 2,
     })
-    fc.assert(fc.property(fc.array(document, { minLength: 20 }), (all) => agree(all)))
+    await fc.assert(fc.property(fc.array(document, { minLength: 20 }), (all) => agree(all)))
   })
 
   test(`a document that has changed within is encoded anew (${format})`, () => {

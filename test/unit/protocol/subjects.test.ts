@@ -19,8 +19,8 @@ const nastyText = fc.oneof(
   fc.string({ unit: fc.constantFrom(...'.*>% \t\n\u0000\u0085\u00a0\u2028a'), maxLength: 12 }),
 )
 
-test('a token contains nothing that NATS reserves, and can be decoded', () => {
-  fc.assert(
+test('a token contains nothing that NATS reserves, and can be decoded', async () => {
+  await fc.assert(
     fc.property(nastyText, (text) => {
       const encoded = token(text)
       // biome-ignore lint/suspicious/noControlCharactersInRegex: what NATS forbids
@@ -31,8 +31,8 @@ test('a token contains nothing that NATS reserves, and can be decoded', () => {
   )
 })
 
-test('different texts have different tokens', () => {
-  fc.assert(
+test('different texts have different tokens', async () => {
+  await fc.assert(
     fc.property(nastyText, nastyText, (one, other) => {
       assert.is(token(one) === token(other), one === other)
     }),
@@ -50,8 +50,8 @@ test('ordinary ids are their own tokens', () => {
   assert.is(token(id), id)
 })
 
-test('parsers reverse the builders', () => {
-  fc.assert(
+test('parsers reverse the builders', async () => {
+  await fc.assert(
     fc.property(nastyText, nastyText, nastyText, nastyText, (one, two, three, four) => {
       assert.equal(of.parsePid(of.pid(one, two)), { node: one, id: two })
       assert.equal(of.parsePid(of.vouched('a1', one, two)), { node: one, id: two })
@@ -152,8 +152,8 @@ test('ids that cannot name a directory are refused with the reason', () => {
   }
 })
 
-test('a framework id appears in its subject unchanged', () => {
-  fc.assert(
+test('a framework id appears in its subject unchanged', async () => {
+  await fc.assert(
     fc.property(nastyText, (id) => {
       if (frameworkIdProblem(id) === undefined) assert.is(token(id), id)
     }),

@@ -68,8 +68,8 @@ const apart = (collection: Resources): Resources =>
     })),
   )
 
-test('addition is commutative and associative, with the empty collection as zero', () => {
-  fc.assert(
+test('addition is commutative and associative, with the empty collection as zero', async () => {
+  await fc.assert(
     fc.property(anyCollection, anyCollection, anyCollection, (a, b, c) => {
       holds(equals(add(a, b), add(b, a)), a, b)
       holds(equals(add(add(a, b), c), add(a, add(b, c))), a, b, c)
@@ -79,8 +79,8 @@ test('addition is commutative and associative, with the empty collection as zero
   )
 })
 
-test('what was added can be subtracted again', () => {
-  fc.assert(
+test('what was added can be subtracted again', async () => {
+  await fc.assert(
     fc.property(anyCollection, anyCollection.map(apart), (a, b) => {
       holds(equals(subtract(add(a, b), b), a), a, b)
       holds(equals(subtract(a, a), none), a)
@@ -88,8 +88,8 @@ test('what was added can be subtracted again', () => {
   )
 })
 
-test('a contained collection can be subtracted and added back', () => {
-  fc.assert(
+test('a contained collection can be subtracted and added back', async () => {
+  await fc.assert(
     fc.property(anyCollection, anyCollection, (a, b) => {
       const whole = add(a, b)
       holds(contains(whole, a), a, b)
@@ -100,8 +100,8 @@ test('a contained collection can be subtracted and added back', () => {
   )
 })
 
-test('containment is an order, and implies containment of quantities', () => {
-  fc.assert(
+test('containment is an order, and implies containment of quantities', async () => {
+  await fc.assert(
     fc.property(anyCollection, anyCollection, anyCollection, (a, b, c) => {
       holds(contains(a, a), a)
       if (contains(a, b)) {
@@ -115,8 +115,8 @@ test('containment is an order, and implies containment of quantities', () => {
   )
 })
 
-test('every result is a merged list of valid resources', () => {
-  fc.assert(
+test('every result is a merged list of valid resources', async () => {
+  await fc.assert(
     fc.property(anyCollection, anyCollection, (a, b) => {
       for (const result of [add(a, b), subtract(a, b), toUnreserved(a)]) {
         for (const resource of result) assert.is(validateResource(resource), undefined)
@@ -126,8 +126,8 @@ test('every result is a merged list of valid resources', () => {
   )
 })
 
-test('the order of a list does not matter', () => {
-  fc.assert(
+test('the order of a list does not matter', async () => {
+  await fc.assert(
     fc.property(
       anyCollection.chain((a) =>
         fc.tuple(fc.constant(a), fc.shuffledSubarray([...a], { minLength: a.length })),
@@ -137,16 +137,16 @@ test('the order of a list does not matter', () => {
   )
 })
 
-test('scalars add up exactly', () => {
-  fc.assert(
+test('scalars add up exactly', async () => {
+  await fc.assert(
     fc.property(anyScalars, anyScalars, (a, b) => {
       assert.equal(quantitiesOf(add(a, b)), addQuantities(quantitiesOf(a), quantitiesOf(b)))
     }),
   )
 })
 
-test('JSON and every format that can express it give back the same collection', () => {
-  fc.assert(
+test('JSON and every format that can express it give back the same collection', async () => {
+  await fc.assert(
     fc.property(anyCollection, (a) => {
       holds(equals(resources(JSON.parse(JSON.stringify(a)) as Resource[]), a), a)
       for (const format of ['pre', 'post', 'endpoint'] as const) {
@@ -219,12 +219,12 @@ const asTotals = (collection: Resources): Resources => {
 const amounts = (collection: Resources) =>
   Object.fromEntries([...quantitiesOf(collection)].sort(([a], [b]) => a.localeCompare(b)))
 
-test('operations never change the total, and say why they refuse', () => {
+test('operations never change the total, and say why they refuse', async () => {
   const steps = fc.array(fc.tuple(fc.nat(10_000), fc.integer({ min: 1, max: 99_999 })), {
     maxLength: 30,
   })
   const applied = new Map<string, number>()
-  fc.assert(
+  await fc.assert(
     fc.property(anyCollection, steps, (start, dice) => {
       let have = add(asTotals(start), collect(volume('v0', 64, 'eng'), engDisk(64)))
       const total = amounts(have)
@@ -246,8 +246,8 @@ test('operations never change the total, and say why they refuse', () => {
   assert.is(applied.size, 6, `all operations were applied at least once: ${[...applied.keys()]}`)
 })
 
-test('reserving and unreserving, creating and destroying undo each other', () => {
-  fc.assert(
+test('reserving and unreserving, creating and destroying undo each other', async () => {
+  await fc.assert(
     fc.property(anyScalars, (start) => {
       for (const resource of start) {
         const stack = resource.reservations ?? []

@@ -62,8 +62,8 @@ scalars('text has no exponent and no needless zeros', () => {
   assert.is(formatScalar(2_251_799_813_685.24), '2251799813685.24')
 })
 
-scalars('thousandths survive the way to a double and its text and back', () => {
-  fc.assert(
+scalars('thousandths survive the way to a double and its text and back', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -(2 ** 51), max: 2 ** 51 }), (millis) => {
       assert.is(toMillis(fromMillis(millis)), millis)
       assert.is(toMillis(Number(formatScalar(fromMillis(millis)))), millis)
@@ -115,8 +115,8 @@ ranges('a range is contained only inside one coalesced range', () => {
   assert.ok(containsRanges(list([1, 3]), []))
 })
 
-ranges('operations agree with those on sets of integers', () => {
-  fc.assert(
+ranges('operations agree with those on sets of integers', async () => {
+  await fc.assert(
     fc.property(anyRanges, anyRanges, (a, b) => {
       const left = points(a)
       const right = points(b)
@@ -136,8 +136,8 @@ ranges('operations agree with those on sets of integers', () => {
   )
 })
 
-ranges('coalescing is idempotent and keeps the arguments as they are', () => {
-  fc.assert(
+ranges('coalescing is idempotent and keeps the arguments as they are', async () => {
+  await fc.assert(
     fc.property(anyRanges, (input) => {
       const before = structuredClone(input)
       const once = coalesce(input)

@@ -17,8 +17,8 @@ const plain = fc.letrec((tie) => ({
   ),
 })).value
 
-test('a copy equals what would arrive over the wire', () => {
-  fc.assert(
+test('a copy equals what would arrive over the wire', async () => {
+  await fc.assert(
     fc.property(plain, (value) => {
       const decoded = decode(encode({ value }))
       assert.ok(decoded.ok)
@@ -27,8 +27,8 @@ test('a copy equals what would arrive over the wire', () => {
   )
 })
 
-test('an answer is copied and counted like any other body', () => {
-  fc.assert(
+test('an answer is copied and counted like any other body', async () => {
+  await fc.assert(
     fc.property(fc.option(plain, { nil: undefined }), (value) => {
       const outcome = { ok: true, value }
       assert.equal([copyOutcome(outcome), sizeOfCopy()], [copy(outcome), sizeOfCopy()])

@@ -13,8 +13,8 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('pid')
 const token = fc.stringMatching(/^[A-Za-z0-9_:,()+=-]{1,40}$/)
 
-test('pids by name and exact ones are parsed back into their parts', () => {
-  fc.assert(
+test('pids by name and exact ones are parsed back into their parts', async () => {
+  await fc.assert(
     fc.property(token, token, token, fc.integer({ min: 1, max: 2 ** 50 }), (id, node, inc, n) => {
       assert.equal(parsePid(pid(id, node)), { id, node, incarnation: '', serial: 0 })
       const exact = exactPid(id, node, inc, n)
@@ -43,8 +43,8 @@ test('an invalid pid is refused with its text', () => {
   assert.not(isPid(7))
 })
 
-test('any text is either refused or made of tokens', () => {
-  fc.assert(
+test('any text is either refused or made of tokens', async () => {
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       if (!isPid(text)) return
       const { id, node } = parsePid(text)

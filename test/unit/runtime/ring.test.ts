@@ -4,14 +4,14 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('ring')
 
-test('it behaves like an array under any sequence of operations', () => {
+test('it behaves like an array under any sequence of operations', async () => {
   const operation = fc.oneof(
     fc.record({ type: fc.constant('push' as const), value: fc.integer() }),
     fc.record({ type: fc.constant('unshift' as const), value: fc.integer() }),
     fc.record({ type: fc.constant('shift' as const) }),
     fc.record({ type: fc.constant('take' as const), index: fc.nat(20) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
       const ring = new Ring<number>()
       const model: number[] = []

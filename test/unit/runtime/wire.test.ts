@@ -27,8 +27,8 @@ const header: Header = {
 const readEnvelope = (value: unknown, from: Header) => new EnvelopeReader(from).read(value)
 const sender = exactPid('x', 'a', 'i1', 3)
 
-test('a frame arrives as it was sent', () => {
-  fc.assert(
+test('a frame arrives as it was sent', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 3 }), { maxLength: 5 }), (bodies) => {
       // The decoder renames such a field, which is as good as a refusal.
       fc.pre(!JSON.stringify(bodies).includes('__proto__'))
@@ -63,8 +63,8 @@ test('an exact receiver keeps its incarnation, whichever one the sender consider
   assert.is(readEnvelope(values[0], header).toSerial, 0)
 })
 
-test('arbitrary bytes are refused with an error, and nothing else happens', () => {
-  fc.assert(
+test('arbitrary bytes are refused with an error, and nothing else happens', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       assert.throws(() => decodeFrame(bytes))
     }),
@@ -72,11 +72,11 @@ test('arbitrary bytes are refused with an error, and nothing else happens', () =
   )
 })
 
-test('a frame changed anywhere is refused', () => {
+test('a frame changed anywhere is refused', async () => {
   const bytes = encodeFrame(header, [
     encodeEnvelope('M', sender, pid('y', 'b'), 1, { list: [1, 'two', { three: 3 }] }, ''),
   ])
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(bytes.length - 1), fc.nat(255), (index, value) => {
       fc.pre(bytes[index] !== value)
       const changed = new Uint8Array(bytes)
@@ -100,8 +100,8 @@ test('names that cannot form a pid are refused', () => {
     assert.throws(() => decodeFrame(encodeFrame({ ...header, node }, [])), /malformed frame header/)
 })
 
-test('a frame in pieces is put together again', () => {
-  fc.assert(
+test('a frame in pieces is put together again', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40_000 }), (size) => {
       const reassembler = new Reassembler()
       const body = { data: new Uint8Array(size).fill(7) }

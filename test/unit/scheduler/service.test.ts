@@ -77,8 +77,8 @@ const changes = fc.array(
   { minLength: 1, maxLength: 6 },
 )
 
-test('no change ends more instances than the service can spare, whatever changes when', () => {
-  fc.assert(
+test('no change ends more instances than the service can spare, whatever changes when', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       const m = new Model({ count: 3 })
       m.broken.add('broken')
@@ -108,8 +108,8 @@ const canaryAfterCanary = [
   { command: 'x', count: 4, surge: 0, canary: 1, steps: 1, loses: 0 },
 ]
 
-test('there are never more instances than the count, the surge and the canaries', () => {
-  fc.assert(
+test('there are never more instances than the count, the surge and the canaries', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       const m = new Model({ count: 0 })
       for (const { steps, surge, canary, loses: _, ...change } of all) {
@@ -126,8 +126,8 @@ test('there are never more instances than the count, the surge and the canaries'
   )
 })
 
-test('in the end all instances have a working version, one for each index', () => {
-  fc.assert(
+test('in the end all instances have a working version, one for each index', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       const m = new Model({ count: 3 })
       for (let i = 0; i < 10; i++) m.step()

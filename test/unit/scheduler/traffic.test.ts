@@ -43,10 +43,10 @@ test('a version with a share has it, however many instances it has', () => {
   )
 })
 
-test('the shares add up to 100 % as long as there are instances', () => {
+test('the shares add up to 100 % as long as there are instances', async () => {
   const counts = fc.dictionary(fc.constantFrom('1', '2', '3'), fc.integer({ min: 1, max: 9 }))
   const shares = fc.dictionary(fc.constantFrom('1', '2', '3'), fc.integer({ min: 0, max: 33 }))
-  fc.assert(
+  await fc.assert(
     fc.property(counts, shares, (present, given) => {
       const all = instances(present)
       const weights = weightsOf(all, given)

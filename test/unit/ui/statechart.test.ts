@@ -53,7 +53,7 @@ test('any machine gets a layout with each state inside its parent, and each arro
         holds(box),
     )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(entry, { minLength: 1 }),
       fc.constantFrom('RIGHT', 'DOWN'),
       async (entries, direction) => {

@@ -10,9 +10,9 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('parts of the web pages')
 
-test('a page of a list equals the same slice of the fully sorted list', () => {
+test('a page of a list equals the same slice of the fully sorted list', async () => {
   const byValue = (left: number, right: number) => left - right
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 9000, size: 'max' }), fc.nat(300), (rows, from) => {
       const sorted = [...rows].sort(byValue).slice(from, from + pageSize)
       assert.equal(pageOfRows(rows, from, byValue), sorted)
@@ -21,8 +21,8 @@ test('a page of a list equals the same slice of the fully sorted list', () => {
   )
 })
 
-test('a link parses back into the names that it was made from', () => {
-  fc.assert(
+test('a link parses back into the names that it was made from', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1, unit: 'grapheme' }), (name) => {
       assert.equal(parseLocation(link('tasks', name)).path, ['tasks', name])
     }),
