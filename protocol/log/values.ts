@@ -93,8 +93,9 @@ export const Ignored = Type.Object({
 export const Lease = Type.Object({
   /** A node. It may get a new lease while it holds one, because each holder has only one. */
   holder: Type.String(),
+  /** A replica whose limit is lower grants that much. */
   ms: Type.Number({ minimum: 1 }),
-  /** A replica whose limit is lower grants that much. Without this, it refuses. */
+  /** COMPAT(0.9.0): without this, its replicas refuse a lease beyond their limit. */
   or_shorter: Type.Optional(Type.Boolean()),
 })
 export type Lease = Static<typeof Lease>

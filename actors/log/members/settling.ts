@@ -13,7 +13,7 @@ export function inherit(state: ReplicaState, answers: readonly RecoverReply[], c
   state.inherited ??= {
     promised: Math.max(0, ...answers.map(({ promised = 0 }) => promised)),
     end: Math.max(0, ...answers.map(({ end = 0 }) => end)),
-    generations: latestGenerations(answers.map(({ generations = {} }) => generations)),
+    generations: latestGenerations(answers.map(({ generations }) => generations)),
     leasedUntilMs: cx.monotonic() + state.args.leaseMs * (1 + CLOCK_DRIFT),
   }
 }

@@ -14,7 +14,7 @@ export const leaseHandlers: Handlers<ReplicaState, Messages> = {
   GRANT(state, request, cx) {
     const now = cx.monotonic()
     const reply =
-      !isCurrent(state, request, cx) || isTooLong(state, request.lease, cx)
+      !isCurrent(state, request, cx) || refusesLease(state, request.lease, cx)
         ? ({ type: 'IGNORED' } as const)
         : grantReply(state.replica, state.lease, request, now)
     if (reply.type === 'ACCEPT') {
@@ -55,15 +55,10 @@ export function grant(state: ReplicaState, nowMs: number, proposal: number, leas
   return ms < lease.ms ? { lease_ms: ms } : {}
 }
 
-/** Whether the lease exceeds the replica's limit, and cannot be shortened to it. */
-export function isTooLong({ args }: ReplicaState, lease: Lease, cx: Context): boolean {
-  if (lease.ms <= args.leaseMs || (lease.or_shorter && args.leaseMs > 0)) return false
-  const { holder, ms } = lease
-  cx.log('error', 'refused a lease longer than this replica grants', {
-    holder,
-    asked: ms,
-    granted: args.leaseMs,
-  })
+/** Whether the replica grants no leases. It shortens any other lease to its limit. */
+export function refusesLease({ args }: ReplicaState, lease: Lease, cx: Context): boolean {
+  if (args.leaseMs > 0) return false
+  cx.log('error', 'refused a lease, because this replica grants none', { holder: lease.holder })
   return true
 }
 

@@ -69,7 +69,7 @@ export function decide(survey: Survey): Decision {
     end: Math.max(...told.map(({ end = 0 }) => end)),
     promised: Math.max(...told.map(({ promised = 0 }) => promised)),
     generations,
-    votes: latestVotes(told.map(({ votes = {} }) => votes)),
+    votes: latestVotes(told.map(({ votes }) => votes)),
     ...(ballot.promised > 0 && { ballot }),
   }
 }

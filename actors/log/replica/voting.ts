@@ -5,7 +5,7 @@ import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { isCurrent } from '../members/member-handlers.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { leased, remainingFor } from './lease.ts'
-import { grant, isTooLong } from './lease-handlers.ts'
+import { grant, refusesLease } from './lease-handlers.ts'
 import { readBody } from './records.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
@@ -29,7 +29,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
       cx.answer(held, leased(state.lease, remaining))
       return
     }
-    if (!isCurrent(state, request, cx) || (lease !== undefined && isTooLong(state, lease, cx))) {
+    if (!isCurrent(state, request, cx) || (lease !== undefined && refusesLease(state, lease, cx))) {
       cx.answer(held, { type: 'IGNORED' })
       return
     }

@@ -162,7 +162,7 @@ test('an answer from before a disk was lost does not count beside one that knows
   assert.is(after.verdict, 'ACCEPTED')
 })
 
-test('a replica may answer again from its new disk, and an older release counts unchecked', () => {
+test('a replica may answer again from its new disk, and an answer without generations counts unchecked', () => {
   const tally = new Tally(three)
   tally.add('a', accept)
   tally.add('b', { ...accept, generations: { a: 1, c: 1 } })
