@@ -101,9 +101,9 @@ async function runArray(
   await sendFile(client, name, list)
   await callScheduler(client, ApplyWork, { apply_work: { work: { job: { [name]: document } } } })
   await callScheduler(client, StartJob, { start_job: { name } })
-  await runWith(client, ({ progress }) => progress?.finished === elements - bad)
+  await runWith(client, ({ progress }) => progress.finished === elements - bad)
   const seconds = (performance.now() - beginMs) / 1000
-  const { finished = 0, failed = 0 } = (await runWith(client, () => false)).progress ?? {}
+  const { finished, failed } = (await runWith(client, () => false)).progress
   if (finished !== elements - bad || failed !== bad)
     throw new Error(`${finished} of ${elements} elements finished, and ${failed} failed`)
   const after = await usageOf(scheduler)

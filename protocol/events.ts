@@ -24,11 +24,11 @@ function event<const Name extends string, Fields extends TProperties>(
 ) {
   return member(name, doc, {
     /** The epoch of the master that published it. */
-    epoch: Type.Optional(Uint64),
+    epoch: Uint64,
     /** Counts the events of the epoch, of all kinds together. The first one is 1. */
-    sequence: Type.Optional(Uint64),
+    sequence: Uint64,
     /** Time of the event in seconds since the Unix epoch. */
-    timestamp: Type.Optional(Double),
+    timestamp: Double,
     ...fields,
   })
 }

@@ -141,7 +141,7 @@ export const GetState = list(
   {
     get_state: MasterState,
     /** Meseta only: the last event (events.ts) that the state includes, the same on every page. */
-    last_event: Type.Optional(Type.Object({ epoch: Uint64, sequence: Uint64 })),
+    last_event: Type.Object({ epoch: Uint64, sequence: Uint64 }),
   },
 )
 

@@ -96,17 +96,15 @@ const runState = Type.Object({
   /** Its tasks get files or a list that were sent for it. Absent: none. */
   has_sent_files: Type.Optional(Type.Boolean()),
   /** Number of its tasks, in all and by state. An ended run's tasks do not wait. */
-  progress: Type.Optional(
-    Type.Object({
-      count: Uint32,
-      finished: Uint32,
-      failed: Uint32,
-      running: Uint32,
-      waiting: Uint32,
-      /** By STOP_RUN with `indexes`. Absent: none. */
-      stopped: Type.Optional(Uint32),
-    }),
-  ),
+  progress: Type.Object({
+    count: Uint32,
+    finished: Uint32,
+    failed: Uint32,
+    running: Uint32,
+    waiting: Uint32,
+    /** By STOP_RUN with `indexes`. Absent: none. */
+    stopped: Type.Optional(Uint32),
+  }),
   usage: Type.Optional(RunUsage),
   /** The last task of each index. One answer has up to 10,000 of them, and a few of each run. */
   tasks: Type.Array(Type.Object(recordedTask)),

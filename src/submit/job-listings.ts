@@ -55,7 +55,6 @@ export const waitingAdvice =
 /** `7 of 12 finished, 1 failed, 2 running, 2 waiting` */
 export function progressText(run: RunState): string {
   const { progress } = run
-  if (progress === undefined) return '-'
   const others = (['failed', 'stopped', 'running', 'waiting'] as const)
     .filter((state) => progress[state])
     .map(
@@ -132,7 +131,7 @@ export const runListing: Listing<RunState> = {
     { title: 'FAILURES', value: ({ failures }) => String(failures), right: true },
     {
       title: 'FINISHED',
-      value: ({ progress }) => (progress ? `${progress.finished}/${progress.count}` : '-'),
+      value: ({ progress }) => `${progress.finished}/${progress.count}`,
       right: true,
     },
     { title: 'SUBMITTER', value: ({ submitter }) => submitter ?? '-', wide: true },

@@ -197,7 +197,7 @@ async function tasksOfEnded(client: ClusterClient, id: RunId, run: RunState, wan
 }
 
 function statusLine(name: string, run: RunState, others: number): string {
-  const isArray = run.state === 'running' && (run.progress?.count ?? 1) > 1
+  const isArray = run.state === 'running' && run.progress.count > 1
   const own = isArray
     ? `run ${run.number} of ${name}: ${progressText(run)}`
     : runSentence(name, run) + (run.stopping ? '; waiting for its tasks to end' : '')
@@ -206,7 +206,7 @@ function statusLine(name: string, run: RunState, others: number): string {
 
 /** Says how a run ended. Returns its exit code: the highest of its failed tasks. */
 function report(name: string, run: RunState, tasks: readonly RunTask[], terminal: Terminal) {
-  const isArray = (run.progress?.count ?? 1) > 1
+  const isArray = run.progress.count > 1
   const failed = tasks.filter(({ state }) => state === 'failed')
   const isExplained =
     run.state === 'finished' ||

@@ -167,7 +167,7 @@ function read(state: State, cx: Context): void {
   readPage(state, reading, undefined, cx)
 }
 
-type Page = { get_state: MasterState; last_event?: EventNumber; next_page_token?: string }
+type Page = { get_state: MasterState; last_event: EventNumber; next_page_token?: string }
 
 function readPage(
   state: State,

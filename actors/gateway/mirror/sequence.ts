@@ -2,7 +2,6 @@
  * Detects lost events of the cluster: the leading master numbers the events of its epoch, starting
  * from 1.
  */
-import type { ClusterEvent } from '../../../protocol/events.ts'
 
 export interface EventNumber {
   readonly epoch: number
@@ -15,7 +14,7 @@ export class Sequence {
   #published: EventNumber | undefined
 
   /** Takes the number that comes with the master's state: of the last event that the state includes. */
-  read(last: EventNumber | undefined): void {
+  read(last: EventNumber): void {
     this.#last ??= last
     this.#published = last
   }
@@ -34,8 +33,7 @@ export class Sequence {
   }
 
   /** Processes the next event. Returns whether earlier ones were lost. */
-  skips({ epoch, sequence }: Pick<ClusterEvent, 'epoch' | 'sequence'>): boolean {
-    if (epoch === undefined || sequence === undefined) return false
+  skips({ epoch, sequence }: EventNumber): boolean {
     const last = this.#last
     if (last !== undefined && epoch < last.epoch) return false
     const expected = last?.epoch === epoch ? last.sequence + 1 : 1

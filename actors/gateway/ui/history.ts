@@ -88,7 +88,7 @@ export class History {
   hear(data: Uint8Array, kind: string, nowMs: number): void {
     const event =
       kind === 'agent' || this.owners.hasTeams ? documentIn<ClusterEvent>(data) : undefined
-    this.#events.set(this.#nextId++, { at: nowMs, data }, this.owners.of(event))
+    this.#events.set(this.#nextId++, { data }, this.owners.of(event))
     if (event !== undefined) this.#noteAgent(event, nowMs)
   }
 
@@ -97,10 +97,10 @@ export class History {
     const found: ReceivedEvent[] = []
     const stored = [...(this.#filter?.whole ?? this).#events]
     for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
-      const [id, { at, data }] = stored[index]!
+      const [id, { data }] = stored[index]!
       const event = this.#read(data)
       if (event === undefined || !wanted(event)) continue
-      found.push({ id, at: event.timestamp === undefined ? at : event.timestamp * 1000, event })
+      found.push({ id, at: event.timestamp * 1000, event })
     }
     return found
   }

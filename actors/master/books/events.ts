@@ -85,12 +85,17 @@ export function sendAgentFailure(state: MasterState, agentId: string, cx: Contex
   }
 }
 
+/** An event without the fields that `announce` adds. */
+type Unnumbered<Event> = Event extends unknown
+  ? Omit<Event, 'epoch' | 'sequence' | 'timestamp'>
+  : never
+
 /** Publishes a cluster event, in JSON so that any subscriber can read it. */
 export function announce(
   state: MasterState,
   kind: EventKind,
   id: string,
-  event: ClusterEvent,
+  event: Unnumbered<ClusterEvent>,
   cx: Context,
 ): void {
   const { epoch } = state

@@ -34,7 +34,7 @@ export function groupName({ name }: Job, { number }: Run): string {
   return `${name}-${number}`
 }
 
-export function progressOf(run: Run): NonNullable<RunState['progress']> {
+export function progressOf(run: Run): RunState['progress'] {
   const { count, finished, failed, stopped } = run.elements
   const running = run.members.length
   const waiting = isActive(run) ? Math.max(0, count - finished - failed - running) : 0

@@ -8,7 +8,7 @@ import type { JobView, RunRow } from '../view-models/index.ts'
 import { Used } from './used.tsx'
 
 function Tasks({ run: { progress } }: { run: RunRow }) {
-  if (progress === undefined || progress.count === 1) return <span class="muted">–</span>
+  if (progress.count === 1) return <span class="muted">–</span>
   const others = (['failed', 'stopped', 'running', 'waiting'] as const)
     .filter((state) => progress[state])
     .map((state) => `, ${count(progress[state] ?? 0)} ${state}`)
@@ -38,8 +38,8 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
         {tasks.map(({ id, index, link, failedOn }) => (
           <span key={id}>
             <a href={`#${link}`} title={id}>
-              {progress?.count === 1 ? id : `task ${index}`}
-              {failedOn !== undefined && progress?.count !== 1 && ` (failed on ${failedOn})`}
+              {progress.count === 1 ? id : `task ${index}`}
+              {failedOn !== undefined && progress.count !== 1 && ` (failed on ${failedOn})`}
             </a>{' '}
           </span>
         ))}
@@ -84,7 +84,7 @@ export function JobPage({ view }: { view: JobView }) {
     view
   const state = paused ? 'paused' : running > 0 ? 'running' : (last?.state ?? 'waiting')
   const measured = runs.find(({ used }) => used !== undefined)
-  const failed = runs.find(({ progress }) => progress && progress.count > 1 && progress.failed > 0)
+  const failed = runs.find(({ progress }) => progress.count > 1 && progress.failed > 0)
   const commands = [`meseta job logs ${name}`]
   if (failed) commands.push(`meseta job tasks ${name} ${failed.number} --state failed`)
   return (

@@ -76,7 +76,7 @@ export interface RunRow {
   /** Those in which it differs from its job. */
   readonly settings?: readonly Fact[]
   /** Number of its tasks, in all and by state. */
-  readonly progress?: Readonly<
+  readonly progress: Readonly<
     Record<'count' | 'finished' | 'failed' | 'running' | 'waiting', number> & { stopped?: number }
   >
   /** Once it has ended. */

@@ -88,7 +88,7 @@ export const jobLogs = clusterCommand({
     if (options.all && first.tasks.length > 0)
       return printTasks(source, first, failedFirst(first.tasks), options)
     if (task === undefined) throw missingTask(name, run, shown)
-    const count = run.progress?.count ?? 1
+    const count = run.progress.count
     if (index === undefined && count > 1) {
       const advice = `. To see it: meseta job logs ${advisedName(client, name)} ${run.number} ${failed?.index}`
       if (failed)
@@ -157,7 +157,7 @@ async function withTask(
 }
 
 function missingTask(name: string, run: RunState, index: string): CommandError {
-  const waits = isActive(run) && /^\d+$/.test(index) && Number(index) < (run.progress?.count ?? 0)
+  const waits = isActive(run) && /^\d+$/.test(index) && Number(index) < run.progress.count
   if (!waits) return commandError('NOT_FOUND', { kind: 'task', id: index })
   const problem = `task ${index} of run ${run.number} of ${name} has not started yet`
   return new CommandError('NOT_FOUND', problem, waitingAdvice)

@@ -101,7 +101,7 @@ export const updateCommand = clusterCommand({
       if (options.output === 'name') terminal.out(`${run}\n`)
       else if (options.output !== 'json')
         terminal.out(`run ${run} of ${name} now has ${settingsText(settings)}\n`)
-      const running = answer.update_run.run.progress?.running ?? 0
+      const running = answer.update_run.run.progress.running
       const fixed = (['task_time_limit', 'mem'] as const).filter((key) => key in settings)
       if (running > 0 && fixed.length > 0)
         terminal.note(
@@ -130,7 +130,7 @@ export const retryCommand = clusterCommand({
     const found = await findJob(client, given, [number], { terminal, exact: true })
     const { name, runs } = found
     const hasFailures = ({ state, progress }: RunState) =>
-      state === 'failed' || state === 'stopped' || Boolean(progress?.failed || progress?.stopped)
+      state === 'failed' || state === 'stopped' || Boolean(progress.failed || progress.stopped)
     const isNamed = found.numbers.length > 0
     const meant = isNamed ? found.one(runs) : found.one(runs.filter(hasFailures), 'failed run')
     const id = idOfRun(name, meant)
@@ -166,7 +166,7 @@ async function lastingObstacle(client: ClusterClient, id: RunId): Promise<string
     await pause(LOOK_MS)
     const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
     const obstacle = run.reasons?.find(({ code }) => code === 'FITS_NOWHERE')?.message
-    if (obstacle !== undefined || !isActive(run) || run.progress?.running) return obstacle
+    if (obstacle !== undefined || !isActive(run) || run.progress.running) return obstacle
   }
   return undefined
 }
