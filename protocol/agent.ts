@@ -127,12 +127,6 @@ export const ReregisterAgent = message(
   }),
 )
 
-export const UnregisterAgent = message(
-  'UNREGISTER_AGENT',
-  'The agent is shutting down for good, and its tasks have ended.',
-  Type.Object({ agent_id: AgentId }),
-)
-
 /** Repeated with back-off until `ACKNOWLEDGE_UPDATE` arrives with the same uuid. */
 export const StatusUpdate = message(
   'STATUS_UPDATE',
@@ -365,7 +359,6 @@ export const ShutdownAgent = message(
 export const agentToMaster = [
   RegisterAgent,
   ReregisterAgent,
-  UnregisterAgent,
   StatusUpdate,
   OperationUpdate,
   UpdateResources,

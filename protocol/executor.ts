@@ -223,6 +223,3 @@ export type Event = AnyOf<typeof executorEvents>
 
 /** The event of one type: `EventOf<'LAUNCH'>`. */
 export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
-
-/** Validates a decoded value of either format as an event. */
-export const validateEvent = validator(executorEvents, { noun: 'event' })

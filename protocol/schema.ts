@@ -22,12 +22,6 @@ export const Double = Type.Number()
 export const Int32 = Type.Integer({ minimum: -(2 ** 31), maximum: 2 ** 31 - 1 })
 export const Uint32 = Type.Integer({ minimum: 0, maximum: 2 ** 32 - 1 })
 
-/** protobuf `int64`, limited to the integers that a double represents exactly. */
-export const Int64 = Type.Integer({
-  minimum: Number.MIN_SAFE_INTEGER,
-  maximum: Number.MAX_SAFE_INTEGER,
-})
-
 /** protobuf `uint64`, limited to the integers that a double represents exactly. */
 export const Uint64 = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 

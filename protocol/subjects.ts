@@ -128,9 +128,6 @@ export interface Subjects {
   executorCall(address: ExecutorAddress): string
   /** Where an executor receives events. */
   executorEvent(address: ExecutorAddress): string
-  /** All calls of an agent's executors: the subscription of the agent. */
-  executorCalls(agent: string): string
-  parseExecutorCall(subject: string): ExecutorAddress | undefined
 
   /** Operator API of the leading master. */
   readonly masterCall: string
@@ -224,13 +221,6 @@ export function subjects(cluster: string): Subjects {
       parse(subject, [cluster, 'framework', null, 'call'])?.[0],
     executorCall: (address: ExecutorAddress) => executor(address, 'call'),
     executorEvent: (address: ExecutorAddress) => executor(address, 'event'),
-    executorCalls: (agent: string) => `${cluster}.executor.${token(agent)}.*.*.*.call`,
-    parseExecutorCall(subject: string) {
-      const ids = parse(subject, [cluster, 'executor', null, null, null, null, 'call'])
-      if (ids === undefined) return undefined
-      const [agent, framework, executor, container] = ids as [string, string, string, string]
-      return { agent, framework, executor, container }
-    },
     masterCall: `${cluster}.master.call`,
     agentCall: (agent: string) => `${cluster}.agent.${token(agent)}.call`,
     leader: `${cluster}.leader`,

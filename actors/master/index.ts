@@ -34,7 +34,7 @@ import { registrar } from '../registrar/index.ts'
 import { takeReport } from './access/audit.ts'
 import { learnDiskAge } from './agents/disk-ages.ts'
 import { onAgentExited, pong } from './agents/health.ts'
-import { registerAgent, unregisterAgent } from './agents/registration.ts'
+import { registerAgent } from './agents/registration.ts'
 import { parsePercent, removalIntervalMs } from './agents/removal-rate.ts'
 import { reregisterAgent } from './agents/reregistration.ts'
 import { count } from './books/counters.ts'
@@ -101,7 +101,6 @@ const behaviour = statechart<MasterState, typeof messages, MasterArgs>({
   handlers: {
     REGISTER_AGENT: registerAgent,
     REREGISTER_AGENT: reregisterAgent,
-    UNREGISTER_AGENT: ofAgent(unregisterAgent, 'unregister_slave'),
     OPERATION_UPDATE: ofAgent(onOperationUpdate, 'operation_status_update'),
     UPDATE_RESOURCES: ofAgent(onResourcesUpdate, 'update_slave'),
     UPDATE_OVERSUBSCRIBED: ofAgent(onOversubscribedUpdate, 'update_slave'),

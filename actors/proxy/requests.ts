@@ -27,13 +27,11 @@ export function schedulerAsker(cx: Context): AskScheduler {
         const decoded = decode(outcome.value)
         return then(decoded.ok ? decoded.value.value : undefined)
       }
-      const { code } = outcome.error
-      if (code === 'DENIED') {
-        if (refused === undefined && subject === workRoutes)
-          cx.log('warn', 'this login can do more than a proxy needs: issue one of the role proxy')
-        refused = subject
-      }
-      ask(['DENIED', 'NO_RESPONDERS'].includes(code) ? others : [], data, then)
+      if (outcome.error.code !== 'DENIED') return then(undefined)
+      if (refused === undefined && subject === workRoutes)
+        cx.log('warn', 'this login can do more than a proxy needs: issue one of the role proxy')
+      refused = subject
+      ask(others, data, then)
     })
   }
   return (call, then) =>

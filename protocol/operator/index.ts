@@ -47,7 +47,7 @@ import { GetSandboxes } from './sandboxes.ts'
 import { teamCalls } from './teams.ts'
 import { GetUsage } from './usage.ts'
 
-export { isList, joinPages } from '../paging.ts'
+export { isList } from '../paging.ts'
 export * from '../sessions.ts'
 export * from './admin.ts'
 export * from './containers.ts'

@@ -7,7 +7,6 @@ import {
   ReregisterAgent,
   ShutdownAgent,
   ShutdownFramework,
-  UnregisterAgent,
   UpdateFrameworkInfo,
 } from '../../protocol/agent.ts'
 import { encode } from '../../protocol/codec.ts'
@@ -52,6 +51,16 @@ function reported(framework: TestFramework, agent: TestAgent, id: string): Task 
 
 async function silence(m: MasterWorld, ms = 80_000) {
   await m.world.advance(ms)
+}
+
+/** Takes a machine down, which removes its agent, and brings it up again. */
+async function removeForMaintenance(m, hostname: string) {
+  const machines = [{ hostname }]
+  const windows = [{ machine_ids: machines, unavailability: { start: { nanoseconds: 0 } } }]
+  const update_maintenance_schedule = { schedule: { windows } }
+  await m.operate({ type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule })
+  await m.operate({ type: 'START_MAINTENANCE', start_maintenance: { machines } })
+  await m.operate({ type: 'STOP_MAINTENANCE', stop_maintenance: { machines } })
 }
 
 test('an agent gets an id from its master, and learns how long it may miss pings', async () => {
@@ -145,7 +154,7 @@ test('each agent is pinged on its own schedule, whichever agents leave', async (
   assert.equal(pings(), [2, 1])
   await m.world.advance(5000)
   assert.equal(pings(), [2, 2])
-  await first.probe.send(MASTER, UnregisterAgent, { agent_id: { value: first.id } })
+  await removeForMaintenance(m, 'a1')
   const left = first.got(Ping).length
   await m.world.advance(15_000)
   assert.equal(pings(), [left, 3])
@@ -389,12 +398,12 @@ test('an invalid rate is refused by name', async () => {
   }
 })
 
-test('the tasks of an agent end when it unregisters, even those of partition-aware frameworks', async () => {
+test('the tasks of an agent end when it is removed, even those of partition-aware frameworks', async () => {
   const m = await masterWorld()
   const agent = await m.agent('a1')
   const framework = await m.framework(AWARE)
   await running(m, framework, agent)
-  await agent.probe.send(MASTER, UnregisterAgent, { agent_id: { value: agent.id } })
+  await removeForMaintenance(m, 'a1')
   await m.world.advance(10)
   assert.is(framework.fates.at(-1), 'TASK_LOST/REASON_AGENT_REMOVED')
   const { get_tasks } = await m.operate({ type: 'GET_TASKS' })
@@ -473,7 +482,7 @@ test('the age of a disk is kept until the registry drops the agent', async () =>
   const agent = await m.agent('a1')
   const back = (disk_age: number) => agent.reregister([], [], [], { disk_age })
   await agent.probe.send(MASTER, DiskAged, { disk_age: 3 })
-  await agent.probe.send(MASTER, UnregisterAgent, { agent_id: { value: agent.id } })
+  await removeForMaintenance(m, 'a1')
   await m.world.settle()
   assert.equal((await m.operate({ type: 'GET_AGENTS' })).get_agents.agents, [])
   const old = await back(2)

@@ -116,8 +116,6 @@ export function scriptedMaster({
         const { reconcile } = master
         cx.reply({ agent_id, epoch, total_ping_timeout_ms: 75_000, policy: noPolicy, reconcile })
       },
-      UNREGISTER_AGENT: (_, body, cx) =>
-        void heard.push({ type: 'UNREGISTER_AGENT', body, from: cx.from }),
       STATUS_UPDATE(_, body, cx) {
         updates.push(body)
         const { framework_id, status } = body

@@ -17,11 +17,6 @@ const keptSeconds = (samplesMax * sampleMs) / 1000
 /** Metrics that are kept. Role and framework metrics have too many names. */
 const metricsMax = 3000
 
-interface StoredEvent {
-  readonly at: number
-  readonly data: Uint8Array
-}
-
 /** An event as it was received. */
 export interface ReceivedEvent {
   readonly id: number
@@ -47,7 +42,7 @@ interface Filter {
 export class History {
   readonly #filter: Filter | undefined
   /** Stored encoded, because most of them are never shown. */
-  readonly #events = new FairMap<number, StoredEvent>(eventsMax)
+  readonly #events = new FairMap<number, Uint8Array>(eventsMax)
   readonly owners = new EventOwners()
   #nextId = 1
   readonly lostAgents: Map<string, LostAgent>
@@ -88,7 +83,7 @@ export class History {
   hear(data: Uint8Array, kind: string, nowMs: number): void {
     const event =
       kind === 'agent' || this.owners.hasTeams ? documentIn<ClusterEvent>(data) : undefined
-    this.#events.set(this.#nextId++, { data }, this.owners.of(event))
+    this.#events.set(this.#nextId++, data, this.owners.of(event))
     if (event !== undefined) this.#noteAgent(event, nowMs)
   }
 
@@ -97,7 +92,7 @@ export class History {
     const found: ReceivedEvent[] = []
     const stored = [...(this.#filter?.whole ?? this).#events]
     for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
-      const [id, { data }] = stored[index]!
+      const [id, data] = stored[index]!
       const event = this.#read(data)
       if (event === undefined || !wanted(event)) continue
       found.push({ id, at: event.timestamp * 1000, event })
@@ -108,7 +103,7 @@ export class History {
   /** An event with all its fields; undefined if it has been dropped. */
   event(id: number): ClusterEvent | undefined {
     const noted = (this.#filter?.whole ?? this).#events.get(id)
-    return noted && this.#read(noted.data)
+    return noted && this.#read(noted)
   }
 
   #read(data: Uint8Array): ClusterEvent | undefined {

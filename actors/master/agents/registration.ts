@@ -193,23 +193,6 @@ export function refuseAgent(state: MasterState, message: string, cx: Context): v
   cx.send(cx.from, ShutdownAgent, { epoch: state.epoch, message })
 }
 
-/** UNREGISTER_AGENT. */
-export function unregisterAgent(
-  state: MasterState,
-  agent: Agent,
-  { agent_id }: { readonly agent_id: { readonly value: string } },
-  cx: Context,
-): void {
-  if (agent.id === agent_id.value) dismissAgent(state, agent, 'it unregistered', cx)
-}
-
-/** Removes an agent that leaves for good, unless another change of it is in progress. */
-function dismissAgent(state: MasterState, agent: Agent, why: string, cx: Context): void {
-  if (state.transitions.has(agent.id)) return
-  const operation = { type: 'REMOVE_AGENT', agent_id: { value: agent.id } } as const
-  storeTransition(state, agent.id, 'removing', operation, cx, () => leave(state, agent, why, cx))
-}
-
 /**
  * Shuts down an agent whose machine is down for maintenance. It is removed with its tasks, even if
  * it was registering when the maintenance started.
@@ -218,7 +201,11 @@ export function leaveIfDown(state: MasterState, agent: Agent, cx: Context): void
   if (downProblem(state, agent.info) === undefined) return
   const message = 'its machine is in maintenance'
   if (agent.connected) cx.send(agent.pid, ShutdownAgent, { epoch: state.epoch, message })
-  dismissAgent(state, agent, message, cx)
+  if (state.transitions.has(agent.id)) return
+  const operation = { type: 'REMOVE_AGENT', agent_id: { value: agent.id } } as const
+  storeTransition(state, agent.id, 'removing', operation, cx, () =>
+    leave(state, agent, message, cx),
+  )
 }
 
 function leave(state: MasterState, agent: Agent, why: string, cx: Context, replaced = false): void {

@@ -3,6 +3,7 @@
 import { decode, encode } from '../../../protocol/codec.ts'
 import { clusterEvents, validateClusterEvent } from '../../../protocol/events.ts'
 import * as executor from '../../../protocol/executor.ts'
+import { validator } from '../../../protocol/family.ts'
 import type { Message } from '../../../protocol/message.ts'
 import {
   agentCalls,
@@ -253,7 +254,11 @@ const families: ReadonlyArray<
   ['scheduler calls', scheduler.schedulerCalls, scheduler.validateCall],
   ['scheduler events', scheduler.schedulerEvents, scheduler.validateEvent],
   ['executor calls', executor.executorCalls, executor.validateCall],
-  ['executor events', executor.executorEvents, executor.validateEvent],
+  [
+    'executor events',
+    executor.executorEvents,
+    validator(executor.executorEvents, { noun: 'event' }),
+  ],
   ['master calls', masterCalls, validateMasterCall],
   ['agent calls', agentCalls, validateAgentCall],
   ['cluster events', clusterEvents, validateClusterEvent],

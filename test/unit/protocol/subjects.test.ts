@@ -52,13 +52,11 @@ test('ordinary ids are their own tokens', () => {
 
 test('parsers reverse the builders', async () => {
   await fc.assert(
-    fc.property(nastyText, nastyText, nastyText, nastyText, (one, two, three, four) => {
+    fc.property(nastyText, nastyText, (one, two) => {
       assert.equal(of.parsePid(of.pid(one, two)), { node: one, id: two })
       assert.equal(of.parsePid(of.vouched('a1', one, two)), { node: one, id: two })
       assert.is(of.voucherIn(of.vouched(one, 'm1', two)), one)
       assert.is(of.parseFrameworkCall(of.frameworkCall(one)), one)
-      const address = { agent: one, framework: two, executor: three, container: four }
-      assert.equal(of.parseExecutorCall(of.executorCall(address)), address)
       assert.equal(of.parseEvent(of.event('task', one)), { kind: 'task', id: one })
       assert.is(of.parseOffers(of.offers(one)), one)
     }),
@@ -66,11 +64,9 @@ test('parsers reverse the builders', async () => {
 })
 
 test('each subject matches its own wildcard and no other', () => {
-  const address = { agent: 'a', framework: 'f', executor: 'e.1 *>', container: 'c' }
   const built: ReadonlyArray<readonly [string, string]> = [
     [of.pid('n', 'x.y'), of.nodeWildcard('n')],
     [of.frameworkCall('f'), of.frameworkCalls],
-    [of.executorCall(address), of.executorCalls('a')],
     [of.event('agent', 'S0'), of.events('agent')],
     [of.offers('f.1 *>'), of.allOffers],
   ]
@@ -80,7 +76,6 @@ test('each subject matches its own wildcard and no other', () => {
   }
   assert.ok(matches(of.events(), of.event('leader', 'M')))
   assert.not.ok(matches(of.frameworkCalls, of.frameworkEvent('f')))
-  assert.not.ok(matches(of.executorCalls('a'), of.executorEvent(address)))
 })
 
 test('subjects match the documentation', () => {
@@ -126,7 +121,6 @@ test('subjects of another cluster or shape are not parsed', () => {
   ]) {
     assert.is(of.parsePid(subject), undefined)
     assert.is(of.parseFrameworkCall(subject), undefined)
-    assert.is(of.parseExecutorCall(subject), undefined)
   }
 })
 
