@@ -5,8 +5,9 @@
  * epoch than before. It is supervised by its owner, which crashes with it. Both can ask again for
  * everything that they know.
  */
+
+import { decode, encode } from '../../protocol/codec.ts'
 import { Detect, LeaderFound, NoLeader } from '../../protocol/detector.ts'
-import { decode, encode } from '../../protocol/index.ts'
 import { Leader } from '../../protocol/leader.ts'
 import { type Subjects, subjects } from '../../protocol/subjects.ts'
 import { backoff } from '../../src/base/time.ts'

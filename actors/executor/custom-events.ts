@@ -1,7 +1,10 @@
 /** Publishes the events of a custom executor, and fails the tasks that cannot reach it. */
+
+import { encode } from '../../protocol/codec.ts'
 import { ReportStatus } from '../../protocol/container.ts'
-import { type executor as api, encode, subjects } from '../../protocol/index.ts'
+import type * as api from '../../protocol/executor.ts'
 import { excessText } from '../../protocol/sizes.ts'
+import { subjects } from '../../protocol/subjects.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { uuidBytes } from '../../src/base/uuid.ts'

@@ -8,7 +8,7 @@
  * only logged; the end of the container decides.
  */
 
-import { decodeLimits } from '../../protocol/codec.ts'
+import { decode, decodeLimits, encode } from '../../protocol/codec.ts'
 import {
   agentToExecutor,
   ExecutorEnded,
@@ -16,20 +16,12 @@ import {
   ReportData,
   ReportStatus,
 } from '../../protocol/container.ts'
-import { failure } from '../../protocol/errors.ts'
-import {
-  executor as api,
-  decode,
-  encode,
-  errorReply,
-  type Failure,
-  fail,
-  ok,
-  type Result,
-  subjects,
-} from '../../protocol/index.ts'
+import { errorReply, type Failure, fail, failure } from '../../protocol/errors.ts'
+import * as api from '../../protocol/executor.ts'
 import type { Payload } from '../../protocol/message.ts'
+import { ok, type Result } from '../../protocol/result.ts'
 import { sizeLimits } from '../../protocol/sizes.ts'
+import { subjects } from '../../protocol/subjects.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import { defined } from '../../src/base/defined.ts'
 import { type ChildSpec, type Context, type Delivery, statechart } from '../../src/runtime/index.ts'

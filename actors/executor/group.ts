@@ -16,7 +16,7 @@ import {
   ReportStatus,
   StatusTaken,
 } from '../../protocol/container.ts'
-import type { executor as api } from '../../protocol/index.ts'
+import type * as api from '../../protocol/executor.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'

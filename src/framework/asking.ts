@@ -1,6 +1,6 @@
 /** Requests to actors from a separate program, which joins the cluster as a node with a single actor. */
 import Type from 'typebox'
-import { encode } from '../../protocol/index.ts'
+import { encode } from '../../protocol/codec.ts'
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { type Actors, Asker, type Target } from '../runtime/asking.ts'

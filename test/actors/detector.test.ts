@@ -1,9 +1,10 @@
 /** How a component finds the leading master. */
 import { detector } from '../../actors/detector/index.ts'
+import { encode } from '../../protocol/codec.ts'
 import { Detect, LeaderFound, NoLeader } from '../../protocol/detector.ts'
-import { encode, subjects } from '../../protocol/index.ts'
 import type { Leader } from '../../protocol/leader.ts'
 import type { Payload } from '../../protocol/message.ts'
+import { subjects } from '../../protocol/subjects.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'
 import { assert, suite } from '../support/suite.ts'

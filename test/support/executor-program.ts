@@ -2,13 +2,10 @@
  * A custom executor that a test controls. It uses the subjects of the executor API like a program
  * in any language. The process that its agent watches is a separate, scripted one.
  */
-import {
-  type executor as api,
-  decode,
-  encode,
-  type Format,
-  subjects,
-} from '../../protocol/index.ts'
+
+import { decode, encode, type Format } from '../../protocol/codec.ts'
+import type * as api from '../../protocol/executor.ts'
+import { subjects } from '../../protocol/subjects.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'

@@ -3,7 +3,9 @@
  * reports states, keeps tasks and updates until they are acknowledged, repeats them when its agent
  * returns, and exits when told to.
  */
-import { type executor as api, decode, encode } from '../../protocol/index.ts'
+
+import { decode, encode } from '../../protocol/codec.ts'
+import type * as api from '../../protocol/executor.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { hex, uuidBytes } from '../../src/base/uuid.ts'

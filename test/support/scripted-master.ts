@@ -12,8 +12,10 @@ import {
   RunTasks,
   type StatusUpdate,
 } from '../../protocol/agent.ts'
+import { encode } from '../../protocol/codec.ts'
 import type { Failure } from '../../protocol/errors.ts'
-import { encode, type Message, type Payload, subjects } from '../../protocol/index.ts'
+import type { Message, Payload } from '../../protocol/message.ts'
+import { subjects } from '../../protocol/subjects.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'

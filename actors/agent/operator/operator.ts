@@ -5,21 +5,14 @@
  */
 
 import { type Person, personOf } from '../../../protocol/audit.ts'
+import { decode, formatOf } from '../../../protocol/codec.ts'
+import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
 import { InspectImage, validateInspection } from '../../../protocol/image-inspection.ts'
-import {
-  decode,
-  errorReply,
-  type Failure,
-  fail,
-  formatOf,
-  ok,
-  operator,
-  type Result,
-  subjects,
-} from '../../../protocol/index.ts'
 import type { Payload } from '../../../protocol/message.ts'
-import { err } from '../../../protocol/result.ts'
+import * as operator from '../../../protocol/operator/index.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
 import { forPrincipalOf } from '../../../protocol/speaker.ts'
+import { subjects } from '../../../protocol/subjects.ts'
 import {
   type VolumeCopyCall,
   validateVolumeCopyCall,

@@ -1,6 +1,5 @@
 /** The log's store: promises and accepted entries of replicas, and appends of writers. */
 import { log } from '../../../actors/log/index.ts'
-import type { Message, Payload, Reply } from '../../../protocol/index.ts'
 import {
   Append,
   type Body,
@@ -13,6 +12,7 @@ import {
   Truncate,
   WriteRequest,
 } from '../../../protocol/log.ts'
+import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { type Outcome, pid } from '../../../src/runtime/index.ts'
 import { bytes, text } from '../../support/log-cluster.ts'
 import { type Probe, type World, world } from '../../support/nodes.ts'

@@ -1,4 +1,4 @@
-import { decode } from '../../../protocol/index.ts'
+import { decode } from '../../../protocol/codec.ts'
 import { Driver } from '../../../src/framework/driver.ts'
 import { KnownOperations } from '../../../src/framework/known-operations.ts'
 import { KnownTasks } from '../../../src/framework/known-tasks.ts'

@@ -1,5 +1,6 @@
 import { reconcile } from '../../../actors/master/tasks/reconcile.ts'
-import { decode, subjects } from '../../../protocol/index.ts'
+import { decode } from '../../../protocol/codec.ts'
+import { subjects } from '../../../protocol/subjects.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('reconciliation in slices')

@@ -6,8 +6,8 @@ import {
   ListVariables,
   SnapshotVariables,
   StoreVariable,
-} from '../../../protocol/index.ts'
-import { stateMessages } from '../../../protocol/state.ts'
+  stateMessages,
+} from '../../../protocol/state.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol: states')
