@@ -51,12 +51,22 @@ async function runOfService(client: ClusterClient, name: string) {
   ])
   const ended = [...last.values()].sort((a, b) => a.index - b.index)
   const failure = ended.find(({ state }) => state === 'failed')
+  const { count, running } = service
+  const failedCount = ended.filter(({ state }) => state === 'failed').length
+  const waiting = Math.max(0, count - running - ended.length)
   const run: RunState = {
     id: name,
     number: 1,
     due: created,
     cause: 'applied',
     failures: failed.length,
+    progress: {
+      count,
+      finished: ended.length - failedCount,
+      failed: failedCount,
+      running,
+      waiting,
+    },
     tasks: ended,
     state: failure ? 'failed' : ended.length >= service.count ? 'finished' : 'running',
     ...(failure?.reason && { reason: failure.reason }),
