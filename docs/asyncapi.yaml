@@ -4899,6 +4899,7 @@ components:
         required:
           - "type"
           - "get_state"
+          - "last_event"
         properties:
           type:
             type: "string"
@@ -11578,6 +11579,7 @@ components:
             type: "object"
             required:
               - "scheduler"
+              - "framework_ids"
             properties:
               scheduler:
                 $ref: "#/components/schemas/Work.Scheduler"
@@ -12113,6 +12115,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "task_added"
         properties:
           type:
@@ -12142,6 +12147,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "task_updated"
         properties:
           type:
@@ -12177,6 +12185,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_added"
         properties:
           type:
@@ -12206,6 +12217,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_removed"
         properties:
           type:
@@ -12235,6 +12249,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_gone"
         properties:
           type:
@@ -12264,6 +12281,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_draining"
         properties:
           type:
@@ -12296,6 +12316,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_updated"
         properties:
           type:
@@ -12325,6 +12348,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_unreachable"
         properties:
           type:
@@ -12357,6 +12383,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_disconnected"
         properties:
           type:
@@ -12386,6 +12415,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "agent_reregistered"
         properties:
           type:
@@ -12415,6 +12447,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "framework_added"
         properties:
           type:
@@ -12444,6 +12479,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "framework_updated"
         properties:
           type:
@@ -12473,6 +12511,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "framework_disconnected"
         properties:
           type:
@@ -12502,6 +12543,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "framework_removed"
         properties:
           type:
@@ -12531,6 +12575,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "preemption_started"
         properties:
           type:
@@ -12574,6 +12621,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "preemption_ended"
         properties:
           type:
@@ -12620,6 +12670,9 @@ components:
         type: "object"
         required:
           - "type"
+          - "epoch"
+          - "sequence"
+          - "timestamp"
           - "leader_elected"
         properties:
           type:
@@ -16586,6 +16639,7 @@ components:
         - "cause"
         - "state"
         - "failures"
+        - "progress"
         - "tasks"
       properties:
         id:

@@ -1,6 +1,7 @@
 /** Operators read long lists page by page. Rules: protocol/paging.ts. */
 import { decode, encode } from '../../protocol/codec.ts'
-import { isList, joinPages, masterCalls } from '../../protocol/operator/index.ts'
+import { isList, masterCalls } from '../../protocol/operator/index.ts'
+import { joinPages } from '../../protocol/paging.ts'
 import type { Task } from '../../protocol/v1/index.ts'
 import {
   type Document,
