@@ -25,14 +25,15 @@ interface Master {
   refusal: { code: string; message: string } | undefined
   readings: number
   /** The last event that its state includes. */
-  last_event?: { epoch: number; sequence: number }
+  last_event: { epoch: number; sequence: number }
 }
 
 async function scene() {
   const w = world()
   const node = await w.start('n', { children: [] })
   const [owner, others] = [await w.probe(node, 'owner'), await w.probe(node, 'others')]
-  const master: Master = { tasks: [], refusal: undefined, readings: 0 }
+  const last_event = { epoch: 1, sequence: 0 }
+  const master: Master = { tasks: [], refusal: undefined, readings: 0, last_event }
   await others.turn((cx) =>
     cx.subscribe(names.masterCall, ({ data, reply = '' }) => {
       const call = decode(data)
@@ -53,8 +54,10 @@ async function scene() {
   )
   const mirror = new Mirror()
   await owner.turn((cx) => cx.spawn(mirrorFeed({ mirror, timeoutMs: 1000, detector: cx.self })))
+  /** An event without a number gets the next one. */
   const tell = async (kind: 'task' | 'leader', event: ClusterEvent) => {
-    await others.turn((cx) => cx.publish(names.event(kind, 'x'), encode(event, 'json')))
+    const numbered = { epoch: 1, sequence: event.sequence ?? ++last_event.sequence, ...event }
+    await others.turn((cx) => cx.publish(names.event(kind, 'x'), encode(numbered, 'json')))
     await w.settle()
   }
   const read = async () => {

@@ -33,6 +33,7 @@ export function workAnswers(name: string, nowMs: number): Record<string, () => o
     state: 'running',
     begun: now - 29,
     failures: 0,
+    progress: { count: 1, finished: 0, failed: 0, running: 1, waiting: 0 },
     reason: `${name}why`,
     tasks: [{ index: 0, task_id: `${name}backup-7`, hostname: `${name}host-1` }],
   }
