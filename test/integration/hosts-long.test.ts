@@ -1,6 +1,6 @@
 /**
  * What crosses hosts, on three test hosts with logins and systemd. The cluster is set up by hand
- * with release 0.2.0, and then upgraded.
+ * with the program that writes format 2, and then upgraded.
  *
  *     h1      broker, master, scheduler, proxy, and the operator
  *     h2, h3  agents

@@ -1,6 +1,6 @@
 /**
  * Teams and other users of a host, on real agents that run as root. The tests share one cluster, which
- * begins as release 0.2.0. The host of its second agent has no control groups.
+ * begins with the program that writes format 2. The host of its second agent has no control groups.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -39,7 +39,7 @@ const cluster = clusterFor(test, {
   agentFlags: {
     'kill-tasks-on-stop': false,
     'switch-user': true,
-    // The master of 0.2.0 crashes if an agent repeats the status of an operation.
+    // That program's master crashes if an agent repeats the status of an operation.
     'update-retry-min-ms': 15_000,
     'update-retry-max-ms': 15_000,
   },

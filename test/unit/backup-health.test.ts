@@ -51,8 +51,6 @@ test('the advice fits the cause', () => {
   )
   assert.match(said({ code: 'BACKUP_MOVED' }), /another file system.*Mount the earlier/)
   assert.match(said({ code: 'NO_LEADER', failure: 'none leads' }), 'meseta doctor')
-  // A server of release 0.6.0 sends the code within the text.
-  assert.match(said({ code: 'NO_LEADER', failure: 'none leads' }), 'meseta doctor')
 })
 
 test('the reason for a missing part is one sentence, and is cut only after a word', () => {

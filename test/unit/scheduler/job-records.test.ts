@@ -124,7 +124,7 @@ test('a task causes no more bytes in a large array than in a small one', () => {
 })
 
 /**
- * Written by release 0.2.0. In run 1 of `array`, task 0 has finished, 1 has failed once, 2 runs, and
+ * Stored in format 2. In run 1 of `array`, task 0 has finished, 1 has failed once, 2 runs, and
  * the others wait for the end of the pause. Run 2 waits. `copy` has followed `first`, and `then` still
  * waits for `array`.
  */

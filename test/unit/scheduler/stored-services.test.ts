@@ -1,4 +1,4 @@
-/** Services that release 0.2.0 stored in the middle of an update. */
+/** Services that were stored in format 2, in the middle of an update. */
 import { readFileSync } from 'node:fs'
 import { migrateService } from '../../../actors/scheduler/migration.ts'
 import { availableCount } from '../../../actors/scheduler/services/service.ts'

@@ -395,7 +395,7 @@ const earlier = `services:
   seed: { image: app, restart: "no" }
 volumes: { rows: }`
 
-/** What 0.3.0 made of it. */
+/** Its documents in format 3. */
 const task = {
   image: 'docker://app',
   workdir: 'image',
