@@ -1,10 +1,11 @@
 /** PostgreSQL in an image with a working directory of its own, as docs/run/databases.md runs it. */
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { parse } from 'smol-toml'
 import { clusterFor } from '../support/cluster.ts'
+import { librariesOf } from '../support/debian-images.ts'
 import { dockerArchive } from '../support/image.ts'
 import { Running } from '../support/meseta.ts'
 import { imagesProblem, programProblem } from '../support/needs.ts'
@@ -36,7 +37,7 @@ function postgresImage() {
   for (const name of ['chmod', 'chown', 'mv', 'rm', 'rmdir', 'setpriv', 'sync'])
     programs.push(`/bin/${name}`)
   programs.push(`${lib}/plpgsql.so`, `${lib}/dict_snowball.so`)
-  const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \()/g)
+  const libraries = librariesOf(programs)
   const layer = temporaryDirectory('layer')
   for (const path of new Set([...programs, ...libraries])) {
     mkdirSync(dirname(layer + path), { recursive: true })

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { machine } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { temporaryDirectory } from './temp.ts'
@@ -39,8 +40,10 @@ export function layerOf(
   return layer
 }
 
+/** Debian's, also if the machine prefers those of another compiler, which an image would not find. */
 export function librariesOf(programs: readonly string[]): string[] {
-  return execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \()/g) ?? []
+  const env = { ...process.env, LD_LIBRARY_PATH: `/lib/${machine()}-linux-gnu` }
+  return execFileSync('ldd', programs, { encoding: 'utf8', env }).match(/\/\S+(?= \()/g) ?? []
 }
 
 function write(path: string, content: string | Uint8Array, mode = 0o644): void {

@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { librariesOf } from './debian-images.ts'
 import { temporaryDirectory } from './temp.ts'
 
 const programs = [
@@ -22,15 +23,9 @@ export const hasImages =
 
 /** Copies programs to `bin` below a folder, with their libraries. */
 export function copyPrograms(names: readonly string[], folder: string): void {
-  const libraries = new Set<string>()
   mkdirSync(join(folder, 'bin'), { recursive: true })
-  for (const name of names) {
-    const path = join('/bin', name)
-    copyFileSync(path, join(folder, 'bin', name))
-    for (const [library] of execFileSync('ldd', [path], { encoding: 'utf8' }).matchAll(/\/\S+/g))
-      libraries.add(library)
-  }
-  for (const library of libraries) {
+  for (const name of names) copyFileSync(join('/bin', name), join(folder, 'bin', name))
+  for (const library of new Set(librariesOf(names.map((name) => join('/bin', name))))) {
     mkdirSync(join(folder, library, '..'), { recursive: true })
     copyFileSync(library, join(folder, library))
   }
