@@ -166,6 +166,7 @@ export class MemoryConnection implements Connection {
     for (const interest of this.interests) interest.open = false
     this.interests.clear()
     this.#emit({ type: 'closed' })
+    if (this.#timing.takesTime) await this.#timing.step()
   }
 
   /** The broker is gone, or has closed this connection. */

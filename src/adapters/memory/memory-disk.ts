@@ -144,20 +144,18 @@ export class MemoryDisk implements Disk {
   }
 
   makeDirectory(path: string, mode?: number): Promise<void> {
-    return this.#calls.run('makeDirectory', path, () => {
-      let current = ''
-      for (const name of path.split('/').filter((part) => part !== '')) {
-        current = `${current}/${name}`
-        const node = this.#tree.find(current, true)
-        if (node?.kind === 'directory') continue
-        if (node !== undefined) throw notADirectory(path, current)
-        this.#tree.link(current, newDirectory(this.#clock.now(), mode), this.#clock.now())
-      }
-    })
+    return this.#calls.runInParts('makeDirectory', path, this.#makeDirectory(path, mode))
   }
 
   removeTree(path: string): Promise<void> {
-    return this.#calls.runInParts('removeTree', path, this.#removeTree(path))
+    if (this.#calls.timing.takesTime)
+      return this.#calls
+        .run('removeTree', path, () => this.#removeOrList(path))
+        .then((names) => this.#removeDirectory(path, names))
+    return this.#calls.run('removeTree', path, () => {
+      const node = this.#tree.find(path, false)
+      if (node !== undefined) this.#remove(path, node)
+    })
   }
 
   symlink(target: string, path: string): Promise<void> {
@@ -224,18 +222,49 @@ export class MemoryDisk implements Disk {
     if (mode !== undefined) file.permissions = mode
   }
 
-  /** A reader may find a part of the tree, and so may the next process. */
-  *#removeTree(path: string): Generator<void, void> {
-    const found = this.#tree.find(path, false)
-    // Without time, a power failure also keeps or loses the tree as a whole.
-    if (found?.kind === 'directory' && this.#calls.timing.takesTime) {
-      for (const name of [...found.entries.keys()]) {
-        yield* this.#removeTree(`${path}/${name}`)
-        yield
-      }
+  /** A reader may find only the first directories of the path, and so may the next process. */
+  *#makeDirectory(path: string, mode: number | undefined): Generator<void, void> {
+    // Like Node, it makes a parent again that somebody has removed meanwhile.
+    while (this.#makeFirstMissing(path, mode)) yield
+  }
+
+  /** Returns false if no directory of the path is missing. */
+  #makeFirstMissing(path: string, mode: number | undefined): boolean {
+    let current = ''
+    for (const name of path.split('/').filter((part) => part !== '')) {
+      current = `${current}/${name}`
+      const node = this.#tree.find(current, true)
+      if (node?.kind === 'directory') continue
+      if (node !== undefined) throw notADirectory(path, current)
+      this.#tree.link(current, newDirectory(this.#clock.now(), mode), this.#clock.now())
+      return true
     }
+    return false
+  }
+
+  /** Removes anything but a directory with entries. Returns the names of those. */
+  #removeOrList(path: string): string[] {
     const node = this.#tree.find(path, false)
+    if (node?.kind === 'directory' && node.entries.size > 0) return [...node.entries.keys()]
     if (node !== undefined) this.#remove(path, node)
+    return []
+  }
+
+  /**
+   * Node removes all entries at the same time, so a reader or the next process may find any part of
+   * the tree. It fails if somebody has added an entry meanwhile.
+   */
+  async #removeDirectory(path: string, names: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    const { timing } = this.#calls
+    await Promise.all(
+      names.map(async (name) => {
+        const entry = `${path}/${name}`
+        await this.#removeDirectory(entry, await timing.call(() => this.#removeOrList(entry)))
+      }),
+    )
+    const added = await timing.late(() => this.#removeOrList(path))
+    if (added.length > 0) throw new DiskError('NOT_EMPTY', path, `directory not empty: ${path}`)
   }
 
   #fileToWrite(path: string): FileNode {

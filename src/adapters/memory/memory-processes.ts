@@ -164,11 +164,23 @@ export function memoryProcesses(options: MemoryProcessesOptions): MemoryProcesse
     clock.clearTimeout(entry.timer)
     entry.over()
     const { record } = entry.options
+    const tell = () => {
+      for (const waiter of entry.waiters) waiter(outcome)
+    }
     if (record !== undefined && entry.starter === undefined) {
       endRemains(record)
-      writeExit(record, shellStatus(outcome))
-    }
-    for (const waiter of entry.waiters) waiter(outcome)
+      inLauncher(() => {
+        writeExit(record, shellStatus(outcome))
+        tell()
+      })
+    } else tell()
+  }
+
+  /** A launcher acts a step later, unless the host has died by then. */
+  function inLauncher(act: () => void): void {
+    const boot = boots
+    if (timing.takesTime) void timing.stepElsewhere().then(() => boot === boots && act())
+    else act()
   }
 
   function endRemains(record: string): void {

@@ -109,7 +109,7 @@ test('a process that dies while it replaces a file may leave it empty', async ()
   assert.equal(seen, ['', 'new', 'old'])
 })
 
-test('a process that dies while it removes a tree may leave a part', async () => {
+test('a process that dies while it removes a tree may leave any part', async () => {
   const seen = await outcomes(async (ports, w) => {
     await w.run(ports.disk.makeDirectory('/tree/a').then(() => ports.disk.makeDirectory('/tree/b')))
     void ports.disk.removeTree('/tree')
@@ -117,7 +117,55 @@ test('a process that dies while it removes a tree may leave a part', async () =>
     ports.endProcess()
     return w.run(ports.disk.list('/tree').then(String, () => 'gone'))
   })
-  assert.equal(seen, ['', 'a,b', 'b', 'gone'])
+  assert.equal(seen, ['', 'a', 'a,b', 'b', 'gone'])
+})
+
+test('the removal of a tree may fail if a file is added meanwhile', async () => {
+  const seen = await outcomes(async ({ disk }, w) => {
+    await w.run(disk.makeDirectory('/tree/a'))
+    const calls = [disk.removeTree('/tree'), disk.writeFile('/tree/file', bytes('new'))]
+    return (await w.run(Promise.all(calls.map(refusal)))).join(' ')
+  })
+  assert.equal(seen, ['NOT_EMPTY none', 'none NOT_FOUND', 'none none'])
+})
+
+test('a process that dies while it makes a directory may leave only its parent', async () => {
+  const seen = await outcomes(async (ports, w) => {
+    void ports.disk.makeDirectory('/parent/child')
+    await w.advance(2)
+    ports.endProcess()
+    return w.run(ports.disk.list('/parent').then(String, () => 'nothing'))
+  })
+  assert.equal(seen, ['', 'child', 'nothing'])
+})
+
+test('a process is gone before its exit is recorded, and a power failure may come between', async () => {
+  const seen = await outcomes(async ({ disk, processes }, w) => {
+    const spawned = command('/', 'sleep infinity', { record: '/record' })
+    processes.kill((await w.run(processes.spawn(spawned))).pid, 'SIGKILL', true)
+    assert.equal(processes.running(), [])
+    await w.advance(1)
+    processes.crash()
+    await w.advance(ioMs)
+    return disk.listElsewhere('/').includes('record.exit')
+  })
+  assert.equal(seen, [false, true])
+})
+
+test('an exit is recorded before it is reported', async () => {
+  const seen = await outcomes(async ({ disk, processes }, w) => {
+    const { exited } = await w.run(processes.spawn(command('/', 'sleep 1', { record: '/record' })))
+    return w.run(exited.then(() => disk.listElsewhere('/').includes('record.exit')))
+  })
+  assert.equal(seen, [true])
+})
+
+test('other calls may end while a connection closes', async () => {
+  const orders = await outcomes(async ({ transport, disk }, w) => {
+    const connection = await w.run(transport.connect({ name: 'a' }))
+    return orderOf(w, { close: connection.close(), list: disk.list('/') })
+  })
+  assert.equal(orders, ['close list', 'list close'])
 })
 
 test('a launcher may start a process after its node has died', async () => {
