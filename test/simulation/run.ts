@@ -271,6 +271,8 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
     let stopped = false
     void host.stop().then(() => {
       stopped = true
+      // After the last host, no other timer makes `until` look again.
+      clock.setTimeout(() => undefined, lookMs)
     })
     await until(`${host.name} stops`, () => stopped, 60_000)
   }
