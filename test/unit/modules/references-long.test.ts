@@ -156,6 +156,19 @@ test('nor does a file with a decorated parameter', async () => {
   assert.match(said, /does not get \S+local.cjs, .*ignored by git/)
 })
 
+test('nor does a worker, until the document includes it', async () => {
+  const files = {
+    '.gitignore': 'built',
+    'built/work.mjs': `console.log('works')`,
+    ...main(`import { Worker } from 'node:worker_threads'
+      new Worker(join(import.meta.dirname, 'built', 'work.mjs'))`),
+  }
+  const { paths, said } = await pack('main.mjs', files)
+  assert.equal(paths, ['main.mjs'])
+  assert.match(said, /does not get \S+work.mjs, .*ignored by git.*module_include/)
+  assert.is((await pack('main.mjs', files, 'module_include = ["./built"]')).run(), 'works')
+})
+
 test('a file that cannot be read is named, and the others are still traced', async () => {
   const files = {
     ...rates,
