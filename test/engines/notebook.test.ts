@@ -23,6 +23,7 @@ const onLaptop = (line: string) =>
     `export PATH=${client}/bin:$PATH FOLDER=${folder} SPARK_REMOTE='${remote(proxy.name, token)}'; ${line}`,
   )
 
+// Python reads these programs from its input, because the client of Spark 4.3 fails under `python -c`.
 const query = `from pyspark.sql import SparkSession
 try:
     print("answer:", SparkSession.builder.getOrCreate().read.parquet("${folder}/totals").count())
@@ -34,7 +35,8 @@ async function queryInJob(job: string, secret?: string): Promise<string> {
   const address = remote('spark-connect.lab.meseta.internal', secret)
   await cluster.server.run([
     ...['meseta', 'job', 'run', '--wait', '--mem', '512', '--retries', '0'],
-    ...['-e', `SPARK_REMOTE=${address}`, job, '--', `${client}/bin/python`, '-c', query],
+    ...['-e', `SPARK_REMOTE=${address}`, job, '--'],
+    ...['sh', '-c', `echo "$0" | ${client}/bin/python -`, query],
   ])
   return cluster.meseta(`job logs ${job}`)
 }
@@ -94,7 +96,7 @@ cluster.test('a job reaches it by name with the token, and another team gets not
 cluster.test('a saved table outlives a restart of the server', async () => {
   const python = (code: string) =>
     onLaptop(
-      `python -c 'from pyspark.sql import SparkSession; spark = SparkSession.builder.getOrCreate(); ${code}'`,
+      `echo 'from pyspark.sql import SparkSession; spark = SparkSession.builder.getOrCreate(); ${code}' | python -`,
     )
   await python('spark.range(10, numPartitions=1).write.saveAsTable("kept")')
   await laptop.run('meseta service restart spark-connect')
