@@ -10,6 +10,7 @@ import { serverPaths } from '../../../protocol/servers.ts'
 import { signedNotice } from '../../../src/host/files/notices.ts'
 import { trustOfServer } from '../../../src/host/files/requests.ts'
 import { Authority } from '../../../src/security/broker/authority.ts'
+import { version as release } from '../../../src/version.ts'
 import { assert } from '../suite.ts'
 import { temporaryDirectory } from '../temp.ts'
 import { type Cluster, otherAddress, serverAddress } from './cluster.ts'
@@ -93,14 +94,19 @@ interface Former {
 async function usedOnce(cluster: Cluster, certificate: ConnectionOptions, token: string) {
   const kept = await connectTo(cluster, 4322, certificate)
   assert.is(await outcomeOf(kept, `GET ${serverPaths.authority}`), 'admitted')
-  assert.is(await outcomeOf(kept, joinLine, { token, name: 'guest' }), 'admitted')
+  assert.is(await outcomeOf(kept, joinLine, { token, name: 'guest', release }), 'admitted')
   return { certificate, token, kept }
 }
 
 /** A server joins and is removed again, and its token is revoked. */
 async function removedServer(cluster: Cluster): Promise<Former> {
   const token = await newJoinToken(cluster, 'server')
-  const joining = { token, name: 'two', server: { address: otherAddress, port: 4400 } }
+  const joining = {
+    token,
+    name: 'two',
+    release,
+    server: { address: otherAddress, port: 4400 },
+  }
   assert.is(await outcomeOf(await connectTo(cluster, 4322), joinLine, joining), 'admitted')
   const former = await usedOnce(cluster, certificateFor(cluster, otherAddress), token)
   await cluster.manage('server rm two --yes')
@@ -171,7 +177,11 @@ export const joinPort: Port = {
       }
       const socket = await open[connection]()
       if (route === joinLine)
-        return outcomeOf(socket, route, { token: tokens[credential], name: 'guest' })
+        return outcomeOf(socket, route, {
+          token: tokens[credential],
+          name: 'guest',
+          release,
+        })
       if (route === noticeLine) return outcomeOf(socket, route, notices[credential])
       if (route.startsWith('POST')) return outcomeOf(socket, route, { notices: [] })
       if (!route.startsWith('PUT')) return outcomeOf(socket, route)
