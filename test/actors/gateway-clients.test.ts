@@ -223,10 +223,15 @@ test('the same cluster tells a client the same in both formats', {
     discovery: anyField(discovery!),
     data: anyField(data!),
   })
-  const property = fc.asyncProperty(any, async (values) => {
+  const property = fc.property(any, async (values) => {
     assert.equal(await transcript(formats[1], values), await transcript(formats[0], values))
   })
-  await fc.assert(property, { numRuns: 2, endOnFailure: true, includeErrorInReport: true })
+  await fc.assert(property, {
+    numRuns: 2,
+    endOnFailure: true,
+    noDefaultPlugins: true,
+    plugins: [fc.defaultReporter({ includeErrorInReport: true })],
+  })
 })
 
 /** A scheduler and a watcher in protobuf, and a way to send the gateway what no master would. */
