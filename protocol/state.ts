@@ -169,6 +169,8 @@ export const LocateState = message(
     usage: Type.Optional(Type.Number()),
     /** Only from a node that reads along: how often it has become the writer since it started. */
     elections: Type.Optional(Type.Integer()),
+    /** Only from a node that reads along: the first position that it has not read. COMPAT(0.9.0): its nodes omit it. */
+    position: Type.Optional(Type.Integer()),
     /** With `confirms_server`: the node that serves a replicated state, if it has just answered this one. */
     server: Type.Optional(Type.String()),
     unreadable: Type.Optional(Unreadable),

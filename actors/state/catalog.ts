@@ -27,6 +27,8 @@ export interface Variable {
 
 /** Maximum size of the values in memory. Others are read from the log on request. */
 const CACHE_BYTES = 64 * mebibyte
+/** What a value needs there besides its bytes. */
+const CACHE_ENTRY_BYTES = 256
 /** What a snapshot needs in the log besides its name and value. */
 const RECORD_BYTES = 64
 /** How exactly the size of a part of the log is known. */
@@ -41,7 +43,7 @@ export class Catalog {
   readonly garbage = new Garbage()
   readonly values = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
-    sizeCalculation: ({ length }) => length + 1,
+    sizeCalculation: ({ length }) => length + CACHE_ENTRY_BYTES,
   })
   /** The names of the variables that are incomplete, or whose entries have not given a value. */
   readonly unreadable = new Set<string>()

@@ -62,6 +62,10 @@ export function append(state: StateActor, record: Record, cx: Context, then: Ope
     // The authors of a batch keep its values themselves.
     const caches = record.type !== 'BATCH'
     state.catalog.take(outcome.value.position, data.length, { epoch, record, ms }, caches)
+    for (const { name, value } of record.type === 'BATCH' ? record.store : [])
+      if (value instanceof Uint8Array && state.cached.some((prefix) => name.startsWith(prefix)))
+        // A copy, because the value is a view into the whole request.
+        state.catalog.values.set(name, new Uint8Array(value))
     for (const name of names) changing.delete(name)
     then.run()
     for (const { run } of waiting) run()

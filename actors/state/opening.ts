@@ -6,7 +6,16 @@ import { readRun } from '../../src/framework/log-reading.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { Catalog, unreadableIn } from './catalog.ts'
 import { purgeIfDue } from './compaction.ts'
-import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
+import { whenConfirmed } from './confirming.ts'
+import {
+  close,
+  enqueue,
+  failureOf,
+  inTerm,
+  type Operation,
+  type StateActor,
+  WRITER_LAG,
+} from './state.ts'
 
 /** The log may have to be completed first. */
 const ELECT_TIMEOUT_MS = 60_000
@@ -15,6 +24,8 @@ const READ_TIMEOUT_MS = 30_000
 const ELECTIONS_MAX = 10
 const PAUSE_MS = 200
 const FOLLOW_MS = 500
+/** A confirmation that fails closes the state by itself. */
+const NOTHING: Operation = { run: () => {}, fail: () => {} }
 
 /** Runs the request once the state is open. */
 export function whenOpen(state: StateActor, operation: Operation, cx: Context): void {
@@ -49,6 +60,11 @@ function load(state: StateActor, last: number, cx: Context): void {
   cx.ask(state.replica, Positions, {}, {}, (outcome) => {
     if (!current()) return
     if (!outcome.ok) return close(state, failureOf(outcome.error), cx)
+    // An election takes long on a replica that is far behind, and another may have followed.
+    if (outcome.value.promised > state.epoch) {
+      const details = { log: state.writer, reason: 'a newer epoch has begun' }
+      return close(state, failure('LOG_NOT_ELECTED', details), cx)
+    }
     beginAt(state, outcome.value.begin, cx)
     readTo(state, last, cx, (error) => {
       if (!current()) return
@@ -56,11 +72,16 @@ function load(state: StateActor, last: number, cx: Context): void {
       if (error !== undefined && isTruncatedRead(error)) return load(state, last, cx)
       if (error !== undefined) return close(state, error, cx)
       if (state.catalog.isInLog) return open(state, cx)
-      cx.log('warn', 'the log was truncated beyond a variable, so the state reads all of it again')
-      state.catalog = new Catalog()
-      load(state, last, cx)
+      // A newer writer may have moved that variable. Then the confirmation fails, and closes the state.
+      whenConfirmed(state, { ...NOTHING, run: () => loadAfresh(state, last, cx) }, cx)
     })
   })
+}
+
+function loadAfresh(state: StateActor, last: number, cx: Context): void {
+  cx.log('warn', 'the log was truncated beyond a variable, so the state reads all of it again')
+  state.catalog = new Catalog()
+  load(state, last, cx)
 }
 
 function open(state: StateActor, cx: Context): void {
@@ -83,6 +104,9 @@ export function follow(state: StateActor, cx: Context): void {
       const details = { log: state.writer, epoch: state.epoch, reason: 'a newer epoch has begun' }
       close(state, failure('LOG_NOT_WRITER', details), cx)
     }
+    // A replica that was cut off during an election never promised the new epoch, but it learns the entries.
+    const isOvertaken = learned > state.catalog.next + WRITER_LAG && state.changing.size === 0
+    if (state.phase === 'open' && isOvertaken) whenConfirmed(state, NOTHING, cx)
     // The wall clock may have jumped past the timer.
     purgeIfDue(state, cx)
     if (state.phase !== 'idle') return again()

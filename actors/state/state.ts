@@ -18,13 +18,19 @@ export interface Spare {
   readonly except: readonly string[]
 }
 
-export interface StateArgs {
+/** What a component tells its state about its variables. */
+export interface Hints {
+  readonly spare: Spare
+  /** The prefixes of committed variables that another node reads soon, so that the writer keeps them in memory. */
+  readonly cached: readonly string[]
+}
+
+export interface StateArgs extends Hints {
   readonly replica: Pid
   readonly writer: Pid
   readonly follows: boolean
   readonly variablesMax: number
   readonly purgeMs: number
-  readonly spare: Spare
   /** Where its replica is, and how much it may use there. */
   readonly disk: { readonly path: string; readonly bytes: number } | undefined
 }
@@ -73,6 +79,9 @@ export interface StateActor extends StateArgs {
   /** Monotonic time at which a quorum last confirmed that no other node writes. */
   heardMs: number
 }
+
+/** The catalog of a writer may end this far before its log, because it takes no truncations. */
+export const WRITER_LAG = 16
 
 /** Maximum number of waiting requests. */
 export const QUEUE_MAX = 10_000

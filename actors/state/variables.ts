@@ -15,7 +15,7 @@ import { changes } from './changes.ts'
 import { follow, replicaEnded } from './opening.ts'
 import { queries } from './queries.ts'
 import { countedVariables } from './room.ts'
-import { close, newState, type Spare, type StateActor, type StateArgs } from './state.ts'
+import { close, newState, type Hints, type StateActor, type StateArgs } from './state.ts'
 
 export interface StateOptions {
   readonly node: string
@@ -33,16 +33,16 @@ export interface StateOptions {
 
 /** The child spec of a state. */
 export function state(options: StateOptions): ChildSpec {
-  return stateWith(options, { spare: NO_SPARE, disk: undefined })
+  return stateWith(options, { ...NO_HINTS, disk: undefined })
 }
 
 export const PURGE_MS = 30 * 86_400_000
-export const NO_SPARE: Spare = { prefixes: [], except: [] }
+export const NO_HINTS: Hints = { spare: { prefixes: [], except: [] }, cached: [] }
 
 /** The same, with what a replicated state knows of its room. */
 export function stateWith(
   options: StateOptions,
-  room: Pick<StateArgs, 'spare' | 'disk'>,
+  room: Hints & Pick<StateArgs, 'disk'>,
 ): ChildSpec {
   const { node, log = 'log', id = 'state', follows = false, variablesMax = 500_000 } = options
   requirePurgeMs(options.purgeMs)
@@ -82,7 +82,7 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
       const { fault } = state.catalog
       cx.reply({
         log: parsePid(replica).id,
-        ...(follows && { ...progress, elections }),
+        ...(follows && { ...progress, elections, position: state.catalog.next }),
         ...(unreadable && { unreadable }),
         ...(fault && { fault: fault.message }),
       })

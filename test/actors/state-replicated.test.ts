@@ -12,6 +12,7 @@ import { memoryPorts } from '../../src/adapters/index.ts'
 import type { Fault } from '../../src/adapters/memory/faults.ts'
 import { type ChildSpec, type Node, pid } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../../src/testing/index.ts'
+import { holdScans } from '../support/log-tampering.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('a replicated state')
@@ -128,6 +129,33 @@ test('every node serves it, also one without a replica, whichever replica is dow
     await start(lost, 3)
     await allReady()
   }
+})
+
+test('a node that returns from a partition serves again only when it has read what it missed', async () => {
+  disks.set(0, memoryPorts({ clock: w.clock, broker: w.broker, name: 's-0', seed: ++starts }))
+  const scans = holdScans(disks.get(0))
+  await begin(3)
+  await write(1, 0)
+  const isolation = w.broker.isolate('s-0')
+  await w.advance(5_000)
+  for (let number = 0; number < 300; number++) await write(1, number % 256)
+  const epoch = async () =>
+    (await client.ask(pid('state-log', 's-1'), Positions, {})).value.promised
+  const before = await epoch()
+  scans.after(0)
+  isolation.remove()
+  for (let second = 0; second < 20; second++) {
+    const startMs = w.clock.now()
+    await write(2, second)
+    assert.ok(w.clock.now() - startMs < 500, `after ${second} s`)
+    await w.advance(1_000)
+  }
+  assert.ok(scans.isHolding())
+  assert.is(await epoch(), before)
+  scans.release()
+  await w.advance(5_000)
+  assert.is(await read(2), 19)
+  assert.ok((await epoch()) > before)
 })
 
 test('it grows and shrinks in rolling updates, and removed replicas can return', async () => {

@@ -3,7 +3,7 @@
  *
  * *Mail* is the messages from one entity to another that wait in the replicated state, each in a
  * variable of its own. No caller tells the receiver of its mail, so the *host*, the actor that runs
- * this node's entities, looks for it. A *sweep* lists the names of all mail in pages of 500
+ * this node's entities, looks for it. A *sweep* lists the names of all mail in pages
  * (sweeps.ts). The names are sorted by receiver, and for one receiver by the time of sending.
  *
  * For each page, this file groups the names by receiver, asks the receiver's `Mailbox` which
@@ -28,8 +28,16 @@ const MAIL_BYTES_MAX = 16 * mebibyte
  * just taken over the replicated state must read each message from its log, which is slow.
  */
 const READ_MS = 1_000
-/** However slow the reads are, a read asks for up to this many messages. */
+/**
+ * A busy state is slow for any request, and shorter reads would only starve the mail. So a read may
+ * also take this many times as long as the listing.
+ */
+const BUSY_FACTOR = 4
+/** The bounds of that length. Reads follow each other, so each must match the requests that are under way. */
 const READ_LENGTH_MIN = 32
+const READ_LENGTH_MAX = 2_048
+/** A page is this much longer than a read, because it also has the mail of other nodes. */
+const PAGE_FACTOR = 3
 /** A message whose value is lost names no sender, so no other message can wait behind it. */
 const UNREADABLE: Hold = { type: 'a message', sender: '', reason: VALUE_IS_LOST, blocks: 'none' }
 
@@ -40,14 +48,16 @@ export function mailSweep(host: SweepHost): Sweep {
   const reader = new MailReader(host)
   return new Sweep(host, {
     range: () => ({ prefix: MAIL_PREFIX }),
+    pageLength: () => Math.max(PAGE_LENGTH, PAGE_FACTOR * reader.length),
     isAhead: () => host.bytes.mail > MAIL_BYTES_MAX || host.turns.lengthOf('mail') > BACKLOG_MAX,
-    visit: (page, then) =>
+    visit: (page, then, listingMs) =>
       extend(host, page, (listed) => {
         const wanted: MailToFetch[] = []
         for (const [mailbox, names] of byMailbox(host, listed)) {
           seen.add(mailbox)
           for (const name of select(host, mailbox, names)) wanted.push({ name, mailbox })
         }
+        reader.patienceMs = READ_MS + BUSY_FACTOR * listingMs
         reader.deliver(wanted, (cut) => {
           // The next page begins after all mail of the last receiver, since `~` sorts after the
           // names in a mailbox. An entity's mail is always read from its beginning, because an
@@ -128,16 +138,22 @@ function select(host: SweepHost, mailbox: Mailbox, names: readonly string[]): re
 
 /**
  * Reads messages from the replicated state, and adapts the length of each read to its speed. A read
- * that succeeds within 1 s doubles the length, and any other read divides it by 4, always within 32
- * to 500. For example, two slow reads take the first length of 250 to 62 and then to 32.
+ * that succeeds in time doubles the length, and any other read divides it by 4, always within 32
+ * to 2,048. For example, two slow reads take the first length of 250 to 62 and then to 32.
  */
 class MailReader {
+  /** A read that takes longer is slow. */
+  patienceMs = READ_MS
   readonly #host: SweepHost
   /** The number of messages that the next read asks for. */
   #length = PAGE_LENGTH / 2
 
   constructor(host: SweepHost) {
     this.#host = host
+  }
+
+  get length(): number {
+    return this.#length
   }
 
   /**
@@ -155,9 +171,9 @@ class MailReader {
     const startMs = cx.monotonic()
     const request = { names, allows_unreadable: true }
     cx.ask(host.state, FetchVariables, request, stateOptions, (outcome) => {
-      const isFast = outcome.ok && cx.monotonic() - startMs < READ_MS
+      const isFast = outcome.ok && cx.monotonic() - startMs < this.patienceMs
       const length = isFast ? 2 * this.#length : Math.floor(this.#length / 4)
-      this.#length = Math.max(READ_LENGTH_MIN, Math.min(length, PAGE_LENGTH))
+      this.#length = Math.max(READ_LENGTH_MIN, Math.min(length, READ_LENGTH_MAX))
       if (!outcome.ok) {
         cx.log('warn', `could not read mail, and tries again: ${outcome.error.message}`)
         // After a second failure the sweep goes on, so that mail which cannot be read does not stop

@@ -17,7 +17,7 @@ import type { Activation } from './activation.ts'
 import type { ActivationHost } from './activation-host.ts'
 import { HORIZON_MS } from './alarm.ts'
 
-/** The most names in one page of a sweep. */
+/** The names in one page of a sweep, unless it chooses another length. */
 export const PAGE_LENGTH = 500
 /**
  * A sweep pauses while more entities than this wait for the replicated state, or for the turns that
@@ -58,10 +58,20 @@ interface SweepSpec {
   /**
    * Takes a page of names. Must call `then` with the name after which the next page begins. `isCut`
    * says that only a part of the page was handled, so the sweep goes on even after the last page.
+   * `listingMs` is how long the replicated state took to answer.
    */
-  visit(names: readonly string[], then: (after: string, isCut?: boolean) => void): void
+  visit(
+    names: readonly string[],
+    then: (after: string, isCut?: boolean) => void,
+    listingMs: number,
+  ): void
   /** Whether the sweep must pause, without a time limit, until the work it has found is done. */
   isAhead?(): boolean
+  /**
+   * For work that requests create: the length of the next page. Such a sweep does not yield to
+   * requests, or they would create its work faster than it finds it.
+   */
+  pageLength?(): number
   /** Called when a sweep has seen all names. */
   completed?(): void
 }
@@ -99,13 +109,17 @@ export class Sweep {
    */
   #list(cursor: { readonly after?: string }, pausedMs = 0): void {
     const { cx, state, storage } = this.#host
-    const range = { ...this.#spec.range(), ...cursor, limit: PAGE_LENGTH, tells_restore: true }
+    const length = this.#spec.pageLength?.()
+    const limit = length ?? PAGE_LENGTH
+    const range = { ...this.#spec.range(), ...cursor, limit, tells_restore: true }
+    const yields = length === undefined && storage.backlog > BACKLOG_MAX && pausedMs < YIELD_MS
+    const startMs = cx.monotonic()
     const end = () => {
       this.#spec.completed?.()
       this.#isRunning = false
       if (this.#isWanted) this.request()
     }
-    if (this.#spec.isAhead?.() || (storage.backlog > BACKLOG_MAX && pausedMs < YIELD_MS))
+    if (this.#spec.isAhead?.() || yields)
       cx.after(range.prefix, PAUSE_MS, () => this.#list(cursor, pausedMs + PAUSE_MS))
     else
       cx.ask(state, ListVariables, range, stateOptions, (outcome) => {
@@ -113,7 +127,8 @@ export class Sweep {
         const { names, more, restored = 0 } = outcome.value
         this.#host.sawRestore(restored)
         if (names.length === 0) return end()
-        this.#spec.visit(names, (after, isCut) => (more || isCut ? this.#list({ after }) : end()))
+        const next = (after: string, isCut = false) => (more || isCut ? this.#list({ after }) : end())
+        this.#spec.visit(names, next, cx.monotonic() - startMs)
       })
   }
 }

@@ -18,12 +18,13 @@ import {
   statechart,
 } from '../../../src/runtime/index.ts'
 import { log } from '../../log/index.ts'
-import type { Spare } from '../state.ts'
-import { NO_SPARE, PURGE_MS, requirePurgeMs, stateWith } from '../variables.ts'
+import type { Hints } from '../state.ts'
+import { NO_HINTS, PURGE_MS, requirePurgeMs, stateWith } from '../variables.ts'
 import { forward, isServing, type Route, SERVER_ID, switchTo } from './forwarding.ts'
 import {
   latestEnsemble,
   nextStep,
+  positionToServe,
   type Report,
   type Reports,
   type Step,
@@ -35,18 +36,18 @@ import { type ReplicatedStateOptions, type Settings, settingsOf } from './settin
 
 /** The child spec of a node's part of a replicated state. Its actors ask `pid('state', cx.node)`. */
 export function replicatedState(options: ReplicatedStateOptions = {}): ChildSpec {
-  return replicatedStateWith(options, NO_SPARE)
+  return replicatedStateWith(options, NO_HINTS)
 }
 
-/** The same, for a component that has spare variables. */
-export function replicatedStateWith(options: ReplicatedStateOptions, spare: Spare): ChildSpec {
+/** The same, for a component that knows how it uses its variables. */
+export function replicatedStateWith(options: ReplicatedStateOptions, hints: Hints): ChildSpec {
   requirePurgeMs(options.purgeMs)
   // It ends by itself only if its disk is damaged beyond repair. Its node must end too.
   const ending = { restart: 'transient', significant: true } as const
   return child({
     id: 'state',
     behaviour,
-    args: { ...options, spare },
+    args: { ...options, hints },
     ...ending,
     shutdownMs: 30_000,
     traced: false,
@@ -157,9 +158,9 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
 
 function begin(keeper: Keeper, cx: Context): void {
   startLog(keeper, cx)
-  const { node, variablesMax, purgeMs, spare, path, storageBytes } = keeper.settings
+  const { node, variablesMax, purgeMs, hints, path, storageBytes } = keeper.settings
   const server = { node, log: LOG_ID, id: SERVER_ID, follows: true, variablesMax, purgeMs }
-  cx.spawn(stateWith(server, { spare, disk: { path, bytes: storageBytes } }))
+  cx.spawn(stateWith(server, { ...hints, disk: { path, bytes: storageBytes } }))
   survey(keeper, cx)
   keeper.problems.watch()
   keepServerOpen(keeper, cx)
@@ -179,6 +180,7 @@ function survey(keeper: Keeper, cx: Context): void {
   ])
   const reports = new Map<string, Report>()
   const behind = new Set<string>()
+  const positions = new Map<string, number>()
   const confirmed = new Map<string, string>()
   const damage: Damage = {}
   let outstanding = 2 * asked.size
@@ -188,6 +190,8 @@ function survey(keeper: Keeper, cx: Context): void {
     keeper.problems.update({
       'state-unreadable': damage.unreadable?.count ?? (damage.fault ? 1 : 0),
     })
+    const needed = positionToServe(reports, keeper.reports)
+    for (const [each, position] of positions) if (position < needed) behind.add(each)
     conclude(keeper, reports, behind, confirmed, cx)
   }
   // This runs while the survey still waits, so it does not delay the replacement of a dead server.
@@ -222,6 +226,8 @@ function survey(keeper: Keeper, cx: Context): void {
       heardFrom(each, outcome.ok)
     })
     cx.ask(pid(SERVER_ID, each), LocateState, {}, options, (outcome) => {
+      if (outcome.ok && outcome.value.position !== undefined)
+        positions.set(each, outcome.value.position)
       if (outcome.ok && outcome.value.unreadable) damage.unreadable = outcome.value.unreadable
       if (outcome.ok && outcome.value.fault) damage.fault = outcome.value.fault
       if (outcome.ok && each === node) keeper.elections = outcome.value.elections ?? 0

@@ -6,11 +6,13 @@
  * different settings, as in a rolling update, never undo each other's changes.
  */
 import type { Ensemble, Status } from '../../../protocol/log.ts'
+import { WRITER_LAG } from '../state.ts'
 import type { Settings } from './settings.ts'
 
 export interface Report {
   readonly status: Status
   readonly ensemble: Ensemble
+  readonly learned: number
 }
 
 /** Of the replicas that answer, by node. */
@@ -33,6 +35,24 @@ export function latestEnsemble(reports: Reports): Ensemble | undefined {
     status === 'EMPTY' ? [] : ensemble,
   )
   return known.sort((a, b) => b.version - a.version)[0]
+}
+
+/** Without an earlier report to go by, this many positions allow for appends that are under way. */
+const BUSY_LAG = 256
+
+/**
+ * The position up to which a node must have read the log in order to serve. A node that returns from a freeze or a
+ * partition would otherwise take all requests at once, and hold them until it has caught up. Others follow
+ * the log within half a second, so they have read what the replicas had learned at the survey before.
+ */
+export function positionToServe(reports: Reports, before: Reports): number {
+  const positions = [...reports].map(([node, { learned }]) => {
+    const earlier = before.get(node)
+    return earlier === undefined
+      ? learned - BUSY_LAG
+      : Math.min(learned, earlier.learned) - WRITER_LAG
+  })
+  return Math.max(0, ...positions)
 }
 
 /** Those that vote among the latest members, in the same order on every node. */

@@ -4,7 +4,7 @@ import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol
 import { PROBLEMS_FILE } from '../../../protocol/work/problems.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import type { Spare } from '../state.ts'
+import type { Hints } from '../state.ts'
 
 export interface ReplicatedStateOptions {
   /**
@@ -25,7 +25,7 @@ export interface Settings {
   readonly name: string
   readonly variablesMax: number | undefined
   readonly purgeMs: number | undefined
-  readonly spare: Spare
+  readonly hints: Hints
   readonly node: string
   readonly path: string
   /** The size of its volume. Infinity if that is unknown. */
@@ -40,7 +40,7 @@ export interface Settings {
 
 /** @throws Error in a service or job whose data would not last */
 export function settingsOf(
-  options: ReplicatedStateOptions & { readonly spare: Spare },
+  options: ReplicatedStateOptions & { readonly hints: Hints },
   { node, host }: Context,
 ): Settings {
   const env = host.env()
@@ -60,7 +60,7 @@ export function settingsOf(
     name,
     variablesMax,
     purgeMs: options.purgeMs,
-    spare: options.spare,
+    hints: options.hints,
     node,
     path: resolve(path),
     storageBytes,
