@@ -120,7 +120,7 @@ async function rounds(round: () => Promise<Cycle>): Promise<Cycle[]> {
 
 /** Until nobody gets any more offers. */
 async function declineAll(world: AllocatorWorld, first: readonly Share[]): Promise<void> {
-  for (let shares = first; shares.length > 0; ) {
+  for (let shares = first; shares.length > 0;) {
     await world.giveBack(shares, REFUSE_SECONDS)
     shares = (await world.cycle()).shares
   }

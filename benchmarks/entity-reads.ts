@@ -150,7 +150,7 @@ async function pages(processes: Processes): Promise<void> {
     const { unpaid } = await orders.counts()
     if (unpaid !== size) throw new Error(`it counts ${unpaid} of ${size} entities`)
     const timesMs: number[] = []
-    for (let after: string | undefined; timesMs.length < (quick ? 10 : 2_000); ) {
+    for (let after: string | undefined; timesMs.length < (quick ? 10 : 2_000);) {
       const startMs = performance.now()
       after = (await orders.list({ state: 'unpaid', after })).next
       timesMs.push(performance.now() - startMs)

@@ -9,7 +9,7 @@
 export function writeIntegers(bytes: Buffer): void {
   if (!mayHoldLarge(bytes)) return
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const type = bytes[position++]!
     if (type === float64) writeInteger(view, position)
     position += bytesAfter(type, bytes, position)

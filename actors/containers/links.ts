@@ -21,7 +21,7 @@ export async function wayTo(
   const names = namesIn(path)
   const through = new Set<string>()
   let place = '/'
-  for (let links = 0; names.length > 0; ) {
+  for (let links = 0; names.length > 0;) {
     through.add(place)
     const next = posix.join(place, names.shift() ?? '')
     const target = await linkAt(next)

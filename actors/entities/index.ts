@@ -18,7 +18,7 @@ import { type FolderOptions, openFolder } from './embedded.ts'
 import { hostBehaviour } from './host/host.ts'
 import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, givenUpFolder, RESERVED_MAX } from './store/given-up.ts'
 import { QUEUE_PREFIX } from './store/queue.ts'
-import { UPGRADED_PREFIX , MAIL_PREFIX } from './store/record.ts'
+import { MAIL_PREFIX, UPGRADED_PREFIX } from './store/record.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
 export type { AwaitedPromise, EntityHistory, HistoryEntry } from '../../protocol/entity-history.ts'
@@ -129,7 +129,10 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   // then end too, so this supervisor is `significant`.
   const ending = { restart: 'transient', significant: true } as const
   return {
-    ...supervisor('entities-supervisor', [replicatedStateWith(state, { spare, cached: [MAIL_PREFIX] }), host]),
+    ...supervisor('entities-supervisor', [
+      replicatedStateWith(state, { spare, cached: [MAIL_PREFIX] }),
+      host,
+    ]),
     ...ending,
   }
 }

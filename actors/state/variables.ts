@@ -15,7 +15,7 @@ import { changes } from './changes.ts'
 import { follow, replicaEnded } from './opening.ts'
 import { queries } from './queries.ts'
 import { countedVariables } from './room.ts'
-import { close, newState, type Hints, type StateActor, type StateArgs } from './state.ts'
+import { close, type Hints, newState, type StateActor, type StateArgs } from './state.ts'
 
 export interface StateOptions {
   readonly node: string
@@ -40,10 +40,7 @@ export const PURGE_MS = 30 * 86_400_000
 export const NO_HINTS: Hints = { spare: { prefixes: [], except: [] }, cached: [] }
 
 /** The same, with what a replicated state knows of its room. */
-export function stateWith(
-  options: StateOptions,
-  room: Hints & Pick<StateArgs, 'disk'>,
-): ChildSpec {
+export function stateWith(options: StateOptions, room: Hints & Pick<StateArgs, 'disk'>): ChildSpec {
   const { node, log = 'log', id = 'state', follows = false, variablesMax = 500_000 } = options
   requirePurgeMs(options.purgeMs)
   const [replica, writer] = [pid(log, node), pid(`${log}-writer`, node)]

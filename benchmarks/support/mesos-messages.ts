@@ -75,7 +75,7 @@ function taskOf(frameworkId: Uint8Array, taskId: Uint8Array, agentId: Uint8Array
 
 /** The bytes of a required field that is a message. */
 function field(message: Uint8Array, number: number): Uint8Array {
-  for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(message); reader.pos < reader.len;) {
     const [found, type] = reader.tag()
     if (found === number) return reader.bytes()
     reader.skip(type)

@@ -44,7 +44,7 @@ const steadyWindows = 2
 export async function untilSteady(counter: () => number, minimum: number): Promise<number> {
   const beginMs = performance.now()
   let best = 0
-  for (let steady = 0; steady < steadyWindows; ) {
+  for (let steady = 0; steady < steadyWindows;) {
     const before = counter()
     await pause(warmUpWindowMs)
     const growth = counter() - before

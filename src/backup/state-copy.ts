@@ -64,7 +64,7 @@ export async function withSnapshot(
 ): Promise<number> {
   let offset = 0
   async function* pages() {
-    for (let next = {}; ; ) {
+    for (let next = {}; ;) {
       const page = await state.ask(SnapshotVariables, next)
       if (page.variables.some(({ name }) => name === RESTORING)) {
         const problem = 'the state is incomplete, because its restore has not ended'

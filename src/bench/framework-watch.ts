@@ -44,7 +44,7 @@ export async function watchFrameworks(
   let active: Omit<FrameworkFigures, keyof AnswerTimes> | undefined
   return async (end) => {
     progress('waiting for a framework')
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const leftMs = begun ? begun.ms + durationMs - performance.now() : durationMs
       const pause = sleep(Math.max(0, Math.min(sampleMs, leftMs)), false, { signal })
       pause.catch(() => {})

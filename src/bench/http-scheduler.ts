@@ -88,7 +88,7 @@ export function readRecords(stream: IncomingMessage, take: (record: Buffer) => v
     chunks.push(chunk)
     missing -= chunk.length
     if (missing > 0) return
-    for (let rest = chunks.length === 1 ? chunk : Buffer.concat(chunks); ; ) {
+    for (let rest = chunks.length === 1 ? chunk : Buffer.concat(chunks); ;) {
       const line = rest.indexOf(10)
       const end = line + 1 + Number(rest.toString('latin1', 0, Math.max(0, line)))
       missing = end - rest.length

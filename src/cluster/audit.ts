@@ -21,7 +21,7 @@ export async function readAudit(
 ): Promise<{ readonly records: AuditRecord[]; readonly silent: string[] }> {
   const found = new Map<string, AuditRecord>()
   const without = new Set<string>()
-  for (let next = query; ; ) {
+  for (let next = query; ;) {
     const { records, more, silent } = await readPage(client, { ...next, without: [...without] })
     for (const record of records) if (!found.has(record.id)) found.set(record.id, record)
     for (const master of silent) without.add(master)
@@ -61,7 +61,7 @@ export function reportAudit(
   records: readonly AuditRecord[],
 ): Promise<void> {
   return withCluster({ ...options, request_timeout_ms: reportTimeoutMs }, async (client) => {
-    for (const left = [...records]; left.length > 0; ) {
+    for (const left = [...records]; left.length > 0;) {
       const batch = left.splice(0, fitting(left).length)
       await client.master(ReportAudit, { report_audit: { records: batch, sent_ms: Date.now() } })
     }

@@ -44,7 +44,7 @@ export async function readNode(
   if (second === undefined) return node
   const total = node.actors.length + node.truncated
   // Actors that start meanwhile come last, and could otherwise keep this going for ever.
-  for (let next: number | undefined = second; next !== undefined && node.actors.length < total; ) {
+  for (let next: number | undefined = second; next !== undefined && node.actors.length < total;) {
     const more = await page(next)
     if (more.incarnation !== node.incarnation) return node
     node.actors.push(...more.actors)

@@ -38,7 +38,7 @@ export async function* readRange(
   { from, to }: Range,
   timeoutMs?: number,
 ): AsyncGenerator<readonly LogEntry[]> {
-  for (let range = { from, to }; range.from <= to; ) {
+  for (let range = { from, to }; range.from <= to;) {
     const run = await ask(replica, Read, range, timeoutMs)
     assertUnbroken(range, run)
     if (run.skipped === undefined) await refuseHiddenGap(ask, replica, range, run)

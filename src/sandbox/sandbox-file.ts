@@ -85,7 +85,7 @@ export async function offsetOfLast(call: FollowCall, path: string, lines: number
   if (lines === 0) return size
   let left = lines
   let most = partBytes
-  for (let end = size; end > first; ) {
+  for (let end = size; end > first;) {
     const start = Math.max(first, end - most)
     const { data, offset } = await call({ path, offset: start, length: end - start })
     // The file was rotated or truncated in the meantime.

@@ -120,7 +120,7 @@ async function download(client: ClusterClient, name: string, address: string): P
   const sha256 = sentFileOf(address) ?? ''
   const chunks: Uint8Array[] = []
   try {
-    for (let size = 1; chunks.length * CHUNK_BYTES < size; ) {
+    for (let size = 1; chunks.length * CHUNK_BYTES < size;) {
       const get_file = { name, sha256, chunk: chunks.length }
       const answer = (await callScheduler(client, GetFile, { get_file })).get_file
       size = answer.size

@@ -63,7 +63,7 @@ export async function sendFile(
   name: string,
   { sha256, data }: FileToSend,
 ): Promise<void> {
-  for (let offset = 0; offset < data.length; ) {
+  for (let offset = 0; offset < data.length;) {
     const chunk = data.subarray(offset, offset + CHUNK_BYTES)
     const send_file = { name, sha256, size: data.length, offset, data: chunk }
     offset = (await callScheduler(client, SendFile, { send_file })).send_file.received

@@ -21,7 +21,7 @@ export async function countUnreadable(reach: Reach, untilMs: number): Promise<Un
     const found = new Map<string, Set<string>>()
     let [isChecking, isCut] = [false, false]
     for (const node of new Set(types.flatMap(({ nodes }) => nodes)))
-      for (let offset = 0, more = true; more; ) {
+      for (let offset = 0, more = true; more;) {
         const page = await reach.ask(pid('entities', node), ListStuck, { offset })
         for (const { to, kind } of page.stuck)
           if (kind === 'unreadable')

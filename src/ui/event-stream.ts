@@ -12,7 +12,7 @@ export async function followEvents(
   const response = await fetchSignedIn(address, init).catch(() => undefined)
   if (!response?.ok || response.body === null) return
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-  for (let rest = ''; ; ) {
+  for (let rest = ''; ;) {
     const piece = await reader.read().catch(() => undefined)
     if (piece?.value === undefined || signal.aborted) return
     const lines = (rest + piece.value).split('\n')

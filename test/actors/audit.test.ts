@@ -13,7 +13,7 @@ const dayMs = 86_400_000
 async function read(w: WorkWorld, query: AuditQuery = {}) {
   await w.world.advance(100)
   const records: AuditRecord[] = []
-  for (let get_audit = query; ; ) {
+  for (let get_audit = query; ;) {
     const ask = async () => (await w.request(master, { type: 'GET_AUDIT', get_audit }))?.get_audit
     await w.until(async () => (await ask()) !== undefined)
     const page = await ask()

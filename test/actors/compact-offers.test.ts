@@ -86,7 +86,7 @@ test('offers are right with a cache that is too small, and in events that must b
   const framework = await m.framework()
   for (const cache_size of [1, 2, 3]) {
     const { next, decline } = await subscribed(m, framework, { cache_size })
-    for (let seen = 0; seen < 9; ) {
+    for (let seen = 0; seen < 9;) {
       const event = await next()
       seen += event.offers.length
       await decline(event)

@@ -54,7 +54,7 @@ async function shop(options = {}) {
         has([...e.w.ports(name).storage.contents(resolve('data/state')).values()], text),
       ),
     async stateHas(text) {
-      for (let page = { offset: 0 }; ; ) {
+      for (let page = { offset: 0 }; ;) {
         const { snapshot, count, variables } = await ask('state', SnapshotVariables, page)
         if (
           has(

@@ -88,7 +88,7 @@ for (const keepGivenUp of [false, true])
       await e.send(id, 'FREEZE')
       for (const batch of numbers(8)) await e.pay(id, numbers(5, 5 * batch))
     }
-    for (let id = 0; (await e.create(`${id}`)) !== 'STATE_FULL'; ) id++
+    for (let id = 0; (await e.create(`${id}`)) !== 'STATE_FULL';) id++
     for (const id of 'ab') assert.is(await e.outcome(e.get(id).remove()), true)
     await e.w.advance(3_000)
     const [[, , discarded = 0] = []] = await e.notices()

@@ -1,5 +1,5 @@
-import { version } from '../../src/version.ts'
 import { RegisterAgent } from '../../protocol/agent.ts'
+import { version } from '../../src/version.ts'
 import { MASTER, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

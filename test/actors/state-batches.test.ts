@@ -144,7 +144,7 @@ test('a list comes in sorted pages, between two names', async () => {
   const a = await client(c)
   await a.set(['w', 'y', ...numbered(1_200)])
   const pages: string[][] = []
-  for (let more: boolean | undefined = true; more; ) {
+  for (let more: boolean | undefined = true; more;) {
     const after = pages.at(-1)?.at(-1) ?? ''
     const page = await a.ask(ListVariables, { prefix: 'x', after, limit: 400 })
     pages.push(page.names)

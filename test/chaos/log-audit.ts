@@ -77,7 +77,7 @@ async function read(ask: Ask, replica: string, to: number): Promise<Learned> {
   await ask(replica, CatchUp, { to })
   const { begin } = await ask(replica, Positions, {})
   const appended = new Map<number, string>()
-  for (let from = begin; from <= to; ) {
+  for (let from = begin; from <= to;) {
     const { entries, next } = await ask(replica, Read, { from, to })
     for (const { position, data } of entries) {
       appended.set(position, Buffer.from(data).toString('hex'))

@@ -298,7 +298,7 @@ withNetworks(
       return count
     }
     for (const when of ['launch', 'end'] as const) {
-      for (let nth = 1; (await disturbed(when, nth, nth % 2 === 0)) >= nth; ) nth += 9
+      for (let nth = 1; (await disturbed(when, nth, nth % 2 === 0)) >= nth;) nth += 9
     }
   },
 )

@@ -145,7 +145,7 @@ export async function contents(c: Cluster, name: string): Promise<string[]> {
   assert.ok(caught.ok, JSON.stringify(caught))
   const { begin, learned } = await c.positions(name)
   const entries: string[] = []
-  for (let next = begin; next <= learned; ) {
+  for (let next = begin; next <= learned;) {
     const part = await probe.ask(pid('log', name), Read, { from: next, to: learned })
     if (!part.ok) throw new Error(part.error.message)
     entries.push(...part.value.entries.map(({ data }) => text(data)))

@@ -3,7 +3,7 @@
  * probes on nodes of their own. Frameworks and operators are plain connections to the broker, like
  * any client.
  */
-import { version } from '../../src/version.ts'
+
 import Value from 'typebox/value'
 import masterModule, { type MasterOptions } from '../../actors/master/index.ts'
 import {
@@ -29,6 +29,7 @@ import type {
 } from '../../protocol/v1/index.ts'
 import { type Node, pid } from '../../src/runtime/index.ts'
 import type { Connection, Subscription } from '../../src/runtime/ports.ts'
+import { version } from '../../src/version.ts'
 import { type Probe, type Received, type World, type WorldOptions, world } from './nodes.ts'
 import { assert } from './suite.ts'
 

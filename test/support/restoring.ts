@@ -116,7 +116,7 @@ export class RestoringCluster {
   async save(index: number): Promise<Contents> {
     const { id } = (await this.call('START_TRANSFER', { kind: 'save', index })).transfer
     let last = ''
-    for (let piece = 0; ; ) {
+    for (let piece = 0; ;) {
       const { exchanged, data, transfer } = await this.call('CONTINUE_TRANSFER', { id, piece })
       if (exchanged) piece++
       last = data ?? last

@@ -51,7 +51,7 @@ async function resolve(disk: Disk, locate: Locate, path: string): Promise<Result
   const { path: asked, within: runs } = located
   let waiting = asked.slice(runs.length).split('/').filter(Boolean)
   let resolved: string = runs
-  for (let links = 0; waiting.length > 0; ) {
+  for (let links = 0; waiting.length > 0;) {
     const [name = '', ...rest] = waiting
     const next = posix.normalize(`${resolved}/${name}`)
     if (!isWithin(next, runs)) return notFound

@@ -84,7 +84,7 @@ export function sumOf(
   for (const { pid, sandbox } of live) firsts.set(pid, sandbox)
   const ownerOf = (process: Process): string | undefined => {
     const seen = new Set<number>()
-    for (let at: Process | undefined = process; at !== undefined && !seen.has(at.pid); ) {
+    for (let at: Process | undefined = process; at !== undefined && !seen.has(at.pid);) {
       const owner = firsts.get(at.pid) ?? firsts.get(at.session)
       if (owner !== undefined) return owner
       seen.add(at.pid)

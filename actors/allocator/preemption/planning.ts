@@ -87,7 +87,7 @@ export class Planner {
   *#planEach(wanted: number, most: number): Generator<void, PlanningResult> {
     const [projection, demand] = [this.#projection, this.#demand]
     const plans: PlannedRoom[][] = []
-    for (let left = wanted; left > 0 && plans.length < most; ) {
+    for (let left = wanted; left > 0 && plans.length < most;) {
       const entitlement = entitlementOf(this.#preemption, projection, demand, left)
       if (typeof entitlement === 'string') return { plans, obstacle: entitlement }
       const { basis, tasks } = entitlement
@@ -109,7 +109,7 @@ export class Planner {
     projection.promise(demand, wanted)
     const rooms: PlannedRoom[] = []
     const views: AgentView[] = []
-    for (let left = wanted; left > 0; ) {
+    for (let left = wanted; left > 0;) {
       const option = yield* this.#best(basis, left)
       if (option === undefined) {
         for (const view of views) dropRoom(projection, view)
@@ -171,7 +171,7 @@ export class Planner {
    */
   *#update(view: AgentView, basis: Basis, most: number): Generator<void, Option | undefined> {
     let best: Option | undefined
-    for (let tasks = 1; ; ) {
+    for (let tasks = 1; ;) {
       const option = this.#optionFor(view, basis, tasks, most)
       yield
       if (option === undefined) break

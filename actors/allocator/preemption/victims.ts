@@ -127,7 +127,7 @@ export class VictimSearch {
     const left = new Set(selectable)
     const taken: Preemptible[] = []
     let stock = this.#stock
-    for (let lack = lackOf(stock, need, this.#tasks); lack > 0; ) {
+    for (let lack = lackOf(stock, need, this.#tasks); lack > 0;) {
       let best: { victim: Preemptible; worth: number } | undefined
       for (const victim of left) {
         const gain = lack - lackOf(this.#stockWith(stock, [victim]), need, this.#tasks)

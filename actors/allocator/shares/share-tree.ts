@@ -288,7 +288,7 @@ export class ShareTree {
     }
     const kind = visitor.kind ?? 0
     const queue = this.#sorted(parent, kind)
-    for (let at = 0; at < queue.length; ) {
+    for (let at = 0; at < queue.length;) {
       const node = this.#nodes[queue.idAt(at)]!
       const result = this.#step(node, visitor)
       if (result === END) return END

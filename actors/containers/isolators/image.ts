@@ -175,7 +175,7 @@ async function findOrPull(
   const [fresh, policy] = [wanted.cached === false, wanted.pull_policy]
   const key = [known, team, request.digest, fresh, policy].join()
   const isRemote = !isAbsolute(path)
-  for (let sought = fresh ? undefined : request; ; ) {
+  for (let sought = fresh ? undefined : request; ;) {
     const found = sought && (await findImage(sought, ports.disk))
     if (found && (await isAdmitted(request, found.digest, ports.disk))) return found
     const pending = pendingPulls.get(key)

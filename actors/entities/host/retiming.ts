@@ -119,7 +119,7 @@ export class Upgrade {
 async function hasWrittenLast(state: StateAccess, type: Hosted): Promise<boolean> {
   const names = await namesIn(state, `${ENTITY_PREFIX}${type.label}/`)
   let last = { stamp: -1, isOwn: false }
-  for (let done = 0; done < names.length; ) {
+  for (let done = 0; done < names.length;) {
     const page = names.slice(done, done + PAGE_LENGTH)
     const { variables } = await state.ask(FetchVariables, { names: page })
     done += variables.length

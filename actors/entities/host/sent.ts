@@ -145,7 +145,7 @@ class Search {
   ): Promise<void> {
     const { cx } = this.#host
     const untilMs = cx.monotonic() + this.#searchMs
-    for (let [after, count] = ['', 0]; ; ) {
+    for (let [after, count] = ['', 0]; ;) {
       const names = await pages(after)
       if (names.length === 0) return
       if (count > 0 && cx.monotonic() >= untilMs)

@@ -127,7 +127,8 @@ export class Sweep {
         const { names, more, restored = 0 } = outcome.value
         this.#host.sawRestore(restored)
         if (names.length === 0) return end()
-        const next = (after: string, isCut = false) => (more || isCut ? this.#list({ after }) : end())
+        const next = (after: string, isCut = false) =>
+          more || isCut ? this.#list({ after }) : end()
         this.#spec.visit(names, next, cx.monotonic() - startMs)
       })
   }

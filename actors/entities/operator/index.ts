@@ -30,7 +30,7 @@ export async function listEntities(
   // at similar times, so they lie close together in the replicated state's log.
   const due = (await state.names(DUE_PREFIX)).map((name) => nameOf(receiverOfDue(name)))
   const found: string[] = []
-  for (let after = ENTITY_PREFIX + afterName; ; ) {
+  for (let after = ENTITY_PREFIX + afterName; ;) {
     const wanted = limit - found.length
     const variables = await state.names(ENTITY_PREFIX + prefix, { after, limit: wanted })
     const names = new Set(variables.map((name) => name.slice(ENTITY_PREFIX.length)))

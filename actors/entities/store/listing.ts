@@ -45,7 +45,7 @@ export async function namesIn(
   isWanted: (name: string) => boolean = () => true,
 ): Promise<string[]> {
   const found: string[] = []
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { names, more } = await state.ask(ListVariables, { prefix, after, limit: PAGE_LENGTH })
     for (const name of names) if (isWanted(name)) found.push(name)
     if (!more) return found
@@ -61,7 +61,7 @@ export async function namesIn(
  */
 export async function labelsIn(state: StateAccess, prefix: string): Promise<Map<string, number>> {
   const counts = new Map<string, number>()
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const [name] = (await state.ask(ListVariables, { prefix, after, limit: 1 })).names
     if (name === undefined) return counts
     const [label = ''] = name.slice(prefix.length).split('/')

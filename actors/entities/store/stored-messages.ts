@@ -116,7 +116,7 @@ export async function* messagesAt(
   state: StateAccess,
   names: readonly string[],
 ): AsyncGenerator<Array<Required<StoredMessage>>> {
-  for (let done = 0; done < names.length; ) {
+  for (let done = 0; done < names.length;) {
     const page = names.slice(done, done + PAGE_LENGTH)
     const { variables } = await state.ask(FetchVariables, { names: page, allows_unreadable: true })
     // The replicated state may answer only the first names. The next page begins with the others.

@@ -131,7 +131,7 @@ function forwardCall({ type, ...fields }: RetriedCall, ask: SessionCall): Promis
 async function launch(call: RetriedCall, { request, ask }: RequestContext): Promise<Response> {
   try {
     const first: ContainerLaunched = await forwardCall(call, ask)
-    for (let last = first; last.starting && !request.signal.aborted; )
+    for (let last = first; last.starting && !request.signal.aborted;)
       last = await forwardCall(call, ask)
     return empty(first.already_launched ? 202 : 200)
   } catch (error) {

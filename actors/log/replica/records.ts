@@ -192,7 +192,7 @@ function takeIn(
 async function* scan(
   store: Pick<Store, 'range'>,
 ): AsyncGenerator<ReadonlyArray<readonly [string, Uint8Array]>> {
-  for (let next = PREFIX; ; ) {
+  for (let next = PREFIX; ;) {
     const chunk = await store.range(next, RECORDS_END, SCAN_CHUNK)
     yield chunk
     const last = chunk.at(-1)

@@ -73,7 +73,7 @@ function* offering(
     else batch.push(share)
   }
   for (const [id, all] of batches) {
-    for (let at = 0; at < all.length; ) {
+    for (let at = 0; at < all.length;) {
       const framework = state.frameworks.get(id)
       const most = compactStreamOf(state, framework, cx) ? COMPACT_OFFERS_MAX : WHOLE_OFFERS_MAX
       offerTo(state, framework, all.slice(at, at + most), cx)

@@ -280,7 +280,7 @@ export class Copy {
   /** Without a writer, the caller gets the pieces. */
   *#pass(reader: OpenSide, writer: OpenSide | undefined, pass: Pass): Steps {
     const transfer = this.#transfer
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const { data, last, bytes = 0, total = 0 } = yield* this.#step(reader, { pass })
       if (data === undefined) throw new TransferFailure(`${reader.host} has sent no data`)
       isOver = last === true

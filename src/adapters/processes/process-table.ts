@@ -79,7 +79,7 @@ export function withDescendants(
 ): Set<number> {
   const found = new Set(roots)
   // A child may be listed before its parent.
-  for (let before = -1; before !== found.size; ) {
+  for (let before = -1; before !== found.size;) {
     before = found.size
     for (const [pid, { parent }] of all) if (found.has(parent)) found.add(pid)
   }

@@ -246,7 +246,7 @@ class SystemFile implements FileHandle {
   }
 
   async #writeAll(data: Uint8Array, position: number | null): Promise<void> {
-    for (let written = 0; written < data.length; ) {
+    for (let written = 0; written < data.length;) {
       const at = position === null ? null : position + written
       const { bytesWritten } = await this.#file.write(data, written, data.length - written, at)
       written += bytesWritten

@@ -78,7 +78,7 @@ export function receivePieces(
 ): Promise<WorkTransfer> {
   return withTransfer(instance, { kind }, async (next) => {
     let piece = 0
-    for (let isComplete = false; !isComplete; ) {
+    for (let isComplete = false; !isComplete;) {
       const { data, transfer } = await next({ piece })
       if (data !== undefined) {
         const items = itemsOf(data)
@@ -102,7 +102,7 @@ export async function restore(
   const reader = new ArchiveReader(source)
   function* pieces(): Generator<Uint8Array> {
     const items = reader.items(folders)
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const { data, last } = nextPiece(items)
       yield data
       isOver = last

@@ -162,7 +162,7 @@ export class ArchiveReader {
   /** The blocks of a sparse file. Its map has a count, and then an offset and a length for each. */
   #map(end: number): number[] {
     const numbers: number[] = []
-    for (let rest = ''; numbers.length <= 2 * (numbers[0] ?? 0); ) {
+    for (let rest = ''; numbers.length <= 2 * (numbers[0] ?? 0);) {
       if (this.position >= end || rest.length > RECORD_BYTES) throw this.#damaged()
       const lines = (rest + this.#read(RECORD_BYTES).toString('latin1')).split('\n')
       rest = lines.pop() ?? ''

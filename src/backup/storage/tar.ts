@@ -116,7 +116,7 @@ export function readHeader(read: (length: number) => Buffer): Header | undefined
   if (first.size > 2 ** 20) return undefined
   const text = read(first.size + paddingOf(first.size)).toString('latin1', 0, first.size)
   const extended = new Map<string, string>()
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const length = Number.parseInt(text.slice(at, at + 8), 10)
     const [, key, value] = /^\d+ ([^=]+)=(.*)\n$/s.exec(text.slice(at, at + length)) ?? []
     if (key === undefined || value === undefined) return undefined

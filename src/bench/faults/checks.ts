@@ -107,7 +107,7 @@ function firstRunning(trial: Trial) {
 
 /** Whether no task was launched for a while, within the time-out. */
 async function launchesPause(trial: Trial): Promise<boolean> {
-  for (const endMs = performance.now() + trial.timeoutMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + trial.timeoutMs; performance.now() < endMs;) {
     const calls = callsFromNow(trial)
     if (!(await trial.until(() => calls().some(isLaunch), reactionMs))) return true
   }

@@ -78,7 +78,7 @@ export class Trial {
 
   async #poll<T>(find: () => T, ms: number): Promise<T> {
     const { signal } = this.#options
-    for (const endMs = performance.now() + ms; !find() && performance.now() < endMs; ) {
+    for (const endMs = performance.now() + ms; !find() && performance.now() < endMs;) {
       await sleep(pollMs, undefined, { signal })
       if (this.#failure !== undefined) throw this.#failure
     }

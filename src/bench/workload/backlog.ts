@@ -45,7 +45,7 @@ export class Backlog {
     if (queue.length === 0) return []
     const room = new Room(offer)
     const tasks: TaskInfo[] = []
-    for (let at = 0; at < Math.min(queue.length, jobsConsidered); ) {
+    for (let at = 0; at < Math.min(queue.length, jobsConsidered);) {
       const entry = queue[at]!
       const { job } = entry
       for (; entry.left > 0 && room.lacks(job.each).length === 0; entry.left--) {

@@ -187,7 +187,7 @@ async function observe(
 ): Promise<Omit<WorkloadResult, 'cpus'>> {
   const pass = async (step: string, ms: number, isDone = () => false) => {
     const endMs = performance.now() + ms
-    for (let leftMs = ms; leftMs > 0 && !stop.aborted && !isDone(); ) {
+    for (let leftMs = ms; leftMs > 0 && !stop.aborted && !isDone();) {
       const state = `${figure(100 * tally.utilisation)} % busy, ${figure(tally.tasksWaiting)} waiting`
       testbed.progress(step, `${Math.ceil(leftMs / 1000)} s left, ${state}`)
       await sleep(Math.min(sampleMs, leftMs), undefined, { signal: testbed.signal })

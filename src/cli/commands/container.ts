@@ -110,7 +110,7 @@ const run = command({
           `the container ${ref.name} already exists`,
           `Choose another name, or remove it: meseta container rm ${ref.name}`,
         )
-      for (let last = first; last.starting; ) last = await launch()
+      for (let last = first; last.starting;) last = await launch()
       if (detach) {
         terminal.out(`${ref.name}\n`)
         return exitCodes.ok

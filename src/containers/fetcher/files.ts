@@ -5,7 +5,7 @@ import type { FileHandle } from 'node:fs/promises'
 const chunkBytes = 1024 * 1024
 
 export async function* readAll(file: FileHandle): AsyncIterable<Uint8Array> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const { buffer, bytesRead } = await file.read({
       buffer: Buffer.allocUnsafe(chunkBytes),
       position,
@@ -21,7 +21,7 @@ export async function writeAll(file: FileHandle, chunks: AsyncIterable<Uint8Arra
   await file.truncate()
   let position = 0
   for await (const chunk of chunks) {
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       const { bytesWritten } = await file.write(chunk, offset, chunk.length - offset, position)
       offset += bytesWritten
       position += bytesWritten

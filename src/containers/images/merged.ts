@@ -42,7 +42,7 @@ export async function readImageText(layers: readonly string[], path: string): Pr
   const root = layers.toReversed()
   const parents: string[][] = []
   const names = path.split('/')
-  for (let links = 0; names.length > 0 && links <= linksMax; ) {
+  for (let links = 0; names.length > 0 && links <= linksMax;) {
     const name = names.shift() ?? ''
     if (name === '..') parents.pop()
     if (['', '.', '..'].includes(name)) continue

@@ -114,14 +114,14 @@ export function roomOf({ size, blocks }: fs.Stats | fs.BigIntStats): number {
 }
 
 export function writeFully(descriptor: number, data: Uint8Array, position: number): void {
-  for (let at = 0; at < data.length; )
+  for (let at = 0; at < data.length;)
     at += fs.writeSync(descriptor, data, at, data.length - at, position + at)
 }
 
 /** Shorter only at the end of the file. */
 export function readFully(descriptor: number, position: number, length: number): Buffer {
   const data = Buffer.allocUnsafe(length)
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const count = fs.readSync(descriptor, data, at, length - at, position + at)
     if (count === 0) return data.subarray(0, at)
     at += count

@@ -40,7 +40,7 @@ export async function storeChange<T>(
   const stored = await host.ports.cluster.withAuthority(host.connection, async (state) => {
     const endMs = host.ports.clock.monotonic() + changeTimeoutMs
     const sent: Array<Attempt<T>> = []
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const outcome = await tryChange(
         host,
         state,

@@ -11,7 +11,7 @@ const runsMax = 120
 export async function shrinkQueue(whole: QueuePlan, rule: string): Promise<Outcome> {
   let best = { plan: whole, outcome: await runQueue(whole, {}, rule) }
   let runs = 0
-  for (let before: QueuePlan | undefined; before !== best.plan && runs < runsMax; ) {
+  for (let before: QueuePlan | undefined; before !== best.plan && runs < runsMax;) {
     before = best.plan
     // After a success, the same index names the next change.
     for (let index = 0; runs < runsMax; runs++) {

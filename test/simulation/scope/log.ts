@@ -199,7 +199,7 @@ async function readAll(w: World, ask: Ask) {
   await sure(w, ask, CatchUp, {})
   const { begin, learned } = await sure(w, ask, Positions, {})
   const entries = new Map<number, string>()
-  for (let from = begin; from <= learned; ) {
+  for (let from = begin; from <= learned;) {
     const part = await sure(w, ask, Read, { from, to: learned })
     for (const { position, data } of part.entries) entries.set(position, text(data))
     from = part.next

@@ -222,7 +222,7 @@ class Operator {
     if (started === undefined || type === 'move') return started !== undefined
     if (type === 'load') this.writers.requested.set(data, Object.values(files).flat())
     let last: string | undefined
-    for (let piece = 0; ; ) {
+    for (let piece = 0; ;) {
       const sent = type === 'load' && piece === 0 && { data: saved }
       const call = { name: subject.name, id: started.transfer.id, piece, ...sent }
       const answer = await this.#change('CONTINUE_TRANSFER', call)

@@ -38,7 +38,7 @@ function many(count: number, name = 'm') {
 /** Turns until all have had their heartbeat, with what was sent in each. */
 function round({ peers, sent }: ReturnType<typeof many>): number[] {
   const turns: number[] = []
-  for (let isAll = false; !isAll; ) {
+  for (let isAll = false; !isAll;) {
     const before = sent.length
     isAll = peers.beat()
     turns.push(sent.length - before)

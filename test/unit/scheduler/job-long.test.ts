@@ -46,7 +46,7 @@ function yearOf(given: object, { dies = 0, seed = 'year' } = {}) {
   let job = load(written)
   const launched: number[] = []
   const schedule = scheduleOf(job.document, job.anchor_ms)
-  for (let nowMs = beginMs; nowMs < endMs; ) {
+  for (let nowMs = beginMs; nowMs < endMs;) {
     const context = { nowMs, schedule, job: () => undefined }
     while (settle(job, context));
     const { pending, nextEvaluationMs } = decide(job, context)
