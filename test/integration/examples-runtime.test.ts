@@ -57,7 +57,7 @@ test('a node says so when a forgotten promise ends it', async () => {
 
 test('authors test their actors without a broker', async () => {
   const lines = await run(copies, 'greeter.test.mjs')
-  assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
+  assert.ok(lines.includes('ℹ pass 1') && lines.includes('ℹ fail 0'), lines.join('\n'))
 })
 
 for (const [page, file] of [
@@ -68,7 +68,7 @@ for (const [page, file] of [
   test(`the actors of ${page} pass their test`, async () => {
     saveFilesOf(page, copies)
     const lines = await run(copies, file)
-    assert.ok(lines.includes('# pass 1') && lines.includes('# fail 0'), lines.join('\n'))
+    assert.ok(lines.includes('ℹ pass 1') && lines.includes('ℹ fail 0'), lines.join('\n'))
   })
 
 test('the command hosts a module of your own, with its options', async () => {

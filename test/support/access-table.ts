@@ -414,7 +414,7 @@ export const marathonRouteRows: readonly RouteRow[] = [
   [`PATCH /apps/${name}`, 'changes', 'hide or user', { instances: 3 }],
   [`POST /apps/${name}/restart`, 'changes', 'hide or user'],
   [`DELETE /queue/${name}/delay`, 'changes', 'hide or user'],
-  [`DELETE /deployments/${name}.2`, 'changes', 'hide or user'],
+  ['DELETE /deployments/{deployment}', 'changes', 'hide or user'],
   ['POST /groups', 'changes', 'user', { id: '/team', apps: [fresh] }],
   ['PUT /groups/team', 'changes', 'user', { apps: [fresh] }],
   ['PUT /groups/books/versions/2020-01-01T00:00:00.000Z', 'changes', 'hide or deny'],

@@ -70,6 +70,8 @@ export class Client {
   readonly cluster: Described
   target: Target = { agent: '', framework: '', task: '', container: '' }
   readonly #connections = new Map<string, NatsConnection>()
+  /** Marathon's id of the update that `restoreWork` has begun. */
+  #deployment = ''
   /** It gives up an idle connection before the gateway does. */
   readonly #agent = new Agent({ keepAlive: true, timeout: 1000 })
 
@@ -158,6 +160,8 @@ export class Client {
     const job = { ...unplaceable, secrets: { KEY: name } }
     await apply({ service: { [name]: { ...unplaceable, count: 0 } }, job: { [name]: job } })
     await apply({ service: { [name]: { ...unplaceable, count: 1, mem: 48 } } })
+    const { deployments } = (await this.asAdmin(of.workCall, 'GET_SERVICE', { name })).get_service
+    this.#deployment = `${name}.${Math.round(deployments.at(-1).started * 1000)}`
   }
 
   /** Adds the group `books`. Going back to its first version removes the second app. */
@@ -187,7 +191,7 @@ export class Client {
 
   async overHttp(login: string, line: string, body?: unknown, more = {}): Promise<Outcome> {
     const sandbox = `/frameworks/${this.target.framework}/executors/${this.target.task}/runs/latest`
-    const values: Record<string, string> = { ...this.target, sandbox }
+    const values: Record<string, string> = { ...this.target, sandbox, deployment: this.#deployment }
     const filled = (text: string) =>
       text.replaceAll(/\{(\w+)\}/g, (_, key) => values[key] as string)
     const [method = '', path = ''] = filled(line).split(' ')

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { build } from 'esbuild'
+import { includeJsonc } from '../../../src/packages/bundle.mjs'
 import { readState } from '../../../src/security/broker/store.ts'
 import { readTokens } from '../../../src/security/http/token-file.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -41,6 +42,7 @@ test('commands that find the lock of a dead one take turns', { timeoutMs: 60_000
     bundle: true,
     platform: 'node',
     format: 'esm',
+    plugins: [includeJsonc(join(import.meta.dirname, '../../..'))],
   })
   const { pid: dead } = spawnSync('true')
   const round = new Int32Array(new SharedArrayBuffer(4))
