@@ -54,8 +54,12 @@ export async function readNode(
 }
 
 /** All nodes that answer, by name. Only those that are too old to tell their kind come with their actors. */
-export async function briefNodesOf(client: ClusterClient): Promise<NodeInfo[]> {
-  const names = await discover(client, { ...patient, first: quick.first, next: quick.next })
+export async function briefNodesOf(
+  client: ClusterClient,
+  pace: 'quick' | 'patient' = 'quick',
+): Promise<NodeInfo[]> {
+  const { next } = pace === 'quick' ? quick : patient
+  const names = await discover(client, { ...patient, first: quick.first, next })
   return askEach(names, async (name) => {
     const subject = client.subjects.nodeActors(name)
     const brief = (await client.request(subject, { actors_max: 0 })) as NodeInfo

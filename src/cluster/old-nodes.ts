@@ -38,6 +38,11 @@ export function isOfCluster({ kind, actors }: NodeInfo): boolean {
   return actors.some(({ id }) => clusterActors.includes(id))
 }
 
+export function isOfKind({ kind, actors }: NodeInfo, wanted: string): boolean {
+  if (kind !== undefined) return kind === wanted
+  return actors.some(({ id }) => id === wanted || id === `${wanted}-election`)
+}
+
 /**
  * Asks every node. Masters, agents and proxies may not do that with their own logins.
  * @param ownKind nodes of this kind count too, because they may share a log
@@ -45,9 +50,12 @@ export function isOfCluster({ kind, actors }: NodeInfo): boolean {
 export async function releasesOfNodes(
   client: ClusterClient,
   ownKind?: string,
-): Promise<NodeRelease[]> {
-  const nodes = await briefNodesOf(client)
-  return nodes.filter((each) => isOfCluster(each) || (ownKind && each.kind === ownKind))
+): Promise<NodeInfo[]> {
+  const counts = (each: NodeInfo) => isOfCluster(each) || (ownKind && each.kind === ownKind)
+  const nodes = (await briefNodesOf(client)).filter(counts)
+  if (!nodes.some((each) => isTooOld(each.version))) return nodes
+  // A refusal must name them all, also those on busy hosts.
+  return (await briefNodesOf(client, 'patient')).filter(counts)
 }
 
 /** All that the login of an agent may ask. Undefined if no master leads. */
@@ -98,6 +106,6 @@ export function refuseOldNodes(nodes: readonly NodeRelease[]): void {
     'NEEDS_OPERATOR',
     `Meseta ${version} cannot run beside nodes older than ${oldestNeighbour}: ${releasesText(old)}`,
     `Install Meseta ${oldestNeighbour} on all nodes first, one release at a time, and then this release. ` +
-      'Or stop all nodes, and start them all with this release. See docs/operate/upgrading.md.',
+      'Or stop the named nodes, and start them again with this release. See docs/operate/upgrading.md.',
   )
 }

@@ -113,16 +113,25 @@ test('all nodes move at once, although the registry lists an old agent', slow, a
   await cluster().agentsActive(1)
 })
 
-test('an old agent cannot register, and blocks others only while it runs', slow, async () => {
-  await besideOld(startLine('late', 'agent', '--hostname', 'late'), async (log) => {
-    const isTold = () => /late runs Meseta 0\.2\.0, .* upgrade it first/.test(log())
-    await until(isTold, { what: 'the refusal', ...soon })
-    assert.is((await cluster().client.master(GetAgents)).get_agents.agents.length, 1)
-    assertRefused(await meseta(startLine('s1', 'scheduler'), env()), /: late \(/)
-    assert.match((await meseta(['doctor'], env())).stdout, /bad +these nodes are older .*: late \(/)
-  })
-  await assertStarts(startLine('s1', 'scheduler'))
-})
+test(
+  'an old agent cannot register, and keeps no node of an upgraded cluster from starting',
+  slow,
+  async () => {
+    await besideOld(startLine('late', 'agent', '--hostname', 'late'), async (log) => {
+      const isTold = () => /late runs Meseta 0\.2\.0, .* upgrade it first/.test(log())
+      await until(isTold, { what: 'the refusal', ...soon })
+      assert.is((await cluster().client.master(GetAgents)).get_agents.agents.length, 1)
+      await assertStarts(startLine('s1', 'scheduler'))
+      assert.match(
+        (await meseta(['doctor'], env())).stdout,
+        /bad +these nodes are older .*: late \(/,
+      )
+      // The only master starts again, although no leader vouches for the cluster meanwhile.
+      await cluster().replaceAll(mesetaCommand())
+      await cluster().agentsActive(1)
+    })
+  },
+)
 
 test('an old master cannot become a member', slow, async () => {
   await besideOld(startLine('m2', 'master', '--no-log-auto-initialize'), async () => {

@@ -14,6 +14,7 @@ import { serveControl } from '../files/control.ts'
 import type { Host } from '../files/host.ts'
 import { claimHost } from '../files/identity.ts'
 import { proxyLaunch } from '../files/proxy-process.ts'
+import { admitOnce } from '../machine/admission.ts'
 import { serviceManager } from '../node/systemd.ts'
 import { systemBackupPorts } from '../ports/backups.ts'
 import { endTasks } from '../setup/wipe.ts'
@@ -32,7 +33,7 @@ export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Pr
   // Audit records must not attribute the daemon's changes to the person who has started it.
   delete process.env.SUDO_USER
   claimHost(host)
-  await passGate(host)
+  await admitOnce(host.directory, () => passGate(host))
   const { startDaemon } = (await importFile(installedFile('actors/daemon/index'))) as {
     startDaemon(options: DaemonOptions): Promise<RunningDaemon>
   }

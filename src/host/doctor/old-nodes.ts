@@ -26,7 +26,7 @@ export function* checkOldNodes(
     yield {
       check: 'old-nodes',
       level: 'bad',
-      what: `these nodes are older than ${oldestNeighbour}, and keep nodes of this release from starting: ${releasesText(refused)}`,
+      what: `these nodes are older than ${oldestNeighbour}, and cannot work with this release: ${releasesText(refused)}`,
       next: 'Stop them, or upgrade them. See docs/operate/upgrading.md.',
     }
   const ofUsers = [...nodes.filter((each) => !isOfCluster(each)), ...confined]

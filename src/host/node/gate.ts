@@ -1,6 +1,8 @@
 /** Keeps a node out of a cluster that still has nodes from before the previous release. */
+import type { NodeInfo } from '../../../protocol/node.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import {
+  isOfKind,
   type NodeRelease,
   refuseOldNodes,
   releaseOfLeader,
@@ -8,7 +10,7 @@ import {
   releasesOfNodes,
 } from '../../cluster/old-nodes.ts'
 import { hasOwnAccount, isIssued } from '../../security/broker/tokens.ts'
-import { version } from '../../version.ts'
+import { isTooOld, version } from '../../version.ts'
 
 /**
  * @param kind the name of the node's module
@@ -30,10 +32,21 @@ async function visibleReleases(
   const isLimited = isIssued(login)
   if (isLimited && hasOwnAccount(login)) return []
   if (kind === 'master' && isLimited) return releasesKnownToLeader(client)
-  if (kind !== 'agent') return releasesOfNodes(client, kind)
+  if (kind !== 'agent') return unlessKeptOut(client, kind, await releasesOfNodes(client, kind))
   const leader = await releaseOfLeader(client)
   // Thousands of agents may start at once, so they cannot each ask all nodes. A leader of this
   // release has passed the gate itself, and an agent never registers with one that is too old.
   if (leader === undefined || leader.version === version) return []
   return isLimited ? [leader] : releasesOfNodes(client, kind)
+}
+
+/** A leader of this release refuses old agents, so beside it only the nodes of the same kind matter. */
+async function unlessKeptOut(
+  client: ClusterClient,
+  kind: string,
+  nodes: NodeInfo[],
+): Promise<NodeRelease[]> {
+  const old = nodes.filter((each) => isTooOld(each.version))
+  if (old.length === 0 || (await releaseOfLeader(client))?.version !== version) return old
+  return old.filter((each) => isOfKind(each, kind))
 }

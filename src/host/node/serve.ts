@@ -29,6 +29,7 @@ import {
 import type { Log } from '../../runtime/ports.ts'
 import { canIssueRuns } from '../../security/broker/runs.ts'
 import { claimsOf, isIssued } from '../../security/broker/tokens.ts'
+import { admitOnce } from '../machine/admission.ts'
 import { refuseCopies, withFormerHostnames } from './copies.ts'
 import { passGate } from './gate.ts'
 import { watchForHangs } from './hang-timeout.ts'
@@ -44,6 +45,7 @@ import {
   retryTimeoutMs,
 } from './host.ts'
 import { HotRestart } from './hot-restart.ts'
+import { builtInModules } from './modules.ts'
 import { storesOpened } from './opening.ts'
 import { Parent, takeTurns } from './parent.ts'
 import { reportReadiness } from './ready-file.ts'
@@ -292,7 +294,10 @@ async function requirePlace(
   )
   try {
     await refuseDuplicate(client, hosting)
-    await passGate(client, module.name, login)
+    // The directory of a custom module is its own.
+    const isBuiltIn = builtInModules.some((name) => name === module.name)
+    const directory = (isBuiltIn && (options.work_dir as string | undefined)) || undefined
+    await admitOnce(directory, () => passGate(client, module.name, login))
     const ask = (subject: string, request: object) =>
       client.request(subject, request, duplicateTimeoutMs).catch(() => undefined)
     const objection = await module.objection?.(options, { cluster, node, ask })

@@ -24,7 +24,7 @@ const ofAgent =
   )
 /** Not `backups`, nor the directories of nodes that were started by hand. */
 const ofHost =
-  /^(?:(?:removed-|retired-)?server(?:-.+)?|servers\.json|agent\.(?:creds|servers\.json)|proxy|draft-.+|daemon\..+)$/
+  /^(?:(?:removed-|retired-)?server(?:-.+)?|servers\.json|agent\.(?:creds|servers\.json)|proxy|release|draft-.+|daemon\..+)$/
 /** The settings that the host has written, before the first section. */
 const linesOfCluster = /(?<!^\s*\[[\s\S]*)^(?:cluster|nats[-_](?:credentials|url))\s*=.*\n?/gm
 
