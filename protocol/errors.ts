@@ -226,7 +226,8 @@ export const errors = {
   },
   LOG_POSITION: {
     message: 'Position {position} of the log {log} cannot be used: {reason}.',
-    advice: 'Ask the replica for its positions, and let it catch up if it is behind.',
+    advice:
+      'If the log now begins later, discard what you have read, and start again at `details.begin`. If the replica is behind, let it catch up.',
   },
   LOG_BUSY: {
     message: 'The log {log} has {limit} {what} waiting.',

@@ -24,12 +24,16 @@ const READ_TIMEOUT_MS = 30_000
 const ELECTIONS_MAX = 10
 const PAUSE_MS = 200
 const FOLLOW_MS = 500
+const NEW_STATE =
+  'Start a new state on empty directories, and use "meseta store restore". For a service, first use "meseta service rm" and "meseta service wipe", and apply it again'
 /** A confirmation that fails closes the state by itself. */
 const NOTHING: Operation = { run: () => {}, fail: () => {} }
 
 /** Runs the request once the state is open. */
 export function whenOpen(state: StateActor, operation: Operation, cx: Context): void {
   if (state.phase === 'open') operation.run()
+  // Another election would stop at the same entry.
+  else if (state.catalog.fault !== undefined) operation.fail(state.catalog.fault)
   else if (enqueue(state, state.queue, operation) && state.phase === 'idle') {
     state.phase = 'opening'
     state.term++
@@ -145,8 +149,10 @@ function readTo(state: StateActor, to: number, cx: Context, then: (error?: Failu
     for (const { position, data } of outcome.value.entries) {
       const entry = decodeRecord(data)
       if (!entry.ok) {
-        const reason = `the entry is not a change of a variable: ${entry.error}`
+        const reason = `the entry is not a change of a variable (${entry.error}), so the state serves nothing. ${NEW_STATE}`
+        const isKnown = catalog.fault !== undefined
         catalog.fault = failure('LOG_POSITION', { log: state.writer, position, reason })
+        if (!isKnown) cx.log('error', catalog.fault.message)
         return then(catalog.fault)
       }
       // A state that follows is large, and its users read few of the values in its batches.

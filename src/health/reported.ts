@@ -20,9 +20,9 @@ const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
       'Remove entities or variables. Or raise variablesMax in its module, and give its nodes more memory.',
   },
   'state-unreadable': {
-    cause: (count) => `has a state that cannot read ${count} of its own variables`,
+    cause: () => 'has a state that cannot read some or all of its own variables',
     next: (service) =>
-      `"meseta entity stuck --service ${service}" and the log of its nodes name them. Set or remove them, or restore a backup.`,
+      `"meseta entity stuck --service ${service}" and the log of its nodes say what is lost, and what to do.`,
   },
   'storage-nearly-full': {
     cause: (percent) => `uses ${percent} % of its storage for its state`,

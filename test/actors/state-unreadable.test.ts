@@ -109,9 +109,12 @@ test('is healed when somebody sets or removes it', async () => {
 })
 
 test('includes a state that cannot read an entry of its log', async () => {
-  const { ask, problems } = await damagedState(bytes('no record'))
+  const { ask, outcome, problems } = await damagedState(bytes('no record'))
   assert.equal(await problems(), { 'state-unreadable': 1 })
   assert.match((await ask(LocateState, {})).fault, 'is not a change of a variable')
+  const { promised } = await ask(Positions, {}, 'state-log')
+  assert.match((await outcome(ListVariables, {})).error.message, 'Start a new state')
+  assert.is((await ask(Positions, {}, 'state-log')).promised, promised)
 })
 
 const count = { actions: assign({ count: ({ context }) => context.count + 1 }) }

@@ -129,7 +129,7 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
     /shop has 3 of the 3 replicas of its state on a.*"meseta service move shop 1" and "meseta service move shop 2"/,
   ],
   'state-nearly-full': [reporting({ 'state-nearly-full': 85 }), /85 % .*variablesMax/],
-  'state-unreadable': [reporting({ 'state-unreadable': 2 }), /cannot read 2 of its own variables/],
+  'state-unreadable': [reporting({ 'state-unreadable': 2 }), /cannot read some or all of its own/],
   'storage-nearly-full': [reporting({ 'storage-nearly-full': 90 }), /90 % of its storage/],
   'entities-unreadable': [reporting({ 'entities-unreadable': 6 }), /cannot read 6 entities/],
   'entities-set-aside': [reporting({ 'entities-set-aside': 1 }), /set 1 entity aside/],

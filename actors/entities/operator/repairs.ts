@@ -164,7 +164,7 @@ function shown(event: Uint8Array): Pick<StuckItem, 'event'> {
 async function notices({ state, labels }: ServiceAccess): Promise<TypeNotice[]> {
   const { fault, unreadable } = await state.ask(LocateState, {})
   const ofState = { type: ALL_TYPES, kind: 'unreadable-state' } as const
-  if (fault !== undefined) return [{ ...ofState, count: 1, reason: fault }]
+  if (fault !== undefined) return [{ ...ofState, count: 1, reason: fault.replace(/\.$/, '') }]
   const found: TypeNotice[] = []
   if (unreadable !== undefined) {
     const { count, names } = unreadable

@@ -89,7 +89,9 @@ export const stuck = command({
             return terminal.out(render(listing, rows))
           }
           const tables = notices.length > 0 ? [render(noticeListing, notices)] : []
-          terminal.out([render(listing, rows), ...tables].join('\n'))
+          const isUnreadable = notices.some(({ kind }) => kind === 'unreadable-state')
+          if (rows.length > 0 || !isUnreadable) tables.unshift(render(listing, rows))
+          terminal.out(tables.join('\n'))
           if (given.operands.length === 2 && rows.length === 0)
             terminal.note(
               'To see the messages that it has sent, and that wait elsewhere, add --sent.',
@@ -259,7 +261,7 @@ const nextSteps: Readonly<Record<StuckItem['kind'] | Notice['kind'], string>> = 
   unhosted:
     'if its label has changed, change it back. If the type is no longer needed, host it once more and remove its entities.',
   'unreadable-state':
-    'discard the messages and remove the entities that are listed, and set or remove other variables with "meseta store". Or restore a backup.',
+    'for lost values, discard the listed messages, remove the listed entities, and use "meseta store" for other variables. Otherwise follow the reason.',
 }
 
 const noticeListing: Listing<Notice> = {
