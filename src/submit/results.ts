@@ -6,6 +6,8 @@ import { join, posix } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { ListFiles } from '../../protocol/operator/index.ts'
 import type { RunTask } from '../../protocol/work/index.ts'
+import { entriesBelow } from '../adapters/storage/tree.ts'
+import { attempt } from '../base/attempt.ts'
 import { counted } from '../base/counted.ts'
 import { forEachAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
@@ -98,7 +100,7 @@ async function filesOfTasks(directory: string, tasks: readonly RunTask[]): Promi
   for (const name of await readdir(directory).catch(() => [])) {
     const folder = join(directory, name)
     if (!own.has(name) && !(/^\d+$/.test(name) && existsSync(join(folder, 'stdout')))) continue
-    const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => [])
+    const entries = attempt(() => entriesBelow(folder)) ?? []
     for (const entry of entries) if (entry.isFile()) files.push(join(entry.parentPath, entry.name))
   }
   return files

@@ -1,10 +1,11 @@
 /** No store, log, event, answer or archive of a cluster holds the secrets of its tasks. */
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetExecutors, GetState, GetTasks } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { entriesBelow } from '../../src/adapters/storage/tree.ts'
 import { connectScheduler } from '../../src/framework/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta } from '../support/meseta.ts'
@@ -43,7 +44,7 @@ function tasksFor({ agent_id }: Offer): TaskInfo[] {
 
 /** Regular files only: reading a task's pipe would take its output and block until it ends. */
 function filesIn(directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true, recursive: true })
+  return entriesBelow(directory)
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
 }

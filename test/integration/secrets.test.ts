@@ -1,8 +1,9 @@
 /** Secrets of tasks: where they are, and where they never are. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { systemDisk } from '../../src/adapters/storage/disk.ts'
+import { entriesBelow } from '../../src/adapters/storage/tree.ts'
 import { seal } from '../../src/security/secrets/index.ts'
 import { ContainerLab, type LabTask } from '../support/container-lab.ts'
 import { dockerArchive } from '../support/image.ts'
@@ -75,7 +76,7 @@ const output = ({ sandbox }: LabTask) => readFileSync(join(sandbox, 'stdout'), '
 
 /** Files of a directory that hold the text; links are not followed. */
 function filesWith(text: string, directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true, recursive: true })
+  return entriesBelow(directory)
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .filter((path) => readFileSync(path).includes(text))

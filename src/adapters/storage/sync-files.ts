@@ -17,6 +17,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { lock } from './lock-file.ts'
+import { entriesBelow } from './tree.ts'
 import { rewrite, syncToDisk, writeWhole } from './whole-file.ts'
 
 export interface FileOwner {
@@ -74,8 +75,9 @@ export const systemFiles: SyncFiles = {
     mkdirSync(dirname(path), { recursive: true })
     mkdirSync(path, { recursive: true, mode: 0o700 })
     if (owner === undefined || statSync(path).uid === owner.uid) return
-    for (const name of [...readdirSync(path, { recursive: true, encoding: 'utf8' }), '.'])
-      lchownSync(join(path, name), owner.uid, owner.gid)
+    for (const { parentPath, name } of entriesBelow(path))
+      lchownSync(join(parentPath, name), owner.uid, owner.gid)
+    lchownSync(path, owner.uid, owner.gid)
   },
   shareDirectory(path, reader) {
     if (reader === undefined) return
