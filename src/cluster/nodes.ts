@@ -59,7 +59,7 @@ export async function briefNodesOf(
   pace: 'quick' | 'patient' = 'quick',
 ): Promise<NodeInfo[]> {
   const { next } = pace === 'quick' ? quick : patient
-  const names = await discover(client, { ...patient, first: quick.first, next })
+  const names = await discover(client, { ...patient, first: quick.first, next, mayBeDenied: true })
   return askEach(names, async (name) => {
     const subject = client.subjects.nodeActors(name)
     const brief = (await client.request(subject, { actors_max: 0 })) as NodeInfo
@@ -83,7 +83,7 @@ async function askEach(
 /** Names of the nodes of this cluster that answer before a quiet period. */
 async function discover(
   { connection, subjects }: ClusterClient,
-  discovery: typeof quick,
+  discovery: typeof quick & { readonly mayBeDenied?: boolean },
 ): Promise<string[]> {
   const inbox = `_INBOX.actor.${crypto.randomUUID()}`
   const names = new Set<string>()
@@ -113,7 +113,8 @@ async function discover(
       if (metadata?.cluster === subjects.cluster && metadata.node !== undefined)
         names.add(metadata.node)
     })
-    connection.onStatus(({ type }) => type === 'denied' && end())
+    // Other callers end with the refusal, and must not report an empty cluster first.
+    if (discovery.mayBeDenied) connection.onStatus(({ type }) => type === 'denied' && end())
     connection.publish(`$SRV.PING.${nodeServiceName}`, encode({}, 'json'), inbox)
   })
   return [...names].sort()

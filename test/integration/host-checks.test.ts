@@ -32,7 +32,7 @@ test('doctor reports an agent that keeps exiting', async () => {
   const { host } = new Server('two', await freePorts())
   assert.equal(await checkDaemon(host), [])
   const waiting = { reason: 'agent-two ended (exit 78)', isLasting: true }
-  const close = await serveControl(host, () => ({ pid: process.pid, waiting }))
+  const close = await serveControl(host, () => ({ pid: process.pid, waiting, restarts: [] }))
   const [finding] = await checkDaemon(host).finally(close)
   assert.is(finding?.level, 'bad')
   assert.match(`${finding?.what} ${finding?.next}`, /exit 78.*daemon\.log/)
