@@ -2,7 +2,6 @@
  * Entities on a secure cluster of three hosts, under 2,000 callers on a fourth. The host that serves the state is frozen,
  * and then cut off. It checks that no transfer is lost, and prints how soon the rate returns.
  */
-import { loadavg } from 'node:os'
 import { type Host, Hosts, hostsProblem, type Started } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
@@ -10,6 +9,7 @@ import { type Instance, soon } from './support/cluster.ts'
 
 const LOAD = { callers: 2000, accounts: 10_000, service: 'bank' }
 const FAULT_MS = 20_000
+const WATCH_MS = 45_000
 /** A rate is the mean of this many seconds. */
 const WINDOW = 5
 const BACK_AT = 0.8
@@ -48,16 +48,24 @@ function reportAfter(ms: number) {
   return until(found, { what: `a report: ${callers.stderr}`, timeoutMs: 300_000, intervalMs: 500 })
 }
 
-/** How long after a time the first window begins whose rate is back. */
-async function secondsUntilBack(sinceMs: number, rate: number): Promise<number> {
-  const firstBack = () => {
-    const later = reports().filter(({ ms }) => ms >= sinceMs)
-    return later.find(
-      (from, at) => later[at + WINDOW] && rateOf(from, later[at + WINDOW]) >= BACK_AT * rate,
-    )
-  }
-  const { ms } = await until(firstBack, { what: 'the rate', timeoutMs: 300_000, intervalMs: 500 })
-  return (ms - sinceMs) / 1000
+/** Causes a fault, and prints how soon after its end the first window begins whose rate is back. */
+async function measure(host: Host, begin: string, end: string): Promise<void> {
+  const before = reports().slice(-2 * WINDOW - 1)
+  const rate = rateOf(before[0], before.at(-1))
+  await host[begin]()
+  await reportAfter(Date.now() + FAULT_MS)
+  await host[end]()
+  const endMs = Date.now()
+  await reportAfter(endMs + WATCH_MS)
+  const all = reports().filter(({ ms }) => ms >= before.at(-1).ms)
+  const back = all.find(
+    (from, at) =>
+      from.ms >= endMs && all[at + WINDOW] && rateOf(from, all[at + WINDOW]) >= BACK_AT * rate,
+  )
+  const when = back ? `${((back.ms - endMs) / 1000).toFixed(1)} s after its end` : 'never'
+  say(`${begin}: back at ${BACK_AT} of ${rate.toFixed()} transfers/s ${when}`)
+  const rates = all.slice(1).map((to, at) => rateOf(all[at], to).toFixed())
+  say(`each second from its start: ${rates.join(' ')}`)
 }
 
 async function start(): Promise<void> {
@@ -85,33 +93,16 @@ test.skipIf(hostsProblem())(
     const instances: Instance[] = (await json('service info bank')).instances
     const { hostname } = instances.find(({ index }) => index === 0)!
     const host = servers.find(({ name }) => name === hostname)!
-    const warm = await reportAfter(Date.now() + 30_000)
-    const rate = rateOf(warm, await reportAfter(warm.ms + 15_000))
-    say(`before: ${rate.toFixed()} transfers/s, load ${loadavg()[0]!.toFixed(1)}`)
-    for (const [begin, end] of [
-      ['freeze', 'thaw'],
-      ['cut', 'heal'],
-    ] as const) {
-      await host[begin]()
-      await reportAfter(Date.now() + FAULT_MS)
-      await host[end]()
-      const seconds = await secondsUntilBack(Date.now(), rate)
-      say(`${begin}: back at ${BACK_AT} of that ${seconds.toFixed(1)} s after its end`)
-      await reportAfter(Date.now() + 15_000)
-    }
-    say(
-      `each second: ${reports()
-        .slice(1)
-        .map((to, at) => rateOf(reports()[at], to).toFixed())
-        .join(' ')}`,
-    )
+    await reportAfter(Date.now() + WATCH_MS)
+    await measure(host, 'freeze', 'thaw')
+    await measure(host, 'cut', 'heal')
     callers.child.stdin.end()
     const last = await until(() => reports().find(({ wrong }) => wrong), {
       what: 'the accounts',
       timeoutMs: 600_000,
       intervalMs: 1000,
     })
-    say(`${last.acknowledged} transfers, ${last.repeated} sent again by their callers`)
+    say(`${last.acknowledged} transfers`)
     assert.equal(last.wrong, [])
   },
 )

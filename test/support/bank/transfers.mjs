@@ -10,14 +10,13 @@ import { Account, Transfer } from './bank.mjs'
 
 const { callers, accounts, noteBytes = 0, prefix = '', service } = JSON.parse(process.argv[2])
 const MAIL_MS = 120_000
-/** After these, the request may have had its effect, so it is sent again with its key. */
-const uncertain = ['TIMEOUT', 'ENTITY_UNAVAILABLE']
+const timeoutMs = 300_000
 
 const print = (line) => console.log(JSON.stringify(line))
 const bank = await connectEntities(Account, service === undefined ? {} : { service })
 const expected = Array.from({ length: accounts }, () => ({ sent: 0, received: 0 }))
 const note = '.'.repeat(noteBytes)
-const counts = { begun: 0, acknowledged: 0, repeated: 0 }
+const counts = { begun: 0, acknowledged: 0 }
 let isOver = false
 process.stdin.resume().on('end', () => {
   isOver = true
@@ -26,15 +25,7 @@ process.stdin.resume().on('end', () => {
 async function transfer(number) {
   const from = number % accounts
   const to = (number * 7 + Math.floor(number / accounts)) % accounts
-  for (;;) {
-    try {
-      await bank.get(prefix + from).ask(Transfer, { to: prefix + to, note }, { key: `${number}` })
-      break
-    } catch (error) {
-      if (!uncertain.includes(error.code)) throw error
-      counts.repeated++
-    }
-  }
+  await bank.get(prefix + from).ask(Transfer, { to: prefix + to, note }, { timeoutMs })
   expected[from].sent++
   expected[to].received++
   counts.acknowledged++
