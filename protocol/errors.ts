@@ -227,7 +227,7 @@ export const errors = {
   LOG_POSITION: {
     message: 'Position {position} of the log {log} cannot be used: {reason}.',
     advice:
-      'If the log now begins later, discard what you have read, and start again at `details.begin`. If the replica is behind, let it catch up.',
+      'Follow the reason if it names a step. A reader that gets `details.begin` must discard what it has read, and start again there. A replica that is behind must catch up.',
   },
   LOG_BUSY: {
     message: 'The log {log} has {limit} {what} waiting.',

@@ -25,7 +25,7 @@ const ELECTIONS_MAX = 10
 const PAUSE_MS = 200
 const FOLLOW_MS = 500
 const NEW_STATE =
-  'Start a new state on empty directories, and use "meseta store restore". For a service, first use "meseta service rm" and "meseta service wipe", and apply it again'
+  'If you have saved it, start a new state on empty directories, and use "meseta store restore" once that runs. For a service, first use "meseta service rm" and "meseta service wipe", and apply it again'
 /** A confirmation that fails closes the state by itself. */
 const NOTHING: Operation = { run: () => {}, fail: () => {} }
 

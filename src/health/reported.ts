@@ -22,7 +22,7 @@ const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
   'state-unreadable': {
     cause: () => 'has a state that cannot read some or all of its own variables',
     next: (service) =>
-      `"meseta entity stuck --service ${service}" and the log of its nodes say what is lost, and what to do.`,
+      `"meseta entity stuck --service ${service}" and the standard error of its nodes say what is lost, and what to do.`,
   },
   'storage-nearly-full': {
     cause: (percent) => `uses ${percent} % of its storage for its state`,

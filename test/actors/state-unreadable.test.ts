@@ -113,7 +113,7 @@ test('includes a state that cannot read an entry of its log', async () => {
   assert.equal(await problems(), { 'state-unreadable': 1 })
   assert.match((await ask(LocateState, {})).fault, 'is not a change of a variable')
   const { promised } = await ask(Positions, {}, 'state-log')
-  assert.match((await outcome(ListVariables, {})).error.message, 'Start a new state')
+  assert.match((await outcome(ListVariables, {})).error.message, 'start a new state')
   assert.is((await ask(Positions, {}, 'state-log')).promised, promised)
 })
 

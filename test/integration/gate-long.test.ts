@@ -126,8 +126,10 @@ test(
         (await meseta(['doctor'], env())).stdout,
         /bad +these nodes are older .*: late \(/,
       )
-      // The only master starts again, although no leader vouches for the cluster meanwhile.
-      await cluster().replaceAll(mesetaCommand())
+      // A gateway and the only master start again, although no master leads.
+      await cluster().kill('master')
+      await assertStarts(['start', 'gateway', '--listen', '127.0.0.1:0'])
+      await cluster().start('master')
       await cluster().agentsActive(1)
     })
   },

@@ -40,13 +40,19 @@ async function visibleReleases(
   return isLimited ? [leader] : releasesOfNodes(client, kind)
 }
 
-/** A leader of this release refuses old agents, so beside it only the nodes of the same kind matter. */
+/**
+ * A leader of this release refuses old agents, so beside it only the nodes of the same kind matter.
+ * A node without data cannot remember that it has passed, and may start before any master leads.
+ */
 async function unlessKeptOut(
   client: ClusterClient,
   kind: string,
   nodes: NodeInfo[],
 ): Promise<NodeRelease[]> {
   const old = nodes.filter((each) => isTooOld(each.version))
-  if (old.length === 0 || (await releaseOfLeader(client))?.version !== version) return old
-  return old.filter((each) => isOfKind(each, kind))
+  if (old.length === 0) return old
+  const leader = await releaseOfLeader(client)
+  if (leader?.version === version) return old.filter((each) => isOfKind(each, kind))
+  const isEarly = leader === undefined && (kind === 'gateway' || kind === 'proxy')
+  return isEarly ? old.filter((each) => isOfKind(each, 'master')) : old
 }
