@@ -5,6 +5,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { request } from 'node:http'
+import { connect } from 'node:net'
 
 const ids = {
   framework_id: { value: process.env.MESOS_FRAMEWORK_ID },
@@ -38,12 +39,31 @@ const handlers = {
 }
 const finished = new Set()
 
-call({ type: 'SUBSCRIBE' }, (answer) => {
-  answer.setEncoding('utf8')
-  answer.on('data', (chunk) => {
-    const [length, text] = chunk.split('\n')
-    if (text.length !== Number(length)) throw new Error(`not one event: ${chunk}`)
-    const event = JSON.parse(text)
-    handlers[event.type](event[event.type.toLowerCase()])
-  })
-})
+// Node's own client joins the chunks that arrive together, so this one reads them from the socket.
+const body = JSON.stringify({ ...ids, type: 'SUBSCRIBE' })
+const socket = connect({ host, port }).setEncoding('latin1')
+socket.write(
+  `POST /api/v1/executor HTTP/1.1\r\nHost: ${host}:${port}\r\nContent-Type: application/json\r\n` +
+    `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+)
+/** The header of the answer, or nothing, and then the size of the next chunk. */
+const beforeChunk = /^(?:HTTP[\s\S]*?\r\n\r\n)?([\da-f]+)\r\n/i
+let rest = ''
+for await (const received of socket) {
+  rest += received
+  for (let found = beforeChunk.exec(rest); found; found = beforeChunk.exec(rest)) {
+    const size = Number.parseInt(found[1], 16)
+    const end = found[0].length + size
+    if (size === 0) process.exit(0)
+    if (rest.length < end + 2) break
+    handle(rest.slice(found[0].length, end))
+    rest = rest.slice(end + 2)
+  }
+}
+
+function handle(chunk) {
+  const [length, text] = chunk.split('\n')
+  if (text.length !== Number(length)) throw new Error(`not one event: ${chunk}`)
+  const event = JSON.parse(text)
+  handlers[event.type](event[event.type.toLowerCase()])
+}
