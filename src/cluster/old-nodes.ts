@@ -54,8 +54,9 @@ export async function releasesOfNodes(
   const counts = (each: NodeInfo) => isOfCluster(each) || (ownKind && each.kind === ownKind)
   const nodes = (await briefNodesOf(client)).filter(counts)
   if (!nodes.some((each) => isTooOld(each.version))) return nodes
-  // A refusal must name them all, also those on busy hosts.
-  return (await briefNodesOf(client, 'patient')).filter(counts)
+  // A refusal must name them all, also those on busy hosts. A node that has answered once still counts.
+  const later = (await briefNodesOf(client, 'patient')).filter(counts)
+  return [...later, ...nodes.filter(({ node }) => !later.some((each) => each.node === node))]
 }
 
 /** All that the login of an agent may ask. Undefined if no master leads. */

@@ -33,7 +33,7 @@ const READ_MS = 1_000
  * also take this many times as long as the listing.
  */
 const BUSY_FACTOR = 4
-/** The bounds of that length. Reads follow each other, so each must match the requests that are under way. */
+/** How many messages a read asks for. Only one read runs at a time, so it must keep up with all callers. */
 const READ_LENGTH_MIN = 32
 const READ_LENGTH_MAX = 2_048
 /** A page is this much longer than a read, because it also has the mail of other nodes. */
