@@ -12,7 +12,7 @@ const floors = [
   ['data', 'files', 'logins', 'names', 'secrets'],
   ['placement'],
   ['services', 'jobs'],
-  ['transfers', 'restore', 'migration.ts'],
+  ['transfers', 'restore', 'migration'],
   ['state.ts'],
   ['api', 'evaluate.ts', 'events.ts'],
   ['leader.ts'],

@@ -13,7 +13,7 @@ const matching = new RegExp(
 )
 
 const readers = {
-  'actors/scheduler/migration.ts': 'stored records without codes',
+  'actors/scheduler/migration/records.ts': 'stored records without codes',
   'actors/containers/isolators/network.ts': 'iptables',
   'src/adapters/storage/level-store.ts': 'LevelDB',
   'src/cluster/connection.ts': 'nats-server',
@@ -36,7 +36,7 @@ test('only the readers of the texts of other programs search in messages', () =>
     )
     .filter((path) => /\.tsx?$/.test(path))
     .filter((path) => matching.test(readFileSync(join(root, path), 'utf8')))
-  assert.ok(found.includes('actors/scheduler/migration.ts'))
+  assert.ok(found.includes('actors/scheduler/migration/records.ts'))
   assert.equal(
     found.filter((path) => !(path in readers)),
     [],

@@ -1,6 +1,6 @@
 /** Services that were stored in format 2, in the middle of an update. */
 import { readFileSync } from 'node:fs'
-import { migrateService } from '../../../actors/scheduler/migration.ts'
+import { migrateService } from '../../../actors/scheduler/migration/records.ts'
 import { availableCount } from '../../../actors/scheduler/services/service.ts'
 import { applyDocument, cancelUpdate } from '../../../actors/scheduler/services/updates/updates.ts'
 import { documentOf, revertTarget } from '../../../actors/scheduler/services/updates/versions.ts'

@@ -2,15 +2,15 @@
  * Brings the stored services and jobs of every release into today's form, when a leader loads them.
  * The next write of a record stores that form.
  */
-import type { FailureCause } from '../../protocol/work/index.ts'
-import type { JobDocument } from '../../src/workloads/spec.ts'
-import type { StoredRecord } from './core/store.ts'
-import type { Element } from './jobs/elements.ts'
-import type { Job } from './jobs/job.ts'
-import { jobFrom, type StoredJob, type StoredRun } from './jobs/records.ts'
-import type { Service } from './services/service.ts'
-import { initDeployments } from './services/updates/deployments.ts'
-import { amendVersion } from './services/updates/versions.ts'
+import type { FailureCause } from '../../../protocol/work/index.ts'
+import type { JobDocument } from '../../../src/workloads/spec.ts'
+import type { StoredRecord } from '../core/store.ts'
+import type { Element } from '../jobs/elements.ts'
+import type { Job } from '../jobs/job.ts'
+import { jobFrom, type StoredJob, type StoredRun } from '../jobs/records.ts'
+import type { Service } from '../services/service.ts'
+import { initDeployments } from '../services/updates/deployments.ts'
+import { amendVersion } from '../services/updates/versions.ts'
 
 type Lacking<T, Keys extends keyof T> = Omit<T, Keys> & Partial<Pick<T, Keys>>
 
