@@ -44,6 +44,7 @@ import { evaluate } from './evaluate.ts'
 import { callbacks, onStatusUpdate } from './events.ts'
 import { JobWorkload } from './jobs/workload.ts'
 import type { LoginMode } from './logins/list.ts'
+import type { Defaults } from './migration/former-default.ts'
 import { migrateJob, migrateService } from './migration/records.ts'
 import { onSubscribed } from './placement/place.ts'
 import { Adoption } from './restore/adoption.ts'
@@ -186,11 +187,13 @@ function withFrameworkId(
 }
 
 /** The records that the scheduler needs before its actor starts. */
-function workIn(loaded: readonly StoredRecord[]) {
+function workIn(loaded: readonly StoredRecord[], defaults: Defaults) {
   const services = storedUnder<Service>(loaded, servicePrefix).map(([, service]) =>
-    migrateService(service),
+    migrateService(service, defaults),
   )
-  const jobs = loaded.filter(({ name }) => name.startsWith(jobPrefix)).map(migrateJob)
+  const jobs = loaded
+    .filter(({ name }) => name.startsWith(jobPrefix))
+    .map((job) => migrateJob(job, defaults))
   const members = [...services, ...jobs.flatMap(({ runs }) => runs)].flatMap(
     ({ members }) => members,
   )
@@ -232,7 +235,7 @@ function subscribe(
   record: FrameworkRecord,
   cx: Context,
 ): void {
-  const work = workIn(loaded)
+  const work = workIn(loaded, args)
   const framework = frameworkOf(args, record.id, work)
   let state: SchedulerState
   const options = {

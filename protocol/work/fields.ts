@@ -34,6 +34,17 @@ const workTask = Type.Object({
 export interface WorkTask extends Static<typeof workTask> {}
 export const WorkTask = named<WorkTask>('Work.Task', workTask)
 
+const FormerDefault = Type.Object({
+  field: Type.String(),
+  /** What a file needs to keep the value, and to take the new default. */
+  keep: Type.String(),
+  take: Type.String(),
+})
+/** A field that an upgrade has left with its former default. A new document must set it. */
+export type FormerDefault = Static<typeof FormerDefault>
+/** Absent: none. */
+export const former_defaults = Type.Optional(Type.Array(FormerDefault))
+
 /** Fields of every change. */
 export const identified = {
   /** Any text that no other request has. The scheduler remembers it for some minutes. */

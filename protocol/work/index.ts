@@ -19,7 +19,7 @@ import { workStorageCalls } from './storage.ts'
 import { workTransferCalls } from './transfers.ts'
 
 export * from './apply.ts'
-export { WorkTask } from './fields.ts'
+export { type FormerDefault, WorkTask } from './fields.ts'
 export * from './jobs.ts'
 export * from './queue.ts'
 export type { FailureCause, ReasonCode, RefusalDetails } from './reasons.ts'

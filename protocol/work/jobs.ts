@@ -4,7 +4,7 @@ import { answered } from '../calls.ts'
 import { member } from '../family.ts'
 import { list } from '../paging.ts'
 import { Double, mapOf, named, Uint32 } from '../schema.ts'
-import { identified, name, Table } from './fields.ts'
+import { former_defaults, identified, name, Table } from './fields.ts'
 import { GetFile, SendFile } from './files.ts'
 import { failureFields, reasons } from './reasons.ts'
 import { RunUsage, taskUsageFields } from './task-usage.ts'
@@ -147,6 +147,7 @@ const jobState = Type.Object({
   ended: mapOf(Uint32),
   /** End of the last successful run, in seconds since the Unix epoch. */
   succeeded: Type.Optional(Double),
+  former_defaults,
 })
 export interface JobState extends Static<typeof jobState> {}
 export const JobState = named<JobState>('Work.Job', jobState)

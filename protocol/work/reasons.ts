@@ -54,6 +54,7 @@ export const reasonCodes = {
 
   // Refusals of documents.
   INVALID_FIELD: 'the {field} cannot have this value',
+  FORMER_DEFAULT: 'the default of the {field} has changed, so the document must set it',
   NOT_PERMITTED: 'the login lacks the {action} that the {field}, or its {path}, needs',
   BEYOND_TEAM: 'the settings of the team do not allow the {field}',
   ROUTE_REFUSED: 'a route or a name would take traffic from another role',

@@ -9,7 +9,7 @@ import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
 import { EntityMetrics } from './entity-metrics.ts'
 import { EntityVersions } from './entity-versions.ts'
-import { identified, name, Table, WorkTask } from './fields.ts'
+import { former_defaults, identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
 import { NodeProblems } from './problems.ts'
 import { failureFields, reasons } from './reasons.ts'
@@ -126,6 +126,7 @@ const serviceState = Type.Object({
   has_backup: Type.Optional(Type.Boolean()),
   /** The first 100. Absent: none. */
   unused_volumes: Type.Optional(Type.Array(UnusedVolume)),
+  former_defaults,
   /** The last one. */
   deployment: Type.Optional(WorkDeployment),
   /** Result of the last update. */

@@ -1,12 +1,13 @@
 /** The document of a service (spec.ts). */
 import type { Result } from '../../protocol/result.ts'
 import { backup, validateBackup } from './backup.ts'
-import { limit } from './budget.ts'
+import { type Limit, limit } from './budget.ts'
 import {
   duration,
   type FieldError,
   integer,
   list,
+  normalized,
   oneOf,
   optional,
   percent,
@@ -20,6 +21,7 @@ import { lifecycle, validateLifecycle } from './lifecycle.ts'
 import { validateSize } from './limits.ts'
 import { stateReplicas, validateState, withNodeMemory } from './module.ts'
 import { scale } from './scale.ts'
+import { defaultSurge } from './shared-files.ts'
 import { namedStorage, ownStorage, storage, validateStorage } from './storage.ts'
 import { handling, NAME_TAKES, template, validateTemplate } from './task-spec.ts'
 import { route, routes, validateRoutes } from './traffic.ts'
@@ -38,8 +40,8 @@ const update = table({
   canary: withDefault(integer(0), 0),
   /** Their share of the traffic; default: like any other instance. */
   traffic: optional(percent()),
-  /** Maximum number of instances beyond `count`, or a percentage of it. */
-  surge: withDefault(limit, 1),
+  /** Maximum number of instances beyond `count`, or a percentage of it. Default: `defaultSurge`. */
+  surge: optional(limit),
   /** Instances that stay available during any change: a number or percentage; default: all. */
   min_available: optional(limit),
   /** How long an instance must run to count as available. */
@@ -71,7 +73,16 @@ const fields = table({
   ...lifecycle,
   update: withDefault(update, updateDefaults),
 })
-export type ServiceDocument = Read<typeof fields>
+type Given = Read<typeof fields>
+
+export type ServiceDocument = Omit<Given, 'update'> & {
+  readonly update: Given['update'] & { readonly surge: Limit }
+}
+
+function withSurge(given: Given): ServiceDocument {
+  const { surge = defaultSurge(given) } = given.update
+  return { ...given, update: { ...given.update, surge } }
+}
 
 function validateCanaries(given: ServiceDocument): string | undefined {
   return ownStorage(given) !== undefined && given.update.canary > 0
@@ -94,7 +105,7 @@ function validateMode(given: ServiceDocument): string | undefined {
 }
 
 export const service = withRule(
-  withNodeMemory(fields),
+  { ...normalized(withNodeMemory(fields), withSurge), fields: fields.fields },
   (document) =>
     validateTemplate(document) ??
     validateStorage(document) ??

@@ -26,6 +26,7 @@ import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
 import { hasTies } from '../data/documents.ts'
+import { refusalOfFormerDefaults } from '../migration/defaults.ts'
 import { KEPT_AFTER_MS } from '../placement/kept-rooms.ts'
 import type { PlacementState } from '../placement/state.ts'
 import { mayLackRoom } from '../placement/update-room.ts'
@@ -180,6 +181,9 @@ function checkAndDispatch(
         refusalOfCall(state, caller, call))
     const refusal =
       denial ??
+      (resolved.value.type === 'APPLY_WORK'
+        ? refusalOfFormerDefaults(state, documentsOf(resolved.value))
+        : undefined) ??
       (acls &&
         (refusalOfSettings(call, acls, defaultRole) ??
           refusalOfCapture(services, acls, call, caller)))

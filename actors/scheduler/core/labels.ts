@@ -9,7 +9,7 @@ import { ownerLabel, workloadLabel } from '../../../protocol/usage.ts'
 import { gangLabel, type Task, type TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'
-import { servicePrefix } from './workload.ts'
+import { servicePrefix, type WorkloadRecord } from './workload.ts'
 
 const INDEX = 'meseta.index'
 const TEMPLATE = 'meseta.template'
@@ -61,6 +61,15 @@ export function originOf({ labels }: Task): Origin {
     restoredMs: Number(value(RESTORED) ?? 0),
     login: JSON.parse(value(LOGIN) ?? 'null') ?? undefined,
   }
+}
+
+/** Whether a task was launched from this template of the service, by this release or an earlier one. */
+export function isLaunchedFrom(
+  { template: digest = '' }: Pick<Origin, 'template'>,
+  template: Template,
+  { former_digests }: WorkloadRecord,
+): boolean {
+  return [digest, former_digests?.[digest]].includes(digestOf(template))
 }
 
 const digests = new WeakMap<Template, string>()

@@ -81,6 +81,10 @@ export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or a record from before owners were stored. */
   readonly owner?: string
+  /** The fields to which the migration has given their former default (migration/defaults.ts). */
+  former_defaults?: readonly string[]
+  /** For each template that it has changed, by the digest in the labels of older tasks: the present digest. */
+  former_digests?: Readonly<Record<string, string>>
   /** Where its instances keep their data. */
   homes?: VolumeBindings
   /** Data whose restore from a backup has not finished (data/unrestored.ts). Never empty. */

@@ -11,6 +11,8 @@ import { jobFrom, type StoredJob, type StoredRun } from '../jobs/records.ts'
 import type { Service } from '../services/service.ts'
 import { initDeployments } from '../services/updates/deployments.ts'
 import { amendVersion } from '../services/updates/versions.ts'
+import { keepDefaultsOfJob, keepDefaultsOfService } from './defaults.ts'
+import type { Defaults } from './former-default.ts'
 
 type Lacking<T, Keys extends keyof T> = Omit<T, Keys> & Partial<Pick<T, Keys>>
 
@@ -29,8 +31,9 @@ interface EarlierRun
 }
 
 /** Changes the service in place, and returns it. */
-export function migrateService(service: Service): Service {
+export function migrateService(service: Service, defaults: Defaults): Service {
   recoverOutcomes(service)
+  keepDefaultsOfService(service, defaults)
   if (service.deployments === undefined) initDeployments(service)
   const { failures, failed_tasks } = service
   for (const [index, failure] of Object.entries(failures)) {
@@ -42,7 +45,7 @@ export function migrateService(service: Service): Service {
   return service
 }
 
-export function migrateJob(record: StoredRecord): Job {
+export function migrateJob(record: StoredRecord, defaults: Defaults): Job {
   const head = record.document as EarlierJob
   const runs = head.runs.map((run) => migrateRun(run, head.document))
   const job = jobFrom({ ...record, document: { links: {}, ready: [], ...head, runs } })
@@ -54,6 +57,7 @@ export function migrateJob(record: StoredRecord): Job {
         elements.set({ ...cause, ...element })
     }
   }
+  keepDefaultsOfJob(job, defaults)
   return job
 }
 

@@ -11,8 +11,13 @@ import type { WorkloadRecord } from '../core/workload.ts'
 /** The fields of a document that change without a restart. */
 export type Settings = Omit<ServiceDocument, keyof Template>
 
+/** The stored format that a new version has. */
+export const VERSION_FORMAT = 10
+
 /** A whole document: its template and its settings. */
 export interface Version {
+  /** Absent only before the migration, which gives the document the defaults of its release. */
+  readonly format?: number
   readonly number: number
   readonly created_ms: number
   readonly author?: string

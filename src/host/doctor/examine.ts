@@ -48,6 +48,7 @@ import { tryHost } from './checks.ts'
 import { checkDaemon } from './daemon.ts'
 import { checkExpiries } from './expiries.ts'
 import type { Finding } from './finding.ts'
+import { checkFormerDefaults } from './former-defaults.ts'
 import { healthFindings } from './health.ts'
 import { checkAgentDisk, checkDisk, checkSecrecy, checkService, stateDirectories } from './host.ts'
 import { checkMailboxes } from './mailboxes.ts'
@@ -275,6 +276,7 @@ async function* checkCluster(
   }
   yield* healthFindings(judge(facts), facts)
   if (services) yield* checkServices(services)
+  if (work.scheduler === 'up') yield* checkFormerDefaults(work.services, work.jobs)
   if (documents) yield* await checkBackups(client, documents)
   // The broker logs each refusal as an error.
   const nodes = mayAskNodes ? await briefNodesOf(client) : []

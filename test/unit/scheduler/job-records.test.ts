@@ -42,7 +42,7 @@ class Disk {
     const document = unpack(this.head)
     const all = [...this.variables].map(([name, value]) => ({ ...unpack(value), name }))
     this.#parts = new Parts(document.commits, all)
-    return migrateJob({ document, parts: this.#parts })
+    return migrateJob({ document, parts: this.#parts }, { user: 'root' })
   }
 }
 
@@ -132,7 +132,7 @@ function released() {
   const path = new URL('../../data/release-0.2.0-jobs.json', import.meta.url)
   const lab = new JobLab()
   for (const document of Object.values(JSON.parse(readFileSync(path, 'utf8'))))
-    lab.jobs.set(document.name, migrateJob({ document }))
+    lab.jobs.set(document.name, migrateJob({ document }, { user: 'root' }))
   lab.nowMs = lab.run('array', 1).begun_ms + 10_000
   return lab
 }

@@ -26,7 +26,10 @@ const context = {
 
 function open(name: string) {
   const { now_ms, records } = JSON.parse(stored)
-  const workload = new ServiceWorkload(migrateService(records[`service/${name}`]), context)
+  const workload = new ServiceWorkload(
+    migrateService(records[`service/${name}`], { user: 'root' }),
+    context,
+  )
   let nowMs = now_ms
   /** One second, in which launches and kills take effect. Returns them. */
   const step = () => {
@@ -111,7 +114,7 @@ test('a failure that was stored as a text gets its cause', () => {
     { reason: 'the sidecar db.proxy ended: Command was killed because it was unhealthy' },
     { reason: 'Command exited with status 1' },
   ]
-  const { failures, failed_tasks } = migrateService(service)
+  const { failures, failed_tasks } = migrateService(service, { user: 'root' })
   assert.is(failures[0].missing_volume, 'db-0')
   assert.equal(
     failed_tasks.map(({ reason: _, ...cause }) => cause),

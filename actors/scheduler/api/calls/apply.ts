@@ -9,7 +9,7 @@ import type {
   WorkloadDocuments,
 } from '../../../../src/workloads/spec.ts'
 import { because, invalid, withRefusals } from '../../core/reasons.ts'
-import { whenSaved } from '../../core/state.ts'
+import { saveWorkload, whenSaved } from '../../core/state.ts'
 import type { Change } from '../../core/workload.ts'
 import {
   declareStorage,
@@ -74,6 +74,11 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
       if (state.adoption === undefined) change.apply()
       else state.adoption.apply(change)
+      // A document that lacks one of these fields has been refused.
+      if (workload.document.former_defaults !== undefined) {
+        delete workload.document.former_defaults
+        saveWorkload(state, workload)
+      }
       return summary
     })
     const written = [

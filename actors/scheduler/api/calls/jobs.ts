@@ -34,6 +34,7 @@ import {
   nextDueTimes,
 } from '../../jobs/workload.ts'
 import { loginsState } from '../../logins/list.ts'
+import { describeFormerDefaults } from '../../migration/defaults.ts'
 import type { SeesFramework } from '../../placement/held-offers.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
@@ -307,6 +308,7 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
   return {
     name,
     ...defined({ owner, author }),
+    ...describeFormerDefaults(workload),
     ...(submitters.length > 0 && { submitters }),
     created: job.created_ms / 1000,
     ...(schedule !== undefined && { scheduled: true }),

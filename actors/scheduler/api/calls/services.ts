@@ -13,6 +13,7 @@ import { askAgents } from '../../core/requests.ts'
 import { afterEach } from '../../core/state.ts'
 import { restoreStateOf } from '../../data/restores.ts'
 import { whenWatched } from '../../data/watch.ts'
+import { describeFormerDefaults } from '../../migration/defaults.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
@@ -380,6 +381,7 @@ function stateOf(
   const unused_volumes = state.unusedVolumes.describe(workload)
   return {
     ...own,
+    ...describeFormerDefaults(workload),
     ...((workload.document.document.backup?.data ?? 'none') !== 'none' && { has_backup: true }),
     ...(unused_volumes.length > 0 && { unused_volumes }),
     ...explained([...(own.reasons ?? []), restoring]),

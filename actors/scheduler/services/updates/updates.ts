@@ -23,6 +23,7 @@ import {
   isAvailable,
   type Service,
   type Update,
+  VERSION_FORMAT,
   type Version,
   versionOf,
 } from '../service.ts'
@@ -113,7 +114,7 @@ export function restart(service: Service, nowMs: number, author?: string, digest
 }
 
 function stamp(nowMs: number, author: string | undefined) {
-  return { created_ms: nowMs, ...(author !== undefined && { author }) }
+  return { format: VERSION_FORMAT, created_ms: nowMs, ...(author !== undefined && { author }) }
 }
 
 /** An operator returns to a version. */
