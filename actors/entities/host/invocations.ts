@@ -14,6 +14,7 @@
  *   variable with which a run waits for a slot. With a `runningMax` of 10, an 11th run waits with
  *   its ticket until one of the 10 has ended.
  */
+import { withoutAsyncContext } from '../../../src/base/async-context.ts'
 import type { Context, Span, TraceContext } from '../../../src/runtime/index.ts'
 import { errorTypeOf } from '../../../src/runtime/tracing/spans.ts'
 import type { InvokeLimits } from '../define/definition.ts'
@@ -301,7 +302,9 @@ export class Invocations {
       actor.start()
       for (const event of run.mailbox.splice(0)) actor.send(event)
     }
-    this.#host.guard(key, span === undefined ? start : () => span.run(start))
+    const traced = span === undefined ? start : () => span.run(start)
+    // One turn of the host starts the runs of many entities, and each may enter a store of its own.
+    this.#host.guard(key, () => withoutAsyncContext(traced))
   }
 
   /** Stops the running attempt, if any, and frees its slot. The run stays, and may start again. */

@@ -5,6 +5,7 @@
  * are also in a second queue, which goes first. The queues run in slices, so that input and timers get their turn.
  */
 
+import { withoutAsyncContext } from '../../base/async-context.ts'
 import type { Clock, Decider, Tracer } from '../ports.ts'
 import type { Cell } from './cell.ts'
 import { Ring } from './ring.ts'
@@ -66,8 +67,9 @@ export class RunQueue {
     this.#scheduled = true
     const { clock, tracer } = this.#options
     const slice = () => this.#slice()
-    // A slice would otherwise be in the trace of whatever has scheduled it.
-    clock.defer(tracer === undefined ? slice : () => tracer.run(undefined, slice))
+    const untraced = tracer === undefined ? slice : () => tracer.run(undefined, slice)
+    // A slice serves all callers, so it must not have the stores or the trace of the first one.
+    clock.defer(() => withoutAsyncContext(untraced))
   }
 
   #slice(): void {
