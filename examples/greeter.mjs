@@ -19,8 +19,7 @@ const behaviour = table({
   },
 })
 
-export const greeter = (greeting) =>
-  child({ id: 'greeter', behaviour, args: greeting, restart: 'permanent' })
+export const greeter = (greeting) => child({ id: 'greeter', behaviour, args: greeting })
 
 export default nodeModule({
   name: 'greeter',

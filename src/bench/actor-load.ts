@@ -33,6 +33,7 @@ export interface Counts {
 export function sink(count: { items: number }): ChildSpec {
   return child({
     id: 'sink',
+    restart: 'temporary',
     args: undefined,
     behaviour: table({
       label: 'sink',
@@ -60,6 +61,7 @@ export function source(): ChildSpec {
   }
   return child({
     id: 'source',
+    restart: 'temporary',
     args: undefined,
     behaviour: table({
       label: 'source',
@@ -101,5 +103,5 @@ export function asker(node: string, bytes: number, inFlight: number, counts: Cou
 function driver(begin: (cx: Context) => void): ChildSpec {
   const init = (_args: undefined, cx: Context) => begin(cx)
   const behaviour = table({ label: 'driver', messages: [], init, handlers: {} })
-  return child({ id: 'driver', args: undefined, behaviour })
+  return child({ id: 'driver', args: undefined, behaviour, restart: 'temporary' })
 }

@@ -81,7 +81,7 @@ export class Asker implements Actors {
 
   /** The actor that sends the requests. */
   spec(id: string): ChildSpec {
-    return child({ id, behaviour: Asker.#behaviour, args: this })
+    return child({ id, behaviour: Asker.#behaviour, args: this, restart: 'temporary' })
   }
 
   static readonly #behaviour = table<Asker, typeof messages, Asker>({

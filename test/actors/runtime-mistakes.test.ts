@@ -160,7 +160,7 @@ test('fields of a child that have no effect get warnings', async () => {
   const children = [
     spec('a', { backOff: {}, shutdownMs: '5s' }),
     spec('b', { restart: 'permanent', backoff: 1000 }),
-    spec('c', { backoff: { minMs: 1, maxMs: 2 } }),
+    spec('c', { restart: 'temporary', backoff: { minMs: 1, maxMs: 2 } }),
   ]
   await w.start('n', { children })
   assert.match(

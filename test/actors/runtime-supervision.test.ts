@@ -84,6 +84,71 @@ test('permanent children are always restarted, transient ones after a crash, tem
   await second.w.stop()
 })
 
+test('a child without `restart` returns after each crash, ever later, and never ends its supervisor', async () => {
+  const { w, node, crash } = await start([supervisor('sup', [worker({ id: 'a' })])])
+  const sup = node.whereis('sup')
+  for (const waitMs of [100, 200, 400, 800, 1600, 3200, 5000]) {
+    await crash('a')
+    await w.advance(waitMs - 10)
+    assert.not.ok(node.whereis('a'), `before ${waitMs} ms`)
+    await w.advance(10)
+    assert.ok(node.whereis('a'), `after ${waitMs} ms`)
+  }
+  assert.is(node.whereis('sup'), sup)
+  await w.stop()
+})
+
+test('a child without `restart` keeps trying to start, also if its own back-off has no pause', async () => {
+  let starts = 0
+  const init = () => assert.ok(++starts === 1 || starts > 5)
+  const backoff = { minMs: 0, maxMs: 0 }
+  const { w, node, crash } = await start([supervisor('sup', [worker({ id: 'a', init, backoff })])])
+  await crash('a')
+  await w.advance(1000)
+  assert.is(starts, 4)
+  await w.advance(3000)
+  assert.ok(node.whereis('a'))
+  await w.stop()
+})
+
+test('a child without `restart` is restarted with its group, unless it has finished', async () => {
+  const log = journal()
+  const children = abc.map((id) => worker({ id, journal: log }))
+  const { w, probe, crash } = await start([
+    supervisor('sup', children, { strategy: 'one_for_all' }),
+  ])
+  await probe.send(pid('c', 'n'), Quit, {})
+  take(log)
+  await crash('a')
+  await w.advance(100)
+  assert.equal(take(log), ['stop b shutdown', 'start a', 'start b'])
+  await w.stop()
+})
+
+test('a child that is added again while it waits for its restart takes its own place', async () => {
+  const log = journal()
+  const { w, probe, crash } = await start([supervisor('sup', [])])
+  const add = () =>
+    probe.ask(pid('sup', 'n'), StartChild, Object.freeze(worker({ id: 'a', journal: log })))
+  await add()
+  await crash('a')
+  await add()
+  await probe.send(pid('a', 'n'), Quit, {})
+  await w.advance(10_000)
+  assert.equal(take(log), ['start a', 'start a', 'stop a normal'])
+  await w.stop()
+})
+
+test('the crash of a significant child without `restart` fails its node', async () => {
+  const failures: string[] = []
+  const { w, crash } = await start([worker({ id: 'a', significant: true })], {
+    onFailure: ({ kind }) => failures.push(kind),
+  })
+  await crash('a')
+  assert.equal(failures, ['crashed'])
+  await w.stop()
+})
+
 test('children that die together are all restarted', async () => {
   const children = abc.map((id) => worker({ id, restart: 'permanent' }))
   for (const strategy of ['one_for_one', 'one_for_all', 'rest_for_one'] as const) {

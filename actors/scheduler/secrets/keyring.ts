@@ -9,7 +9,7 @@ import { idOfKey } from '../../../src/security/secrets/index.ts'
 import { conflict, invalid } from '../core/reasons.ts'
 
 export function keyring(directory: string): ChildSpec {
-  return child({ id: keyringId, behaviour, args: directory })
+  return child({ id: keyringId, behaviour, args: directory, restart: 'temporary' })
 }
 
 interface Keyring {

@@ -200,7 +200,10 @@ export interface ChildSpec<A = unknown> {
   readonly id: string
   readonly behaviour: Behaviour<A>
   readonly args: A
-  /** permanent: always restarted; transient: after a crash only; temporary (default): never. */
+  /**
+   * permanent: always restarted; transient: after a crash only; temporary: never. Default: after a crash, with a
+   * back-off, and outside the supervisor's limit. A significant child is temporary by default.
+   */
   readonly restart?: RestartKind
   /**
    * When it ends normally, its supervisor ends too (OTP's significant children). If it is temporary

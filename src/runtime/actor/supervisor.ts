@@ -3,6 +3,9 @@
  * restarted when a child dies. A child that dies too often takes its supervisor down, and the supervisor above
  * decides. Unlike in OTP, a child may wait before it is restarted (`backoff`); such restarts count like others.
  * A temporary child is never restarted, not even with its group.
+ *
+ * A child that names no `restart` is restarted after a crash, always with a back-off, and outside the limit. So bad
+ * requests neither leave it dead nor end its node.
  */
 import Type from 'typebox'
 import { message } from '../../../protocol/message.ts'
@@ -34,6 +37,7 @@ const ROOT_ID = 'root'
 const defaults: SupervisorOptions = { strategy: 'one_for_one', intensity: 1, periodMs: 5000 }
 const strategies: readonly Strategy[] = ['one_for_one', 'one_for_all', 'rest_for_one']
 const restartKinds: readonly RestartKind[] = ['permanent', 'transient', 'temporary']
+const defaultBackoff = { minMs: 100, maxMs: 5000 }
 
 /** Starts a child under a supervisor on the same node. The spec must be frozen (`Object.freeze`). */
 export const StartChild = message(
@@ -98,7 +102,7 @@ export function supervisorOf(
 ): ChildSpec {
   const limit = isPausing(spec.backoff) && { intensity: Number.POSITIVE_INFINITY }
   const plain = supervisor(id, [spec], { ...options, ...limit })
-  const retriesStart = spec.backoff !== undefined && (spec.restart ?? 'temporary') !== 'temporary'
+  const retriesStart = spec.backoff !== undefined && kindOf(spec) !== 'temporary'
   return { ...plain, args: { ...(plain.args as Args), retriesStart } }
 }
 
@@ -146,15 +150,15 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
       const error = startChild(child, cellOf(cx))
       if (error !== undefined) cx.refuse({ code: 'START_FAILED', message: String(error) })
       else {
+        // Its id was free, so a former child of that id only waits for its restart.
+        forget(state, child.spec.id, cx)
         state.children.push(child)
         cx.reply(child.cell!.self)
       }
     },
     STOP_CHILD(state, id, cx) {
-      const index = state.children.findIndex((child) => child.spec.id === id)
-      const [child] = index < 0 ? [] : state.children.splice(index, 1)
+      const child = forget(state, id, cx)
       const held = cx.hold()
-      cx.cancel(restartTimer(id))
       const { owner } = cellOf(cx)
       // Answered when the child is gone, so that its id is free again.
       const answer = () => owner.call(cellOf(cx), () => cx.answer(held, child !== undefined))
@@ -167,7 +171,7 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
     if (child === undefined) return
     child.cell = undefined
     if (reason.fatal && cellOf(cx).phase === 'active') return cx.stop(undefined, reason)
-    const kind = child.spec.restart ?? 'temporary'
+    const kind = kindOf(child.spec)
     // It takes part in the pending restart of its group.
     if (state.group.has(child)) return
     if (child.spec.significant && kind !== 'permanent' && isOrderly(reason)) {
@@ -180,10 +184,24 @@ const behaviour: Behaviour<Args> = table<State, typeof messages, Args>({
     // Nothing will do its work, so the supervisor would wait for ever.
     if (child.spec.significant && kind === 'temporary' && cellOf(cx).phase === 'active')
       return cx.stop(undefined, reason)
-    if (kind === 'temporary') state.children.splice(state.children.indexOf(child), 1)
+    const hasFinished = kind === 'default' && isOrderly(reason)
+    if (kind === 'temporary' || hasFinished) state.children.splice(state.children.indexOf(child), 1)
     else if (kind === 'permanent' || !isOrderly(reason)) restart(state, child, reason, cx)
   },
 })
+
+/** A significant child does the work of a job, so its crash must be the job's failure. */
+function kindOf({ restart, significant }: ChildSpec): RestartKind | 'default' {
+  return restart ?? (significant ? 'temporary' : 'default')
+}
+
+/** Removes the child of this id from the list, and ends its wait for a restart. */
+function forget(state: State, id: string, cx: Context): Child | undefined {
+  const index = state.children.findIndex((child) => child.spec.id === id)
+  if (index < 0) return undefined
+  cx.cancel(restartTimer(id))
+  return state.children.splice(index, 1)[0]
+}
 
 function cellOf(cx: Context): Cell {
   return cx as Cell
@@ -203,17 +221,17 @@ function warnIfUnknown(
 
 function newChild(spec: ChildSpec, options: SupervisorOptions, cx: Context): Child {
   if (spec.backoff !== undefined) checkBackoff(spec, options, cellOf(cx))
-  warnIfUnknown('restart', spec.restart ?? 'temporary', restartKinds, `${spec.id} is transient`, cx)
+  warnIfUnknown('restart', spec.restart ?? 'transient', restartKinds, `${spec.id} is transient`, cx)
   return { spec, cell: undefined, restarts: 0, startedMs: 0, backoffMs: 0 }
 }
 
 function checkBackoff(spec: ChildSpec, options: SupervisorOptions, parent: Cell): void {
-  if ((spec.restart ?? 'temporary') === 'temporary')
+  if (kindOf(spec) === 'temporary')
     warn(parent, `the backoff of ${spec.id} has no effect, because it is temporary. Set restart`)
   else if (!isPausing(spec.backoff))
     warn(parent, `the backoff of ${spec.id} must be { minMs, maxMs }, both above 0`)
   // It would never wait twice. A higher limit may be meant, so that is explained when it is reached.
-  else if (options.intensity <= 1) {
+  else if (kindOf(spec) !== 'default' && options.intensity <= 1) {
     const advice = adviceOnLimit(spec, options)
     if (advice !== undefined) warn(parent, advice)
   }
@@ -231,10 +249,8 @@ function startChild(child: Child, parent: Cell): unknown {
 function restart(state: State, child: Child, reason: ExitReason, cx: Context): void {
   if (cellOf(cx).phase !== 'active') return
   const now = cx.monotonic()
-  const { intensity, periodMs } = state.options
-  state.restarts.push(now)
-  while ((state.restarts[0] ?? now) < now - periodMs) state.restarts.shift()
-  if (state.restarts.length > intensity) {
+  if (kindOf(child.spec) !== 'default' && exceedsLimit(state, now)) {
+    const { periodMs } = state.options
     const detail = `${state.restarts.length} failures in ${periodMs} ms, the last one of ${child.spec.id}`
     const advice = adviceOnLimit(child.spec, state.options)
     if (advice !== undefined) warn(cellOf(cx), advice)
@@ -248,12 +264,22 @@ function restart(state: State, child: Child, reason: ExitReason, cx: Context): v
   else cx.after(restartTimer(child.spec.id), waitMs, () => restartGroup(state, child, cx))
 }
 
+/** Counts a restart. */
+function exceedsLimit({ restarts, options }: State, now: number): boolean {
+  restarts.push(now)
+  while ((restarts[0] ?? now) < now - options.periodMs) restarts.shift()
+  return restarts.length > options.intensity
+}
+
 function restartTimer(id: string): string {
   return `restart ${id}`
 }
 
 function backoffOf(child: Child, now: number): number {
-  const { backoff } = child.spec
+  const { spec } = child
+  // Without a limit, only the back-off keeps a failing child from spinning.
+  const needsOne = kindOf(spec) === 'default' && !isPausing(spec.backoff)
+  const backoff = needsOne ? defaultBackoff : spec.backoff
   if (backoff !== undefined)
     child.backoffMs = nextWaitMs(backoff, child.backoffMs, now - child.startedMs)
   return child.backoffMs
@@ -311,7 +337,7 @@ function startGroup(state: State, cx: Context): void {
   if (parent.phase !== 'active') return
   for (const child of group) {
     cx.cancel(restartTimer(child.spec.id))
-    if ((child.spec.restart ?? 'temporary') === 'temporary') {
+    if (kindOf(child.spec) === 'temporary') {
       state.children.splice(state.children.indexOf(child), 1)
       continue
     }

@@ -131,6 +131,7 @@ const keeper = table<object, [], KeeperArgs>({
           id: `entity-hosts-${cx.newId().slice(0, 13)}`,
           behaviour: finder,
           args,
+          restart: 'temporary',
         })
         if (credentials !== undefined) return runOnOwnNode(cx, credentials, spec, ended)
         cx.spawn(spec)
