@@ -23,6 +23,12 @@ export interface Rotation {
 
 export const notRotated: Rotation = { start: 0, end: 0, isPending: false }
 
+/**
+ * The bit in the mode of an output file which says that a full disk has cost it, or its sandbox, some
+ * data. It is the sticky bit, which means nothing for a file and takes no space. launcher.pl sets it too.
+ */
+export const cutMode = 0o1000
+
 export function previousPathOf(output: string): string {
   return `${output}.1`
 }

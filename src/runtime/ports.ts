@@ -193,6 +193,8 @@ export class TransportError extends Error {
 export interface FileStat {
   readonly kind: 'file' | 'directory' | 'symlink' | 'other'
   readonly size: number
+  /** The space that it takes on the disk, which is less than the size of a sparse file. */
+  readonly allocated?: number
   readonly mtimeMs: number
   /** Time of the last change of any kind, which no program can set. */
   readonly ctimeMs?: number
@@ -257,6 +259,11 @@ export interface Disk {
    * link leads it out of `directory`. Absent if the disk has no other users.
    */
   openBelow?(directory: string, path: string): Promise<FileHandle>
+  /**
+   * Drops all but the end of a process' output, also while it runs, and marks the file as cut
+   * (output-rotation.ts). Follows no link out of `directory`. Absent if the disk has no other users.
+   */
+  cutOutput?(directory: string, path: string, keptBytes: number): Promise<void>
   stat(path: string): Promise<FileStat | undefined>
   syncDirectory(path: string): Promise<void>
   /** Sizes of the file system that contains `path`, bytes, and how many more files it takes if that is limited. */

@@ -205,7 +205,15 @@ export interface Processes {
   kill(pid: number, signal: ProcessSignal | number, group: boolean): boolean
   /** Whether any process of the group is alive, not counting zombies. */
   groupAlive(pgid: number): boolean
-  /** Kills everything that a recorded process has left behind, in case its launcher died first. */
+  /**
+   * Call this before you send a stop signal to the group of a recorded process. The process then counts
+   * as running until all that it started have ended, or until `endRemains`. When it is gone, the orphans
+   * outside its group get the signal too.
+   */
+  keepRemains?(record: string, signal: ProcessSignal | number): Promise<void>
+  /** Resolves when a process has no children left. Those outside its group get the signal. */
+  endChildren?(pid: number, signal: ProcessSignal | number): Promise<void>
+  /** Kills everything that a recorded process has left behind. */
   endRemains(record: string): void
   /**
    * Kills all processes in a control group and below it. Returns true once the group is gone; until

@@ -10,6 +10,8 @@
  * - `.usage`: what a measured process has used, there before `.exit`. A symbolic link, which takes one system call
  *   and no block of the disk. Its text is `DURATION,CPU,PEAK` in ms, ms and KiB. An estimate begins with `~`, and an
  *   unknown figure is empty;
+ * - `.stopping`: a symbolic link, there once the process is told to stop. Its launcher then waits for all that it started;
+ * - `.job`: a symbolic link, there if an ended process has left the results of a job;
  * - `.plan`: what was prepared for it, and must be undone after its end;
  * - `.setup`: a directory of whoever prepared it, for what it needs while it lives.
  */
@@ -20,6 +22,8 @@ export const suffixes = {
   pid: '.pid',
   exit: '.exit',
   usage: '.usage',
+  stopping: '.stopping',
+  job: '.job',
   plan: '.plan',
   setup: '.setup',
 } as const
