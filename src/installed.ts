@@ -1,6 +1,6 @@
 /** The location of Meseta's own files: TypeScript in the sources, JavaScript in the package. */
 import { createRequire } from 'node:module'
-import { extname, join, sep } from 'node:path'
+import { basename, dirname, extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 // A user's bundle in CommonJS has no `import.meta`.
@@ -26,6 +26,15 @@ export function installedFile(module: string): string {
 export function installedCommand(): string[] {
   const loader = extname(here) === '.ts' ? ['--import', createRequire(here).resolve('tsx')] : []
   return [process.execPath, ...loader, '--', installedFile('src/cli/main')]
+}
+
+/** The folders that `installedCommand` reads: Node with its libraries, and this package with its dependencies. */
+export function installedFolders(): string[] {
+  const node = dirname(process.execPath)
+  // Package managers put the dependencies beside a package, or further up.
+  const packages = /^.*?\/node_modules(?=\/)/.exec(base)?.[0]
+  const own = packages ?? (basename(base) === 'dist' ? dirname(base) : base)
+  return [node, join(node, '..', 'lib'), own]
 }
 
 /** A source file in another language, which the build copies. */

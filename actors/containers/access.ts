@@ -12,9 +12,11 @@
  */
 import { posix } from 'node:path'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import { installedFolders } from '../../src/installed.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import { instanceOfVolume } from '../../src/resources/service-storage.ts'
 import type { Disk, Ports, SpawnOptions } from '../../src/runtime/index.ts'
+import { waysTo } from './closed-folders.ts'
 import type { ContainerConfig } from './config.ts'
 import type { HostSupport } from './host/support.ts'
 import { type ContainerPaths, setupPath, volumeLocation } from './paths.ts'
@@ -114,6 +116,23 @@ export function sharesGroup({ uid, gid }: Pick<SpawnOptions, 'uid' | 'gid'>): bo
  * task of its user may be able to change what root works on.
  */
 export async function withAccess<Options extends Partial<SpawnOptions>>(
+  options: Options,
+  run: ContainerPaths,
+  config: Pick<ContainerConfig, 'linked' | 'confinement' | 'builtInUser'>,
+  support: HostSupport | undefined,
+  ports: Ports,
+): Promise<Options & Pick<SpawnOptions, 'reachable' | 'unmountedBelow'>> {
+  const opened = await withOwnFiles(options, run, config, support, ports)
+  const canMount = support?.workDir !== undefined && support.missing.mounts === undefined
+  if (config.builtInUser === undefined || !canMount) return opened
+  const ways = await waysTo([support.workDir, ...installedFolders()], ports.disk)
+  return ways.length === 0
+    ? opened
+    : { ...opened, reachable: [...ways, ...(opened.reachable ?? [])] }
+}
+
+/** Makes way to its sandbox and its volumes. */
+async function withOwnFiles<Options extends Partial<SpawnOptions>>(
   options: Options,
   run: ContainerPaths,
   { linked = [], confinement }: Pick<ContainerConfig, 'linked' | 'confinement'>,

@@ -8,7 +8,8 @@ import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { resources, scalarMillis } from '../../src/resources/index.ts'
 import type { ContainerPaths } from './paths.ts'
 
-export type TeamUser = Team['user']
+/** A user that no host needs to know: that of a team, or the default one of services and jobs. */
+export type BuiltInUser = Team['user']
 
 /** What the teams of the cluster mean for an executor and its tasks. */
 export interface TeamSettings {
@@ -17,7 +18,7 @@ export interface TeamSettings {
   /** Absent for a team from a file. */
   readonly team?: Team | undefined
   /** The users of teams that it may run as. */
-  readonly users: readonly TeamUser[]
+  readonly users: readonly BuiltInUser[]
   /** For a nested container: the paths of the task whose limits it shares. */
   readonly within?: ContainerPaths | undefined
 }
@@ -42,8 +43,8 @@ export interface ContainerConfig {
   readonly checks?: readonly string[]
   /** Set if it belongs to a team. */
   readonly confinement?: Confinement | undefined
-  /** Set if it runs as the user of a team. */
-  readonly teamUser?: TeamUser | undefined
+  /** Set if it asks for such a user. */
+  readonly builtInUser?: BuiltInUser | undefined
   /** Persistent volumes, among other resources, that it reaches through links (access.ts). */
   readonly linked?: readonly Resource[]
 }

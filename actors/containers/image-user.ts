@@ -3,6 +3,7 @@
  * work for a provisional user (user.ts). Afterwards the image's user takes over what they have made.
  */
 import { posix } from 'node:path'
+import { taskUser } from '../../protocol/task-user.ts'
 import { findImageUser } from '../../src/containers/images/index.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import { isStorageInImage } from '../../src/resources/service-storage.ts'
@@ -68,6 +69,8 @@ export function chosenUser(
   const { uid, groups } = found.value
   if (!mayBeRoot && [uid, ...groups].some(isTeamId))
     throw new Error(`the user ${wanted} has an id that is reserved for the users of teams`)
+  if (!mayBeRoot && [uid, ...groups].includes(taskUser.uid))
+    throw new Error(`the user ${wanted} has the id that is reserved for ${taskUser.name}`)
   if (!isRoot && !maySwitch)
     throw new Error(
       `cannot run a command as ${wanted}: the agent was started with --no-switch-user`,

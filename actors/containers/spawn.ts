@@ -41,7 +41,7 @@ export function spawnOptions(
   const [command = '', ...args] = argv
   const hasImage = container?.mesos?.image !== undefined
   const isPlain = !hasImage && container?.type !== 'DOCKER'
-  const home = user.isOfTeam && { HOME: hasImage ? sandboxPath : run.sandbox }
+  const home = user.isBuiltIn && { HOME: hasImage ? sandboxPath : run.sandbox }
   const ownMaxMb = container?.output_max
   const options = {
     command,

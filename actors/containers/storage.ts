@@ -78,7 +78,7 @@ if [ ! -d whole ]; then
   rm -rf part
   [ ! -d "$from" ] || cp -a "$from" part
   mkdir -p part
-  # The user of a team cannot become the one that the image expects.
+  # A built-in user cannot become the one that the image expects.
   [ -z "$heir" ] || chown -hR "$heir" part
   sync -f . && mv part whole
 fi
@@ -141,7 +141,7 @@ export async function fillStorage(context: IsolatorContext, launch: LaunchInfo):
       const folder = `${setupPath(run)}/${program}.files`
       const layers = await linkLayers(folder, image.layers, disk)
       const shell = ['/bin/sh', '-c', script, 'sh', ...args, folder, layers, path]
-      const unshare = ['--mount', '--propagation', 'slave', ...shell, user.isOfTeam ? ids : '']
+      const unshare = ['--mount', '--propagation', 'slave', ...shell, user.isBuiltIn ? ids : '']
       await prepareWith('unshare', unshare, path, context)
     } else if (subpath !== undefined)
       await prepareWith('/bin/sh', ['-c', subpathScript, 'sh', ...args], path, context)

@@ -2,16 +2,18 @@
  * The user of a framework's programs: the one in the command, else the framework's. Only an agent
  * that runs as root can switch users. Any other runs programs without a named user, and refuses the
  * rest, so that no command gets rights that were not requested. A user of the host wins over one of
- * the image, unless the container sets `image_user`. The user of a team wins over both.
+ * the image, unless the container sets `image_user`. A built-in user wins over both.
  */
 
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { taskUser } from '../../protocol/task-user.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
+import { isSchedulerFramework } from '../../protocol/work/framework.ts'
 import type { Host, User } from '../../src/runtime/index.ts'
 import { relaxing } from '../../src/security/acl/index.ts'
-import type { TeamSettings, TeamUser } from './config.ts'
+import type { BuiltInUser, TeamSettings } from './config.ts'
 import { confinementOf } from './confinement.ts'
 
 export interface RunsAs {
@@ -21,7 +23,9 @@ export interface RunsAs {
   readonly variables: Readonly<Record<string, string>>
   /** Set if the image decides. The ids are then provisional, until it is there (image-user.ts). */
   readonly inImage?: UserInImage
-  /** The user of a team, whose home is the sandbox. */
+  /** No host knows it, and its home is the sandbox. */
+  readonly isBuiltIn?: true
+  /** The built-in user of a team. */
   readonly isOfTeam?: true
 }
 
@@ -48,12 +52,12 @@ export interface UserRequest {
   readonly teams?: TeamSettings | undefined
 }
 
-/** What its team means for a program. */
+/** What its team and its user mean for the container of a program. */
 export function teamConfigOf(request: UserRequest) {
   const { container, teams } = request
-  if (teams === undefined) return {}
-  const confinement = confinementOf(teams, askedUser(request), container)
-  return { confinement, teamUser: teamUserOf(request) }
+  const builtInUser = teamUserOf(request) ?? (asksForTaskUser(request) ? taskUser : undefined)
+  if (teams === undefined) return builtInUser === undefined ? {} : { builtInUser }
+  return { confinement: confinementOf(teams, askedUser(request), container), builtInUser }
 }
 
 /** Without switching, the framework's user means nothing. */
@@ -61,8 +65,12 @@ function askedUser({ command, framework, switchUser }: UserRequest): string {
   return command?.user || (switchUser ? framework.user : '')
 }
 
-function teamUserOf({ command, framework, teams }: UserRequest): TeamUser | undefined {
+function teamUserOf({ command, framework, teams }: UserRequest): BuiltInUser | undefined {
   return teams?.users.find(({ name }) => name === (command?.user || framework.user))
+}
+
+function asksForTaskUser({ command, framework }: UserRequest): boolean {
+  return (command?.user || framework.user) === taskUser.name
 }
 
 /** The user, or why the program cannot run. */
@@ -72,7 +80,11 @@ export async function runsAs(request: UserRequest, host: Host): Promise<Result<R
   const isRoot = own?.uid === 0
   const teamUser = teamUserOf(request)
   if (teamUser !== undefined) return asTeamUser(teamUser, own, request)
+  if (asksForTaskUser(request)) return asTaskUser(own, switchUser)
   const named = command?.user ?? ''
+  // Documents name their user, and an agent that cannot switch serves the scheduler's as if they did not.
+  if (!isRoot && named === framework.user && isSchedulerFramework(framework))
+    return ok(asAgentUser(own))
   const hasImage = isRoot && container?.mesos?.image !== undefined
   if (hasImage && container.image_user) {
     const inImage = { name: named, mayBeRoot: true, maySwitch: switchUser }
@@ -102,17 +114,27 @@ export async function requireUser(request: UserRequest, host: Host): Promise<Run
 }
 
 function asTeamUser(
-  { name, uid }: TeamUser,
+  user: BuiltInUser,
   own: User | undefined,
   { switchUser, teams }: UserRequest,
 ): Result<RunsAs> {
-  if (own?.uid === 0 && switchUser) {
-    const variables = { USER: name, LOGNAME: name, SHELL: '/bin/sh' }
-    return ok({ ids: { uid, gid: uid, groups: [uid] }, variables, isOfTeam: true })
-  }
+  if (own?.uid === 0 && switchUser) return ok({ ...asBuiltInUser(user), isOfTeam: true })
   const why = switchUser ? `runs as ${own?.name}, not as root` : 'was started with --no-switch-user'
   const advice = teams?.team && `; ${relaxing(teams.team, '--no-own-user')}`
-  return err(`cannot run a command as ${name}: the agent ${why}${advice ?? ''}`)
+  return err(`cannot run a command as ${user.name}: the agent ${why}${advice ?? ''}`)
+}
+
+/** It only stands for "not root", so an agent that is not root lends its own user. */
+function asTaskUser(own: User | undefined, switchUser: boolean): Result<RunsAs> {
+  if (own?.uid !== 0) return ok(asAgentUser(own))
+  return switchUser
+    ? ok(asBuiltInUser(taskUser))
+    : err(`cannot run a command as ${taskUser.name}: the agent was started with --no-switch-user`)
+}
+
+function asBuiltInUser({ name, uid }: BuiltInUser): RunsAs {
+  const variables = { USER: name, LOGNAME: name, SHELL: '/bin/sh' }
+  return { ids: { uid, gid: uid, groups: [uid] }, variables, isBuiltIn: true }
 }
 
 /** Until the image is there, it reads only those files of the host that everybody may read. */

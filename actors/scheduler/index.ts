@@ -44,7 +44,8 @@ export default nodeModule({
     }),
     role: Type.String({ description: 'role of the framework', default: '*' }),
     user: Type.String({
-      description: 'default user of tasks (default: the user that starts the scheduler)',
+      description:
+        "user of tasks that name none, except root (default: the image's USER, or else meseta-task)",
       default: '',
     }),
     task_logins: Type.Optional(
@@ -70,12 +71,15 @@ export default nodeModule({
     const { work_dir, lease_ms: leaseMs, role, framework_name: name } = options
     const replicas = logOptions(options, node)
     const user = options.user || (await ports.host.user())?.name || 'root'
+    // Only its own document makes a task root.
+    const defaultUser = ['', 'root', '0'].includes(options.user) ? undefined : options.user
     const reservedPorts = (options.reserved_ports ?? []).map(Number)
     const without = hasLogin(ports.host.env()) ? 'unavailable' : 'none'
     const logins = options.task_logins ? 'issued' : without
     const records = pid(schedulerStateId, node)
     const isSingleHost = options.single_host ?? false
-    const args = { state: records, name, role, user, reservedPorts, logins, isSingleHost } as const
+    const ofTasks = { defaultUser, reservedPorts, logins, isSingleHost } as const
+    const args = { state: records, name, role, user, ...ofTasks }
     const candidate = election({
       node,
       log: ELECTION_LOG,

@@ -53,6 +53,7 @@ export const agentFeatures = {
   seccomp: 'the default seccomp filter, and profiles that come with a task',
   image_digests: 'digests of images, and logins for registries that come with a task',
   device_rules: 'MKNOD and read-only devices in an image',
+  task_user: 'the user meseta-task',
 } as const
 
 /** The features that an offer lists if its agent has them. Frameworks look for them there. */
@@ -67,12 +68,14 @@ const declaredFeatures: readonly string[] = [
   'storage',
   'seccomp',
   'image_digests',
+  'task_user',
 ] satisfies Array<keyof typeof agentFeatures>
 
 /** What an agent says of the features that an option switches on. */
 export const switchedOff = {
   docker: 'start it with --containerizers mesos,docker',
   names: 'start it with --names',
+  task_user: 'start it without --no-switch-user, or write user = "root"',
 }
 
 const agentFeature = Type.Object({

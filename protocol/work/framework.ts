@@ -11,10 +11,12 @@ export const schedulerFrameworkName = 'services'
 export function expectsScheduler(
   frameworks: Iterable<{ readonly framework_info: FrameworkInfo }>,
 ): boolean {
-  return [...frameworks].some(
-    ({ framework_info: { name, labels } }) =>
-      name === schedulerFrameworkName || labels?.labels?.some(({ key }) => key === schedulerLabel),
-  )
+  return [...frameworks].some(({ framework_info }) => isSchedulerFramework(framework_info))
+}
+
+export function isSchedulerFramework({ name, labels }: FrameworkInfo): boolean {
+  const hasLabel = labels?.labels?.some(({ key }) => key === schedulerLabel) ?? false
+  return name === schedulerFrameworkName || hasLabel
 }
 
 /** Marks the scheduler's framework if it has another name. */

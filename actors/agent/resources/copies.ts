@@ -6,6 +6,7 @@ import { posix } from 'node:path'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Payload } from '../../../protocol/message.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
+import { taskUser } from '../../../protocol/task-user.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { OpenVolumes, VolumeCopyCall } from '../../../protocol/volume-copies.ts'
 import { homeLabel } from '../../../protocol/work/index.ts'
@@ -346,8 +347,9 @@ async function ownersOf(
 ): Promise<Owners> {
   const own = await host.user()
   const find = async (name: string) => {
-    const team = [...access.acls.teamRoles.values()].find((each) => each?.user.name === name)
-    if (team !== undefined) return { uid: team.user.uid, gid: team.user.uid }
+    const ofTeams = [...access.acls.teamRoles.values()].map((team) => team?.user)
+    const builtIn = [taskUser, ...ofTeams].find((each) => each?.name === name)
+    if (builtIn !== undefined) return { uid: builtIn.uid, gid: builtIn.uid }
     const [, uid, gid = uid] = /^(\d+)(?::(\d+))?$/.exec(name) ?? []
     const found = name === '' ? own : await host.user(name)
     if (found !== undefined) return { uid: found.uid, gid: found.gid }

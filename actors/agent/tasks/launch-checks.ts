@@ -201,7 +201,7 @@ const ofDefaultExecutor = 'type network_infos linux_info rlimit_info tty_info me
 function unsupportedMember(
   { container: shared, resources }: ExecutorInfo,
   { command, container, resources: own = [], limits }: TaskInfo,
-  ofTeam: Pick<ContainerConfig, 'confinement' | 'teamUser'>,
+  ofTeam: Pick<ContainerConfig, 'confinement' | 'builtInUser'>,
   support: AgentState['support'],
 ): string | undefined {
   if (command === undefined) return 'the task has no command'

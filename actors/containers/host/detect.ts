@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { switchedOff } from '../../../protocol/v1/agent.ts'
 import { LinuxCapability } from '../../../protocol/v1/container.ts'
 import { isolatesInPerl, systemPerl } from '../../../src/adapters/processes/perl-isolation.ts'
 import { defined } from '../../../src/base/defined.ts'
@@ -42,7 +43,7 @@ const capabilityNames: readonly string[] = LinuxCapability.enum
 
 /** An error is a message for the operator. */
 export async function detectHostSupport(
-  options: ContainerOptions,
+  options: ContainerOptions & { readonly switch_user?: boolean },
   ports: Ports,
 ): Promise<Result<HostSupport>> {
   const names = options.isolation.split(',').map((name) => name.trim())
@@ -95,6 +96,7 @@ export async function detectHostSupport(
       ? undefined
       : `its host has no control groups for ${each}`
   }
+  const isRoot = (await ports.host.user())?.uid === 0
   const missing = defined({
     cpus: limitless('cpu'),
     mem: limitless('memory'),
@@ -107,13 +109,13 @@ export async function detectHostSupport(
     bridge: unmounted ?? ip ?? plugins,
     docker: docker.ok ? undefined : docker.error,
     capabilities: unmounted ?? setpriv,
+    task_user: isRoot && options.switch_user === false ? switchedOff.task_user : undefined,
     init:
       imageless ??
       (initProgram ? undefined : 'it needs the program tini-static (Debian: apt-get install tini)'),
   } satisfies { [Name in Feature]?: string | undefined })
   const cpu = wanted.includes('cpu')
   const runsHelpers = !isolatesInPerl || (await ports.disk.stat(systemPerl)) === undefined
-  const isRoot = (await ports.host.user())?.uid === 0
   const limitsMax = await readHardLimits(ports)
   return ok({
     missing,

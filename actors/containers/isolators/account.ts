@@ -1,10 +1,10 @@
 /**
- * The user of a team, whom no host or image knows. Many programs look up their own user, so the container
+ * A built-in user, whom no host or image knows. Many programs look up their own user, so the container
  * gets copies of /etc/passwd and /etc/group with one more line.
  */
 import { ok } from '../../../protocol/result.ts'
 import type { Mount, Ports } from '../../../src/runtime/index.ts'
-import type { TeamUser } from '../config.ts'
+import type { BuiltInUser } from '../config.ts'
 import { restoreCovers } from '../covers.ts'
 import type { Isolator } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-mounts.ts'
@@ -12,7 +12,7 @@ import { type ContainerPaths, setupPath } from '../paths.ts'
 import { destroyProgram } from '../programs.ts'
 import { readText, writeText } from '../record.ts'
 
-interface AccountConfig extends TeamUser {
+interface AccountConfig extends BuiltInUser {
   readonly hasImage: boolean
 }
 
@@ -24,9 +24,11 @@ const watchMs = 5000
 
 export const account: Isolator<AccountConfig> = {
   name: program,
-  plan({ teamUser, container }, { missing }) {
+  plan({ builtInUser, container }, { missing }) {
     const hasImage = container?.mesos?.image !== undefined
-    return ok(teamUser && missing.mounts === undefined ? { ...teamUser, hasImage } : undefined)
+    return ok(
+      builtInUser && missing.mounts === undefined ? { ...builtInUser, hasImage } : undefined,
+    )
   },
   async prepare(config, { run, ports }, { image }) {
     const { disk } = ports

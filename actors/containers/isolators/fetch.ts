@@ -29,7 +29,7 @@ export const fetch: Isolator<FetchConfig> = {
       stallMs,
       role: roleOf(containerConfig),
       ...(user.ids !== undefined && { user: user.ids }),
-      ...(user.isOfTeam && { isApart: true }),
+      ...(user.isBuiltIn && { isApart: true }),
     }
     // Files may go into a volume.
     const linked = containerConfig.resources.filter(isPersistentVolume)

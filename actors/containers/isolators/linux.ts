@@ -42,7 +42,7 @@ export const linux: Isolator<LinuxConfig> = {
     return ok(mem > 0 ? { memoryMb: Math.ceil(mem) } : {})
   },
   async prepare({ memoryMb }, { containerConfig, support, ports }, before) {
-    const { container, command: { shell = true } = {}, teamUser } = containerConfig
+    const { container, command: { shell = true } = {}, builtInUser } = containerConfig
     const info = container?.linux_info ?? {}
     const conflict = conflictOf(info, before)
     if (conflict !== undefined) throw new Error(conflict)
@@ -50,8 +50,8 @@ export const linux: Isolator<LinuxConfig> = {
     const byPath = new Map<string, RuntimeDevice>()
     for (const wanted of [...(info.privileged ? [allDevices] : []), ...devicesOf(info)]) {
       for (const { uid, gid, ...device } of await findDevices(wanted, ports.disk)) {
-        // Hosts reserve devices for groups such as `render`, which the user of a team cannot join.
-        const isOwn = teamUser !== undefined && wanted !== allDevices
+        // Hosts reserve devices for groups such as `render`, which a built-in user cannot join.
+        const isOwn = builtInUser !== undefined && wanted !== allDevices
         byPath.set(device.path, isOwn ? device : ({ ...device, uid, gid } as RuntimeDevice))
       }
     }

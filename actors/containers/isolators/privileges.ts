@@ -8,7 +8,7 @@ import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { ContainerInfo, LinuxInfo, RlimitInfo } from '../../../protocol/v1/container.ts'
 import { allCapabilities, imageCapabilities } from '../../../src/containers/images/index.ts'
 import type { ResourceLimit, Rights } from '../../../src/runtime/index.ts'
-import { confinedRights, rlimitProblem } from '../confinement.ts'
+import { confinedRights, isTeamId, rlimitProblem } from '../confinement.ts'
 import { featureRefusal } from '../host/features.ts'
 import type { AgentPrivileges } from '../host/support.ts'
 import type { Isolator } from '../isolator.ts'
@@ -23,7 +23,7 @@ export interface PrivilegesConfig extends SeccompConfig {
 export const privileges: Isolator<PrivilegesConfig> = {
   name: 'rights',
   isFileless: true,
-  plan({ container: given, confinement, teamUser }, support) {
+  plan({ container: given, confinement, builtInUser }, support) {
     const { missing, rights: own } = support
     const container = given?.linux_info?.privileged ? privileged(given) : given
     const hasImage = container?.mesos?.image !== undefined
@@ -49,7 +49,7 @@ export const privileges: Isolator<PrivilegesConfig> = {
       }),
       ...confined.value,
       // Without an image it shares /tmp and /dev/shm with other teams.
-      ...(teamUser !== undefined && !hasImage && { umask: 0o027 }),
+      ...(builtInUser && isTeamId(builtInUser.uid) && !hasImage && { umask: 0o027 }),
     }
     if (Object.keys({ ...rights, ...profile.value }).length === 0) return ok(undefined)
     const reason = !hasImage && capabilities.value && featureRefusal('capabilities', missing)

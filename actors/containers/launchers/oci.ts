@@ -122,7 +122,7 @@ export async function ociLaunch(
     mounts: [...volumes.mounts, ...(isOldCrun ? makingDirectory(workingDirectory(image)) : [])],
     window: program.streams?.window,
     network: namespaces?.net,
-    hasOpenPorts: image_user === true || program.containerConfig.teamUser !== undefined,
+    hasOpenPorts: image_user === true || program.containerConfig.builtInUser !== undefined,
     hasOpenPing: namespaces?.net !== undefined && (await canOpenPing(disk)),
     rights,
     linux: linux_info ?? {},

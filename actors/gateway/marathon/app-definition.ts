@@ -4,6 +4,7 @@
  * itself.
  */
 
+import { taskUser } from '../../../protocol/task-user.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
 import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
 import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'
@@ -37,7 +38,7 @@ export function stampOf({ env }: ServiceDocument): string | undefined {
 
 /** Without `after`. @param stamp see `stampOf` */
 export function documentOf(app: App, stamp: string | undefined): Record<string, unknown> {
-  // Marathon's default is DOCKER, but that type would run an app as its image's user, often root.
+  // Marathon's default is DOCKER, but that type would change the directory and the stop signal of stored apps.
   const container = { type: 'MESOS', ...app.container }
   const found = { app: { ...app, container }, name: nameOf(app.id), after: [], notes: [] }
   const { document } = fromMarathon(found)
@@ -99,7 +100,8 @@ export function appOf(service: Service, idOfName: (name: string) => string): App
     mem: document.mem,
     disk: document.disk,
     gpus: document.gpus ?? 0,
-    ...(user !== undefined && image_user !== true && { user }),
+    // An app that is sent back with an image must get the default for that.
+    ...(user !== undefined && user !== taskUser.name && image_user !== true && { user }),
     env: {
       ...Object.fromEntries(Object.entries(env).filter(([name]) => !isOwnVariable(name))),
       ...secretVariables,

@@ -18,7 +18,7 @@ export function containerOf(
     ['user', image_user === true ? user : undefined] as const,
     ...cap_add.map((name) => ['cap-add', name] as const),
   ].flatMap(([key, value]) => (value === undefined ? [] : [{ key, value }]))
-  const followsImage = image_user === true || [workdir, stop_signal].includes('image')
+  const followsImage = [workdir, stop_signal].includes('image')
   return {
     type: followsImage ? 'DOCKER' : 'MESOS',
     ...(image !== undefined && {

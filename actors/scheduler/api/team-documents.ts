@@ -3,7 +3,7 @@ import type { Failure } from '../../../protocol/errors.ts'
 import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { mapValues } from '../../../src/base/map-values.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { type Acls, type Excess, excessesIn, teamOfRole } from '../../../src/security/acl/index.ts'
 import { isTable } from '../../../src/workloads/literal.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
@@ -12,6 +12,7 @@ import { taskFieldsOfTeams } from '../../../src/workloads/team-fields.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
 import { invalid, withRefusals } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
+import { withUsers } from './default-users.ts'
 import { documentsOf } from './namespaces.ts'
 import { userOfTeam } from './needs.ts'
 import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
@@ -33,7 +34,7 @@ export function hasTeamDocuments({ roles }: Core, call: WorkCall): boolean {
 
 /**
  * Writes the user of a team, or the member's own, into documents that name none. It is stored with them,
- * so no later change of the team can make their tasks run as the scheduler's default user, which may be root.
+ * so no later change of the team changes who owns their files.
  * @param call with resolved names
  */
 export function withTeamUsers(
@@ -43,18 +44,9 @@ export function withTeamUsers(
   principal = '',
 ): WorkCall {
   if (acls.teamRoles.size === 0) return call
-  const ofTeam = (document: unknown, name: string) => {
-    const user = userOfTeam(acls, roleOfName(name) ?? defaultRole, principal)
-    return user === undefined ? document : withUser(document, user)
-  }
-  if (call.type === 'START_JOB' && call.start_job.document !== undefined) {
-    const document = ofTeam(call.start_job.document, call.start_job.name) as Table
-    return { ...call, start_job: { ...call.start_job, document } }
-  }
-  if (call.type !== 'APPLY_WORK') return call
-  const { service, job, ...rest } = documentsOf(call)
-  const work = { ...rest, service: mapValues(service, ofTeam), job: mapValues(job, ofTeam) }
-  return { ...call, apply_work: { ...call.apply_work, work } }
+  return withUsers(call, (_task, name) =>
+    defined({ user: userOfTeam(acls, roleOfName(name) ?? defaultRole, principal) }),
+  )
 }
 
 /** Agents refuse such tasks. This says so before a document is stored, and its tasks begin to fail. */
@@ -91,15 +83,4 @@ export function lacksOfSettings(call: WorkCall, acls: Acls, defaultRole: string)
 function excessesOf(task: TaskDocument, team: Team): Excess[] {
   const scope = { team, memoryMb: task.mem, hasImage: task.image !== undefined }
   return excessesIn(taskFieldsOfTeams, task, scope)
-}
-
-/** The document of a run has not been parsed yet, and may be anything. */
-function withUser(task: unknown, user: string): unknown {
-  if (!isTable(task)) return task
-  const parts = ['init', 'sidecar'].flatMap((kind) => {
-    const named = task[kind]
-    return isTable(named) ? [[kind, mapValues(named, (part) => withUser(part, user))]] : []
-  })
-  const hasUser = task.user !== undefined || task.image_user === true
-  return { ...task, ...Object.fromEntries(parts), ...(!hasUser && { user }) }
 }

@@ -1,4 +1,5 @@
 /** What a login may read from a volume and put into it: no more than the service's tasks could. Pure. */
+import { taskUser } from '../../../protocol/task-user.ts'
 import { teamUids } from '../../../protocol/teams.ts'
 import type { Begin, Entry, Owner, VolumeUsers } from './items.ts'
 
@@ -29,7 +30,7 @@ function mayHave(owners: Owners, kind: keyof Owner, id: number): boolean {
   if (id === NO_ID) return false
   if (owners.others === 'none' || isListed(owners, kind, id)) return isListed(owners, kind, id)
   const isOfTeam = id >= teamUids.first && id < teamUids.first + teamUids.count
-  return owners.others !== 'unprivileged' || (id !== 0 && !isOfTeam)
+  return owners.others !== 'unprivileged' || (id !== 0 && id !== taskUser.uid && !isOfTeam)
 }
 
 export function mayRead(owners: Owners, { uid, gid, mode }: Owner & { mode: number }): boolean {

@@ -156,8 +156,10 @@ export function driverJob(
     ...['sh', '-c', script, 'spark-driver', ...paths],
     ...[...submit, ...argumentsOf(there, keys), sendProgram(), ...programArguments],
   ]
+  // The scheduler chooses the user of a team, and one without rights in place of root.
+  const caller = isInTeam || callerName() === 'root' ? '' : callerName()
   const fields = variableFields({
-    user: options.user || (isInTeam ? '' : callerName()),
+    user: options.user || caller,
     login: hasTaskLogin ? ['framework'] : [],
     env: withOwnValues(options.driver_env, submitter.env),
     secret: options.driver_secret,

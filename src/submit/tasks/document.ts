@@ -31,7 +31,7 @@ export const documentSettings = {
     placeholder: 'K=SECRET',
   }),
   user: like(user, {
-    description: "user to run as (default: the team's user, else the scheduler's --user)",
+    description: "user to run as (default: the team's user, the image's USER, or meseta-task)",
   }),
   health: like(health, {
     description: `${descriptionOf(health)}. PORT is a name from --port or a published port of the task (default: the first)`,

@@ -2,6 +2,7 @@
  * The optional features that a task needs from its agent. A feature is listed only if an agent
  * without it refuses the task (actors/containers/isolators/), or would ignore one of its fields.
  */
+import { taskUser } from '../../../protocol/task-user.ts'
 import { type AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
 import { imageSource } from '../../containers/images/index.ts'
 import { imageOptionIn } from '../../containers/linux-options.ts'
@@ -86,6 +87,7 @@ function findFeatures(template: Template | JobDocument): Feature[] {
     after_main: partsOf(template).some(({ task }) => task.after_main),
     time_warning: 'warn_signal' in template && template.warn_signal !== undefined,
     storage: namedStorage(template).size > 0,
+    task_user: tasks.some(({ user }) => user === taskUser.name),
     mounts: tasks.flatMap(namedMounts).some(([, { read_only }]) => read_only),
   })
   return [...featuresNeeded(parts), ...ofInstance]
@@ -104,14 +106,25 @@ export function missingFeature(
     const missing = features.find(({ name }) => name === feature)?.missing
     if (missing !== undefined) return `${agentFeatures[feature]}: ${missing}`
   }
+  const listed = features.map(({ name }) => name)
+  if (lacksTaskUser(listed, needed))
+    return `${agentFeatures.task_user}: upgrade the agent, or give the document a user`
   return undefined
 }
 
 /** The same check for an offer, which has only the names: `does not support images`. */
 export function missingInOffer(
-  offer: { readonly missing_features?: readonly string[] },
+  offer: Partial<Record<'missing_features' | 'declared_features', readonly string[]>>,
   needed: readonly Feature[],
 ): string | undefined {
   const missing = needed.find((feature) => offer.missing_features?.includes(feature))
-  return missing && `does not support ${agentFeatures[missing]}`
+  if (missing !== undefined) return `does not support ${agentFeatures[missing]}`
+  return lacksTaskUser(offer.declared_features ?? [], needed)
+    ? `does not support ${agentFeatures.task_user} before it and the masters are upgraded`
+    : undefined
+}
+
+// COMPAT(0.9.0): its agents would fail such a task, and its masters do not tell which agents are newer.
+function lacksTaskUser(listed: readonly string[], needed: readonly Feature[]): boolean {
+  return needed.includes('task_user') && listed.length > 0 && !listed.includes('task_user')
 }

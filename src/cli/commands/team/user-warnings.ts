@@ -1,3 +1,4 @@
+import { taskUser } from '../../../../protocol/task-user.ts'
 import type { Team } from '../../../../protocol/teams.ts'
 import { nodeUser, serverUser } from '../../../security/servers/server.ts'
 
@@ -15,6 +16,7 @@ export function userWarnings(
   const reachOf = (user: string) => {
     if (user === 'root' || user === '0') return 'read and change everything'
     if (user === nodeUser || user === serverUser) return 'read the logins of nodes'
+    if (user === taskUser.name) return 'reach the files and processes of services outside teams'
     if (members.includes(user))
       return `reach the files of that member, whoever starts them. To give each member only her own account, use --member-users instead`
     const owner = teams.find((team) => team.name !== name && team.user.name === user)
