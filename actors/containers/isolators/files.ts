@@ -25,7 +25,7 @@ import type { Isolator, IsolatorContext } from '../isolator.ts'
 import { sandboxPath } from '../launchers/oci-mounts.ts'
 import type { RelativeMount } from '../launchers/working-directory.ts'
 import { setupPath } from '../paths.ts'
-import { readSecretVariables, secretsPath } from './secrets.ts'
+import { readSecretVariables, secretMode, secretsPath } from './secrets.ts'
 import { linksOf, makeTarget, targetOf } from './volumes.ts'
 
 export const files: Isolator<{ readonly volumes: number }> = {
@@ -61,14 +61,14 @@ export const files: Isolator<{ readonly volumes: number }> = {
         const folder = `${withSecret.size > 0 ? secretsPath(run) : setupPath(run)}/files`
         source = `${folder}/${number}`
         await disk.makeDirectory(folder, 0o700)
-        await write(entries, source, { ...sandbox, sandbox: folder })
+        await write(entries, source, { ...sandbox, sandbox: folder }, secretMode(containerConfig))
       }
       if (source === target || !hasImage(containerConfig)) {
         // A volume or a secret takes the place of what a folder has at its path.
         const isFree = (below: string) =>
           !links.some((link) => `${posix.join(target, below)}/`.startsWith(`${link}/`))
         const own = entries.filter((each) => each.path === '' || isFree(each.path))
-        await write(own, target, sandbox, (below) =>
+        await write(own, target, sandbox, 0o644, (below) =>
           withSecret.has(below) ? posix.join(source, below) : undefined,
         )
       }
@@ -146,12 +146,14 @@ async function substituted(given: readonly PackedEntry[], path: string, context:
 
 /**
  * An archive that was fetched before may have put anything there, also links.
+ * @param mode of the files that are not executable
  * @param linkOf where an entry leads, if it is to be a link
  */
 async function write(
   entries: readonly PackedEntry[],
   root: string,
   folders: SandboxFolders,
+  mode: number,
   linkOf: (below: string) => string | undefined = () => undefined,
 ): Promise<void> {
   const { disk, owner } = folders
@@ -164,7 +166,7 @@ async function write(
     const link = linkOf(below)
     if (link !== undefined) await disk.symlink(link, path)
     else if (data === undefined) await disk.makeDirectory(path, 0o755)
-    else await disk.writeFile(path, data, executable ? 0o755 : 0o644)
+    else await disk.writeFile(path, data, executable ? mode | ((mode & 0o444) >> 2) : mode)
     if (owner !== undefined) await disk.giveTo(path, owner)
   }
 }

@@ -52,10 +52,10 @@ export const secrets: Isolator<SecretsConfig> = {
     await disk.symlink(privateDirectory, secretsPath(run))
     await disk.makeDirectory(`${privateDirectory}/agent/state`, 0o700)
     await disk.makeDirectory(`${privateDirectory}/files`, 0o700)
+    const mode = secretMode(containerConfig)
     for (const [name, secret, number] of filesOf(containerConfig)) {
       const file = `${privateDirectory}/files/${number}`
-      // Its folder protects it. The program of an image may go on as any other user.
-      await disk.writeFile(file, await contentOf(name, secret, context), 0o644)
+      await disk.writeFile(file, await contentOf(name, secret, context), mode)
       if (user.ids !== undefined) await disk.giveTo(file, user.ids)
     }
     // In an image the files are mounted, and other tasks may run as its provisional user.
@@ -77,6 +77,14 @@ export const secrets: Isolator<SecretsConfig> = {
     })
     if (privateDirectory !== undefined) await disk.removeTree(privateDirectory)
   },
+}
+
+/**
+ * The mode of a file with a secret. Programs such as ssh refuse one that others may read. But the program
+ * of an image may go on as any other user, and only its folder protects the file there.
+ */
+export function secretMode({ container }: ContainerConfig): number {
+  return container?.type === 'DOCKER' || container?.mesos?.image !== undefined ? 0o644 : 0o600
 }
 
 /** In memory. It exists if the task has secrets. */
