@@ -5,6 +5,7 @@ import { setPlan } from './core/tables.ts'
 import type { TaskRecord } from './core/task-records.ts'
 import type { Plan, Workload } from './core/workload.ts'
 import { agentsToLeave } from './data/colocation.ts'
+import { withoutStickyHosts } from './data/path-hosts.ts'
 import { regroup, updateClaims, withAdmitted, withoutDeadlock } from './data/plans.ts'
 import { place } from './placement/place.ts'
 import { publishRoute } from './services/traffic/routing.ts'
@@ -46,7 +47,10 @@ function decideAll(state: SchedulerState, nowMs: number): boolean {
       while (steps < STEPS_MAX && workload.settle(nowMs)) steps++
       if (steps > 0) state.records.put(record, workload.document)
       const colocation = data.colocations.get(record)
-      const toLeave = colocation === undefined ? leaving : agentsToLeave(colocation, leaving)
+      const toLeave =
+        colocation === undefined
+          ? withoutStickyHosts(data, workload, leaving)
+          : agentsToLeave(colocation, leaving)
       return withoutDeadlock(data, workload, workload.decide({ nowMs, leaving: toLeave }))
     }
     const plan = adoption?.plan(workload, decide) ?? withAdmitted(data, workload, decide())

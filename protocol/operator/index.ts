@@ -296,13 +296,20 @@ export const GetAgentState = list('GET_STATE', 'Frameworks, executors and tasks 
   }),
 })
 
-export const GetAgent = read('GET_AGENT', "The agent's description of itself.", {
-  get_agent: Type.Object({
-    agent_info: Type.Optional(AgentInfo),
-    drain_config: Type.Optional(DrainConfig),
-    estimated_drain_start_time: Type.Optional(TimeInfo),
-  }),
-})
+export const GetAgent = answered(
+  'GET_AGENT',
+  "The agent's description of itself.",
+  { with_network_mounts: Type.Optional(Type.Boolean()) },
+  {
+    get_agent: Type.Object({
+      agent_info: Type.Optional(AgentInfo),
+      drain_config: Type.Optional(DrainConfig),
+      estimated_drain_start_time: Type.Optional(TimeInfo),
+      /** Meseta only, with `with_network_mounts`: where its host has mounted network file systems. */
+      network_mounts: Type.Optional(Type.Array(Type.String())),
+    }),
+  },
+)
 
 export const GetAgentTasks = list('GET_TASKS', 'The tasks of the agent.', {
   get_tasks: AgentTasks,

@@ -41,7 +41,8 @@ export const reasonCodes = {
   AWAITS_HEADROOM: 'a driver lacks room for its executors',
   AWAITS_SECRET_KEY: 'the key to the {secret} is missing',
   AWAITS_LOGIN: 'its tasks cannot get a login now',
-  TIED_TO_HOST: 'it must run on the {host} of its data or its group, and does not fit there',
+  TIED_TO_HOST:
+    'it must run on the {host} of its data, its {path} or its group, and does not fit there',
 
   DATA_IN_USE: 'the task {task_id} on a {host} still writes to its {storage} or {path}',
   DATA_IN_TRANSFER: 'its {storage}, or the data of the instance {index}, is being copied',

@@ -20,6 +20,7 @@ import {
 } from '../../../protocol/volume-copies.ts'
 import { directoryProof } from '../../../src/base/directory-proof.ts'
 import { Slots, wholeShare } from '../../../src/base/fair.ts'
+import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import type { Context, Delivery } from '../../../src/runtime/index.ts'
 import {
   answerList,
@@ -42,6 +43,7 @@ import { followFile, noFollowers, wakeFollowers } from './follow.ts'
 import { inspect, prune } from './images.ts'
 import { type ContainerCall, callContainer } from './launched/calls.ts'
 import { agentMetrics } from './metrics.ts'
+import { networkMountsIn } from './network-mounts.ts'
 import { sandboxesOf } from './sandboxes.ts'
 import { callSession, endSessions, noSessions } from './sessions.ts'
 
@@ -198,6 +200,7 @@ function answer(
     case 'GET_STATE':
       return { type, get_state: agentStateDocument(state) }
     case 'GET_AGENT':
+      if (call.with_network_mounts) return undefined
       return {
         type,
         get_agent: {
@@ -242,6 +245,10 @@ async function answerFromDisk(
   if (type === 'GET_METRICS')
     return ok({ type, get_metrics: { metrics: await agentMetrics(state, cx) } })
   if (type === 'PRUNE_IMAGES') return prune(state, call, disk)
+  if (type === 'GET_AGENT') {
+    const network_mounts = networkMountsIn(await readUtf8OrEmpty('/proc/self/mountinfo', disk))
+    return ok({ type, get_agent: { agent_info: state.info, network_mounts } })
+  }
   if (type === 'COMPARE_DIRECTORY') {
     const { directory, proof } = call.compare_directory
     // Every other outcome has one answer, so that a caller learns nothing about the host's files.

@@ -11,6 +11,7 @@ import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Wanted, Workload } from '../core/workload.ts'
 import { type NamedStorage, usersOfStorage } from './mounts.ts'
+import { type HasPathHosts, stickyHostsOf } from './path-hosts.ts'
 import { type Data, type Host, onlyHostOf } from './subjects.ts'
 
 export interface Member extends Wanted {
@@ -51,7 +52,9 @@ export function memberOf(workload: Workload, document = workload.document): Memb
   return { ...wanted, record, name, isLasting, tasks, homes, storage, labels }
 }
 
-type Stock = Pick<Core, 'workloads'> & { readonly namedStorage: ReadonlyMap<string, NamedStorage> }
+interface Stock extends Pick<Core, 'workloads'>, HasPathHosts {
+  readonly namedStorage: ReadonlyMap<string, NamedStorage>
+}
 
 /** The groups of a scheduler at one moment. */
 export class Colocations {
@@ -74,7 +77,10 @@ export class Colocations {
         ...this.dataIn(new Set(own.flatMap(({ storage }) => storage))),
         ...own.flatMap(dataOfInstances),
       ]
-      const host = data.length > 0 ? onlyHostOf(data) : hostOfTasks(own, leaving)
+      const [sticky] = own.flatMap((each) =>
+        each.isLasting ? stickyHostsOf(state, each.name, each) : [],
+      )
+      const host = data.length > 0 ? onlyHostOf(data) : (sticky ?? hostOfTasks(own, leaving))
       const colocation = { members: own, data, host }
       for (const { record } of own) this.#byRecord.set(record, colocation)
       return colocation

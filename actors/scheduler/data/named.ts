@@ -6,6 +6,7 @@ import { afterEach, type PendingRemoval, removeRecord } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
 import { type NamedStorage, namedPrefix, usersOfStorage } from './mounts.ts'
+import { notePathHost } from './path-hosts.ts'
 import type { DataState } from './state.ts'
 import { isSameHolder } from './subjects.ts'
 import { transfersWith } from './transfer.ts'
@@ -15,12 +16,14 @@ export function saveNamed(state: DataState, storage: NamedStorage, then?: () => 
   state.records.put(namedPrefix + storage.name, storage, then)
 }
 
-/** Once a task has arrived, its storage may have data, and stays on that agent. */
+/** Once a task has arrived, its storage and its paths may have data, which stays on that agent. */
 export function noteStorageUse(
   state: DataState,
   { workload, task }: { readonly workload: Workload; readonly task: TaskRecord },
   status: TaskStatus,
 ): void {
+  if (status.state === 'TASK_RUNNING' || task.running_ms !== undefined)
+    notePathHost(state, workload, task)
   if (state.namedStorage.size === 0) return
   const isUnknown = status.reason === 'REASON_RECONCILIATION' && /GONE|LOST/.test(status.state)
   if (isUnknown || ['TASK_DROPPED', 'TASK_ERROR', 'TASK_STAGING'].includes(status.state)) return

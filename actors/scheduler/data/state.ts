@@ -7,6 +7,7 @@ import type { TaskRecord } from '../core/task-records.ts'
 import type { RestoreClaim, TaskClaim } from './admit.ts'
 import { Colocations } from './colocation.ts'
 import { type NamedStorage, namedPrefix, removedTasksOn } from './mounts.ts'
+import { type PathHosts, pathHostsPrefix } from './path-hosts.ts'
 import { type Restore, restorePrefix } from './restore.ts'
 import type { Holder } from './subjects.ts'
 import { type Transfer, type TransferRecord, transferPrefix } from './transfer.ts'
@@ -35,6 +36,8 @@ export interface StoredData {
   readonly namedStorage: Map<string, NamedStorage>
   /** Where removed services left their data, by service name. */
   readonly retainedVolumes: Map<string, VolumeBindings>
+  /** By service. */
+  readonly pathHosts: Map<string, PathHosts>
   /** By id: the tasks of removed services and jobs that may still write to paths of their hosts. */
   readonly removedWriters: Record<
     string,
@@ -78,7 +81,9 @@ export function loadData(
   for (const id of kept) delete removedWriters[id]
   const retained = storedUnder<{ homes: VolumeBindings }>(loaded, storagePrefix)
   const retainedVolumes = new Map(retained.map(([name, { homes }]) => [name, homes]))
-  return { namedStorage, retainedVolumes, removedWriters }
+  const paths = storedUnder<{ hosts: PathHosts }>(loaded, pathHostsPrefix)
+  const pathHosts = new Map(paths.map(([name, { hosts }]) => [name, hosts]))
+  return { namedStorage, retainedVolumes, pathHosts, removedWriters }
 }
 
 export function createData(core: Core, stored: StoredData): DataState {

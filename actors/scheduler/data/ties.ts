@@ -10,6 +10,7 @@ import { admit } from './admit.ts'
 import { claimsOn, claimsOnPaths } from './claims.ts'
 import type { Colocation } from './colocation.ts'
 import { explainClaim, missingStorage, splitText } from './explain.ts'
+import { type StickyHost, stickyHostOf } from './path-hosts.ts'
 import type { DataState } from './state.ts'
 import { type Data, type Host, onlyHostOf } from './subjects.ts'
 import type { StorageNeed } from './volumes/named.ts'
@@ -20,20 +21,20 @@ export interface Tie {
   readonly data: readonly Data[]
   /** Undefined if it has not been chosen. */
   readonly host?: Host | undefined
+  /** The path on that host which decides, if no other data does. */
+  readonly path?: string
   /** Why it cannot run anywhere. */
   readonly problem?: Reason
 }
 
 /** Undefined if the task can run anywhere. */
-export function tieOf(
-  state: DataState,
-  group: TaskGroup,
-  { version, index, binding }: PendingTask,
-): Tie | undefined {
+export function tieOf(state: DataState, group: TaskGroup, task: PendingTask): Tie | undefined {
+  const { version, index, binding } = task
   const { colocations, namedStorage } = state
   const colocation = colocations.get(group.record)
   const names = storageOf(group.name, group.template(version)).map(([name]) => name)
-  if (colocation === undefined && names.length === 0) return undefined
+  const sticky = stickyHostOfTask(state, group, task)
+  if ((colocation ?? sticky) === undefined && names.length === 0) return undefined
   const missing = names.find((name) => !namedStorage.has(name))
   if (missing !== undefined) return { colocation, data: [], problem: missingStorage(missing) }
   const holders = names.map((storage) => ({ storage }))
@@ -43,10 +44,23 @@ export function tieOf(
   const own = colocations.dataIn(names)
   if (binding?.used) own.push({ holder: { service: group.name, index }, binding })
   const data = own.length > 0 ? own : (colocation?.data ?? [])
-  if (data.length === 0) return { colocation, data, host: colocation?.host }
+  if (data.length === 0)
+    return sticky === undefined
+      ? { colocation, data, host: colocation?.host }
+      : { colocation, data, host: sticky, path: sticky.path }
   const host = onlyHostOf(data)
   if (host !== undefined) return { colocation, data, host }
   return { colocation, data, problem: because('DATA_SPLIT', splitText(data)) }
+}
+
+/** Undefined for a task of a job or of a global service, and if it may leave its host. */
+export function stickyHostOfTask(
+  state: DataState,
+  { name, run, place, template }: TaskGroup,
+  { index, version, agentId }: PendingTask,
+): StickyHost | undefined {
+  if (state.pathHosts.size === 0 || (run ?? agentId) !== undefined) return undefined
+  return stickyHostOf(state, name, index, { template: template(version), place })
 }
 
 /** @param user the full name of a service, a job or a run */

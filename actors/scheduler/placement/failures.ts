@@ -359,9 +359,11 @@ function explainTie(state: PlacementState, name: string): Reason | undefined {
   if (absent !== undefined) return absent
   const { host } = tie.host
   const why = state.placementFailures.get(name)?.get(host)?.text ?? 'has offered no resources'
-  return because('TIED_TO_HOST', `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`, {
-    host,
-  })
+  const text = `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`
+  const { path } = tie
+  if (path === undefined) return because('TIED_TO_HOST', text, { host })
+  const advice = 'To start it elsewhere without that data, set place.sticky = false'
+  return because('TIED_TO_HOST', `${text}. ${advice}`, { host, path })
 }
 
 /**
@@ -384,7 +386,8 @@ function explainAbsentData({ data }: PlacementState, group: TaskGroup): Reason |
  * What ties the group to its host, as the end of a sentence: "with" and the name of the data or of
  * another workload.
  */
-function causeOf({ data: [first], colocation, host }: Tie, { record }: TaskGroup): string {
+function causeOf({ data: [first], path, colocation, host }: Tie, { record }: TaskGroup): string {
+  if (path !== undefined) return `with its data in ${path}`
   if (first !== undefined) return `with ${holderText(first.holder)}`
   const other = colocation?.members.find(
     (member) =>

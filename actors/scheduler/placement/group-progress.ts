@@ -33,7 +33,7 @@ import { launchAmounts } from '../../../src/workloads/parts.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { barredAgents, storageNeeds, tieOf } from '../data/ties.ts'
+import { barredAgents, stickyHostOfTask, storageNeeds, tieOf } from '../data/ties.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { idOf } from '../data/volumes/on-agents.ts'
 import type { FirstHosts } from './colocated-host.ts'
@@ -214,9 +214,11 @@ export class GroupProgress {
     this.hasFailed = true
     if (!isLasting) return false
     const at = this.placed + this.skipped
-    const next = group.pending[at]?.binding?.used
+    const hasData = (task: PendingTask | undefined) =>
+      task && (task.binding?.used || stickyHostOfTask(this.#state.data, group, task) !== undefined)
+    const next = hasData(group.pending[at])
       ? at + 1
-      : group.pending.findIndex((each, index) => index > at && each.binding?.used)
+      : group.pending.findIndex((each, index) => index > at && hasData(each))
     if (next > at) this.skipped += next - at
     return next > at
   }

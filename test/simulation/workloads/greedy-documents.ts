@@ -115,7 +115,7 @@ const ofBoth = (bytes: number): Document[] => [
   { description: long(bytes) },
   { ...image, pull_policy: 'every_999999999w' },
   { place: { on: rules(PATTERN), not_on: rules(PATTERN), max_per: rules(MOST), spread: 'host' } },
-  { place: { same_host: 'h'.repeat(100) }, storage: named },
+  { place: { same_host: 'h'.repeat(100), sticky: false }, storage: named },
   {
     ...image,
     shared: '/shared',

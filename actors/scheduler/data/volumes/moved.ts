@@ -12,12 +12,14 @@ import { groupsOf, saveWorkload, scheduleEvaluation } from '../../core/state.ts'
 import { servicePrefix } from '../../core/workload.ts'
 import { bindingOf, tasksOfHolders } from '../holders.ts'
 import { saveNamed } from '../named.ts'
+import { followPathHosts } from '../path-hosts.ts'
 import type { DataState } from '../state.ts'
 import { type Holder, holderText, nameOf } from '../subjects.ts'
 import { holdsVolumes } from './bindings.ts'
 
 /** Looks in the offers for the volumes of waiting instances, of their groups, and of named storage. */
 export function followVolumes(state: DataState, all: readonly Offer[]): void {
+  followPathHosts(state, all)
   const offers = all.filter(({ resources = [] }) => resources.some(isPersistentVolume))
   if (offers.length === 0) return
   const follow = (holder: Holder, binding: VolumeBinding, among = offers) => {

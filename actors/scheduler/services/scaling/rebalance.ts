@@ -8,6 +8,7 @@ import { roleOfName } from '../../../../protocol/work/names.ts'
 import { Constraints, SpreadCounts } from '../../../../src/workloads/fit/constraints.ts'
 import { needsOf, Vacancy } from '../../../../src/workloads/fit/vacancy.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
+import { pathsOf } from '../../../../src/workloads/uses.ts'
 import type { Core } from '../../core/state.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import type { Service } from '../service.ts'
@@ -16,6 +17,7 @@ import { documentOf } from '../updates/versions.ts'
 export function rebalance(state: Core, service: Service, agents: readonly AgentState[]): void {
   const document = documentOf(service)
   if (document.place.same_host !== undefined || usesStorage(document)) return
+  if (document.place.sticky !== false && pathsOf(document).length > 0) return
   const constraints = new Constraints(document.place, state.master.region)
   const role = roleOfName(service.name) ?? state.roles.main
   const needs = needsOf(document)
