@@ -47,6 +47,7 @@ export const reasonCodes = {
   DATA_IN_USE: 'the task {task_id} on a {host} still writes to its {storage} or {path}',
   DATA_IN_TRANSFER: 'its {storage}, or the data of the instance {index}, is being copied',
   DATA_IN_DOUBT: 'there may be newer data than a restored backup describes',
+  AWAITS_DOCUMENT: 'its document from a restored backup may be older than its data',
   DATA_UNREACHABLE: 'the {host} with its data is down or out of service',
   DATA_LOST: 'its data is no longer on its {host}',
   DATA_UNRESTORED: 'a restore of its data has begun, and has not finished',
