@@ -236,7 +236,7 @@ export const errors = {
   STATE_FULL: {
     message: 'The state has reached its limit of {limit} variables.',
     advice:
-      'Raise `variablesMax` in the module, and give its nodes more memory. With `keepGivenUp`, retry or discard given-up messages. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (after `keysMs`, by default 24 hours; a lower value also applies to stored keys).',
+      'Raise `variablesMax` in the module, and give its nodes more memory. Retry or discard the given-up messages that `meseta entity stuck` lists. Or remove variables or entities: a removed entity makes room once 10 minutes have passed and its keys have expired (after `keysMs`, by default 24 hours; a lower value also applies to stored keys).',
   },
   ENTITY_EXISTS: {
     message: '{entity} already exists',
