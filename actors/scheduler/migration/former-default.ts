@@ -19,7 +19,7 @@ export interface FormerDefault {
    */
   keep<D extends Document>(stored: D, defaults: Defaults): D | undefined
   /** Whether a new document leaves the value to the default. */
-  isLacking(given: Document, stored: Document): boolean
+  isLacking(given: Document, stored: Document, now: { readonly defaultUser: string }): boolean
   /** What to add to the file of a document that `keep` has changed. */
   lines(stored: Document): Pick<Lines, 'keep' | 'take'>
 }

@@ -20,8 +20,7 @@ export const formerUser: FormerDefault = {
       ...(stored.sidecar && { sidecar: mapValues(stored.sidecar, kept) }),
     }
   },
-  isLacking(given, stored) {
-    const defaultUser: string = taskUser.name
+  isLacking(given, stored, { defaultUser }) {
     const before = tasksByPlace(stored)
     return [...tasksByPlace(given)].some(([place, task]) => {
       const { user = defaultUser, image_user } = before.get(place) ?? {}
