@@ -24,6 +24,18 @@ export const WorkChange = named<WorkChange>('Work.Change', change)
 /** Who makes a change, for the history of a service. The name of a login takes precedence. */
 export const author = Type.Optional(Type.String({ minLength: 1, maxLength: 128 }))
 
+const consentFields = {
+  /** The documents come from the options of `service run` or `job run`. */
+  from_command: Type.Optional(Type.Boolean()),
+  /** Such documents may replace any service or job. */
+  overwrite: Type.Optional(Type.Boolean()),
+  /** A service may go on without storage that has its data. */
+  leave_storage: Type.Optional(Type.Boolean()),
+}
+const consent = Type.Object(consentFields)
+/** What the caller allows its documents to replace. */
+export type Consent = Static<typeof consent>
+
 export const ApplyWork = answered(
   'APPLY_WORK',
   'Creates or updates these services and jobs. Others are not changed.',
@@ -34,6 +46,7 @@ export const ApplyWork = answered(
       /** For a plan: the SHA-256 of each file that will be sent before the change. Default: all that are missing. */
       unsent: Type.Optional(Type.Array(Type.String())),
       author,
+      ...consentFields,
     }),
     ...identified,
   },

@@ -57,6 +57,8 @@ export const reasonCodes = {
   // Refusals of documents.
   INVALID_FIELD: 'the {field} cannot have this value',
   FORMER_DEFAULT: 'the default of the {field} has changed, so the document must set it',
+  STORAGE_LEFT: 'it would no longer get data that it has',
+  NAME_IN_USE: 'a command would replace a service or job that is meant to last',
   NOT_PERMITTED: 'the login lacks the {action} that the {field}, or its {path}, needs',
   BEYOND_TEAM: 'the settings of the team do not allow the {field}',
   ROUTE_REFUSED: 'a route or a name would take traffic from another role',
@@ -71,7 +73,6 @@ export const reasonCodes = {
   DEPENDENCY_MISSING: 'a {service} or {job} that it names does not exist',
   ROUTE_SHADOWED: 'the {service} had one of its routes first',
   CERTIFICATE: 'the certificate of a route has a problem',
-  STORAGE_LEFT: 'it no longer gets data that it had',
   STORAGE_KEPT: 'its storage keeps its size, or its files keep their owner',
   GROUP_UNFIT: 'it has no room on the host of its group',
   UPDATE_AWAITS_ROOM:

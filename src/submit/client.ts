@@ -1,6 +1,7 @@
 import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/paging.ts'
 import {
+  type Consent,
   GetInstances,
   GetJob,
   GetJobs,
@@ -28,6 +29,26 @@ export const roleSetting = {
     "role of the services and jobs (default: your team's, else the scheduler's)",
     'ROLE',
   ),
+}
+
+export const leaveStorageSetting = {
+  leave_storage: option.flag('let a service go on without storage that has its data'),
+}
+
+export const overwriteSetting = {
+  overwrite: option.flag(
+    'also replace one that comes from a document, or has a schedule or storage',
+  ),
+}
+
+/** A client whose documents, however they are sent, have the user's consent. */
+export function withConsent(client: ClusterClient, consent: Consent): ClusterClient {
+  const request: ClusterClient['request'] = (subject, call, ...rest) => {
+    const { apply_work } = call as { readonly apply_work?: object }
+    const whole = apply_work ? { ...call, apply_work: { ...apply_work, ...consent } } : call
+    return client.request(subject, whole, ...rest)
+  }
+  return { ...client, request }
 }
 
 /** The value of `--role`. @throws CommandError USAGE */

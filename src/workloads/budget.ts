@@ -5,6 +5,13 @@ import { type Field, integer, mustBe, percent } from './fields.ts'
 /** A percentage stays text, as `25%`, because the count may change. */
 export type Limit = number | string
 
+export interface Budget {
+  readonly surge: Limit
+  readonly min_available?: Limit | undefined
+  /** Only in a stored document whose `surge` nobody chose, and whose instances share files. */
+  readonly ignores_surge?: boolean
+}
+
 export const limit: Field<Limit> = {
   read(value) {
     const number = integer(0).read(value)
@@ -21,18 +28,18 @@ export const limit: Field<Limit> = {
  * allow no change at all, one instance is added.
  */
 export function budgetOf(
-  update: { readonly surge: Limit; readonly min_available?: Limit | undefined },
+  update: Budget,
   count: number,
 ): { readonly surge: number; readonly minimum: number } {
   const minimum = numberOf(update.min_available ?? count, count, Math.ceil)
-  const surge = numberOf(update.surge, count, Math.floor)
+  const surge = update.ignores_surge ? 0 : numberOf(update.surge, count, Math.floor)
   const isStuck = surge === 0 && minimum >= count && typeof update.surge === 'string'
   return { surge: isStuck ? 1 : surge, minimum }
 }
 
 /** How many instances must stay available. Without a surge, one has to end before any can start. */
 export function minimumAvailable(
-  update: Parameters<typeof budgetOf>[0],
+  update: Budget,
   count: number,
   surge = budgetOf(update, count).surge,
 ): number {

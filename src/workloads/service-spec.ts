@@ -1,7 +1,7 @@
 /** The document of a service (spec.ts). */
 import type { Result } from '../../protocol/result.ts'
 import { backup, validateBackup } from './backup.ts'
-import { type Limit, limit } from './budget.ts'
+import { type Budget, limit } from './budget.ts'
 import {
   duration,
   type FieldError,
@@ -16,9 +16,11 @@ import {
   text,
   withDefault,
   withRule,
+  withShortForm,
 } from './fields.ts'
 import { lifecycle, validateLifecycle } from './lifecycle.ts'
 import { validateSize } from './limits.ts'
+import { isTable } from './literal.ts'
 import { stateReplicas, validateState, withNodeMemory } from './module.ts'
 import { scale } from './scale.ts'
 import { defaultSurge } from './shared-files.ts'
@@ -50,9 +52,17 @@ const update = table({
   deadline: withDefault(duration(), 600),
   /** Number of consecutive failures of one new instance after which the update has failed. */
   failures: withDefault(integer(1), 3),
-  on_failure: withDefault(oneOf('revert', 'pause'), 'revert'),
+  /** `revert` pauses instead once the new version has run on the service's data. */
+  on_failure: withDefault(oneOf('revert', 'always-revert', 'pause'), 'revert'),
 })
 const updateDefaults = valueFrom(update.read({}))
+
+/** A stored document may be applied again, as after `service export`. */
+function withoutIgnoredSurge(given: unknown): unknown {
+  if (!isTable(given) || given.ignores_surge !== true) return given
+  const { ignores_surge: _, surge: __, ...others } = given
+  return others
+}
 
 const fields = table({
   ...serviceTemplate,
@@ -71,12 +81,12 @@ const fields = table({
   /** Its data in the backups of the cluster. */
   backup: optional(backup),
   ...lifecycle,
-  update: withDefault(update, updateDefaults),
+  update: withDefault(withShortForm(update, withoutIgnoredSurge), updateDefaults),
 })
 type Given = Read<typeof fields>
 
 export type ServiceDocument = Omit<Given, 'update'> & {
-  readonly update: Given['update'] & { readonly surge: Limit }
+  readonly update: Given['update'] & Budget
 }
 
 function withSurge(given: Given): ServiceDocument {

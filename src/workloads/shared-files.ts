@@ -8,7 +8,11 @@ type Instance = Parameters<typeof tasksOf>[0] & TaskDocument
 
 /** An update starts a new instance beside the old one, unless both could write to the same files. */
 export function defaultSurge(instance: Instance): number {
-  return tasksOf(instance).some(writesSharedFiles) ? 0 : 1
+  return sharesFiles(instance) ? 0 : 1
+}
+
+export function sharesFiles(instance: Instance): boolean {
+  return tasksOf(instance).some(writesSharedFiles)
 }
 
 function writesSharedFiles(task: TaskDocument): boolean {

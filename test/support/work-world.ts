@@ -8,7 +8,7 @@ import agentModule from '../../actors/agent/index.ts'
 import masterModule from '../../actors/master/index.ts'
 import schedulerModule from '../../actors/scheduler/index.ts'
 import { decode, encode } from '../../protocol/codec.ts'
-import type { WorkCall } from '../../protocol/work/index.ts'
+import type { Consent, WorkCall } from '../../protocol/work/index.ts'
 import type { Node, NodeModule } from '../../src/runtime/index.ts'
 import { type World, world } from './nodes.ts'
 
@@ -130,10 +130,10 @@ export class WorkWorld {
   }
 
   /** Applies documents. A refusal fails the test. */
-  async apply(work: object): Promise<Answer> {
+  async apply(work: object, consent: Consent = {}): Promise<Answer> {
     const answer = await this.call({
       type: 'APPLY_WORK',
-      apply_work: { work: work as Record<string, unknown> },
+      apply_work: { work: work as Record<string, unknown>, ...consent },
     })
     if (answer?.error !== undefined) throw new Error(answer.error.message)
     return answer.apply_work.changes

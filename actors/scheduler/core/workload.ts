@@ -81,6 +81,8 @@ export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   readonly created_ms: number
   /** The login that created it. Absent: an admin, a cluster without logins, or a record from before owners were stored. */
   readonly owner?: string
+  /** Its last change came from the options of a command, so the next such command may replace it. */
+  from_command?: boolean
   /** The fields to which the migration has given their former default (migration/defaults.ts). */
   former_defaults?: readonly string[]
   /** For each template that it has changed, by the digest in the labels of older tasks: the present digest. */

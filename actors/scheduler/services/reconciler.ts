@@ -24,12 +24,14 @@ import {
   hasWantedVersion,
   isAvailable,
   type Service,
+  versionOfInstance,
   versionToLaunch,
 } from './service.ts'
 import { settleReplicas } from './state-replicas.ts'
 import { advanceTurn, turnTimes } from './updates/turns.ts'
 import { advanceUpdate } from './updates/updates.ts'
 import { renumberInstances } from './updates/versions.ts'
+import { noteWritten } from './updates/written-data.ts'
 
 export interface Conditions extends EvaluationContext {
   /** No new instance can start now, so no old one makes way. */
@@ -74,7 +76,9 @@ function settleInstance(service: Service, task: TaskRecord, nowMs: number): bool
   if (isProven) task.was_available = true
   const stays = task.moves_until_ms !== undefined && nowMs >= task.moves_until_ms
   if (stays) delete task.moves_until_ms
-  return binds || isProven || stays
+  // An init task, such as a migration, runs before the main task does.
+  const hasRun = (task.running_ms ?? task.waits_for) !== undefined && noteWritten(service, task)
+  return binds || isProven || stays || hasRun
 }
 
 export function decide(service: Service, conditions: Conditions): Decision {
@@ -172,7 +176,7 @@ class ReplicatedDecision implements Decision {
         if (!isStateful) outdated.set(index, reachable)
       } else if (this.#capacity > 0) {
         this.#capacity--
-        this.#launch(index, versionToLaunch(service))
+        this.#launch(index, versionOfInstance(service, index))
       }
     }
     return outdated

@@ -3,6 +3,7 @@
 import type { FailureCause } from '../../../protocol/work/index.ts'
 import type { Digests } from '../../../src/workloads/images.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
+import { sharesFiles } from '../../../src/workloads/shared-files.ts'
 import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Preemptions, TaskRecord } from '../core/task-records.ts'
@@ -56,6 +57,8 @@ export interface Update {
   available: number
   /** It reverts to `from`, and has no deadline. */
   readonly reverts?: boolean
+  /** The instances whose data a newer version than `from` has run on (written-data.ts). */
+  written?: readonly number[]
   /** Why it waits for somebody to revert or update. */
   paused?: string
 }
@@ -208,6 +211,14 @@ export function availableCount(service: Service, nowMs: number): number {
 export function versionToLaunch({ update, target }: Service): number {
   const isHeld = update !== undefined && (update.paused !== undefined || !update.promoted)
   return (isHeld ? update.from : undefined) ?? target
+}
+
+/** A paused update starts no old version on data that the new one may have written. */
+export function versionOfInstance(service: Service, index: number): number {
+  const { paused, written = [] } = service.update ?? {}
+  if (paused === undefined || written.length === 0) return versionToLaunch(service)
+  const isWritten = written.includes(index) || sharesFiles((versionOf(service) as Version).template)
+  return isWritten ? service.target : versionToLaunch(service)
 }
 
 /** Whether an instance may keep its version. A paused update replaces nothing. */

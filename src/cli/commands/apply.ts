@@ -4,7 +4,7 @@ import type { WorkChange } from '../../../protocol/work/index.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { applyWork, planWork, renderChanges, renderPlan } from '../../submit/applying.ts'
-import { roleSetting } from '../../submit/client.ts'
+import { leaveStorageSetting, roleSetting, withConsent } from '../../submit/client.ts'
 import { applyApplication, planApplication } from '../../submit/compose/deploying.ts'
 import { targetOf } from '../../submit/compose/survey.ts'
 import { readInCluster } from '../../submit/images.ts'
@@ -29,7 +29,13 @@ import {
   siteOf,
 } from '../options/files.ts'
 
-const own = { ...fileSetting, ...composeSettings, ...orphanSetting, ...sharingSetting }
+const own = {
+  ...fileSetting,
+  ...composeSettings,
+  ...orphanSetting,
+  ...sharingSetting,
+  ...leaveStorageSetting,
+}
 const shared = { ...connectionSettings, ...roleSetting, ...outputSettings }
 
 /**
@@ -90,7 +96,8 @@ export const applyCommand = command({
   own,
   async run({ options, operands, terminal }) {
     const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
-    return withCluster(options, async (client) => {
+    return withCluster(options, async (connected) => {
+      const client = withConsent(connected, { leave_storage: options.leave_storage })
       const work = await workFor(client)
       const once = warningOnce(terminal)
       const changes =
@@ -116,7 +123,8 @@ export const planCommand = command({
   own,
   async run({ options, operands, terminal }) {
     const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
-    return withCluster(options, async (client) => {
+    return withCluster(options, async (connected) => {
+      const client = withConsent(connected, { leave_storage: options.leave_storage })
       const work = await workFor(client)
       const changes =
         'needs' in work

@@ -25,7 +25,11 @@ import { updateWarnings } from '../../placement/update-room.ts'
 import { secretWarnings } from '../../secrets/store.ts'
 import { cycleRefusals } from '../../services/dependencies.ts'
 import { tlsWarnings } from '../../services/traffic/certificates.ts'
-import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
+import {
+  leftStorageRefusals,
+  serviceChanges,
+  serviceRefusals,
+} from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
 import { maySee } from '../access.ts'
 import { ownerRefusals, ownerWarnings } from '../file-owners.ts'
@@ -33,10 +37,11 @@ import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
 import { existing, isInTeam } from '../needs.ts'
+import { overwriteRefusals } from '../overwriting.ts'
 
 export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
   APPLY_WORK(state, call, answer, caller) {
-    const { plan = false, unsent, author } = call.apply_work
+    const { plan = false, unsent, author, from_command, overwrite, leave_storage } = call.apply_work
     const { request_id: id = '' } = call
     const documents = documentsOf(call)
     const owner = caller?.principal
@@ -48,6 +53,8 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     ]
     const coming = unsent && new Set(unsent)
     const refusals = [
+      ...(from_command && !overwrite ? overwriteRefusals(all) : []),
+      ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.services, documents.service)),
       ...cycleRefusals(state, documents.service),
       ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
       ...serviceRefusals(state.services, documents.service),
@@ -74,11 +81,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
       if (state.adoption === undefined) change.apply()
       else state.adoption.apply(change)
-      // A document that lacks one of these fields has been refused.
-      if (workload.document.former_defaults !== undefined) {
-        delete workload.document.former_defaults
-        saveWorkload(state, workload)
-      }
+      noteSource(state, change, from_command === true)
       return summary
     })
     const written = [
@@ -87,6 +90,23 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     ]
     whenSaved(state, written, () => answer.done({ apply_work: { changes, warnings } }))
   },
+}
+
+/** Also for a document that changes nothing. */
+function noteSource(
+  state: SchedulerState,
+  { workload, summary }: Change,
+  isCommand: boolean,
+): void {
+  const record = workload.document
+  // A command that repeats a document does not take its place.
+  const isOfCommand = isCommand && (summary.change !== 'none' || record.from_command === true)
+  if (record.former_defaults === undefined && isOfCommand === (record.from_command ?? false)) return
+  // A document that lacks one of these fields has been refused.
+  delete record.former_defaults
+  if (isOfCommand) record.from_command = true
+  else delete record.from_command
+  saveWorkload(state, workload)
 }
 
 function warningsAbout(

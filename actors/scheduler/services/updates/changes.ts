@@ -1,7 +1,6 @@
 /** Finds out what documents change in services. */
 
 import type { Finding, Reason } from '../../../../protocol/work/index.ts'
-import { shortName } from '../../../../protocol/work/names.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
 import {
   holdersOf,
@@ -27,6 +26,7 @@ import { problemOfCount } from '../state-replicas.ts'
 import { reassignRoutes } from '../traffic/routing.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
+import { leftStorage } from './left-storage.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
@@ -72,7 +72,7 @@ export function serviceChanges(
       summary: { kind: 'service', name, change, fields: [...fields] },
       warnings: [
         ...serviceWarnings(service, all, holders),
-        ...(present ? storageWarnings(state.data, present.document, document) : []),
+        ...(present ? ownerWarnings(state.data, present.document, document) : []),
       ],
       workload,
       document: service,
@@ -129,39 +129,45 @@ function serviceWarnings(
   return warnings
 }
 
-/** Changes after which the instances cannot use their data. */
-function storageWarnings(
+/** After a restore, the stored document may be the outdated one. */
+export function leftStorageRefusals(
+  state: ServicesState,
+  services: WorkloadDocuments['service'],
+): Finding[] {
+  return Object.entries(services).flatMap(([name, document]) => {
+    const present = serviceOf(state, name)?.document
+    const { from_backup } = present ?? {}
+    if (from_backup !== undefined && (from_backup.hint !== undefined || !from_backup.applied))
+      return []
+    return leftStorage(state.data, name, present, document).flatMap((left) => {
+      const message = `${left.message}, and would run without that data. Keep it in storage, if necessary beside the new one while you copy its files. To go on without it, add --leave-storage: the data then stays on its host`
+      return refusalAbout({ kind: 'service', name }, { ...left, message }, 'storage')
+    })
+  })
+}
+
+function ownerWarnings(
   { colocations }: DataState,
   present: Service,
   document: ServiceDocument,
 ): Reason[] {
   const before = versionOf(present)?.template
+  if (document.user === before?.user || document.user === 'root') return []
   const hasOwnData = Object.values(present.homes ?? {}).some(({ used }) => used)
-  const folders = hasOwnData ? Object.keys(ownStorage(before ?? {}) ?? {}) : []
-  const names = storageOf(present.name, before ?? {})
-    .map(([name]) => name)
-    .filter((name) => colocations.bindingOf(name)?.used)
-  const [own, named] = [ownStorage(document) ?? {}, new Map(storageOf(present.name, document))]
-  const warnings = [
-    ...folders
-      .filter((folder) => !Object.hasOwn(own, folder))
-      .map(
-        (folder) =>
-          `no longer gets its storage '${folder}'; the data stays on the agents under that name`,
-      ),
-    ...names
-      .filter((name) => !named.has(name))
-      .map(
-        (name) =>
-          `no longer gets the storage ${shortName(name)}; the data stays under that name, and is not copied to other storage`,
-      ),
-  ].map((message) => because('STORAGE_LEFT', message))
-  const keepsData = warnings.length < folders.length + names.length
-  if (keepsData && document.user !== before?.user && document.user !== 'root') {
-    const remedy =
-      before?.user === undefined ? '' : `. To keep its user, set user to ${before.user}`
-    const message = `changes its user, but the files in its storage keep their owner${remedy}`
-    warnings.push(because('STORAGE_KEPT', message))
-  }
-  return warnings
+  const own = ownStorage(document) ?? {}
+  const keepsData =
+    (hasOwnData &&
+      Object.keys(ownStorage(before ?? {}) ?? {}).some((each) => Object.hasOwn(own, each))) ||
+    storageOf(present.name, before ?? {}).some(
+      ([name]) =>
+        colocations.bindingOf(name)?.used && new Map(storageOf(present.name, document)).has(name),
+    )
+  if (!keepsData) return []
+  const remedy = before?.user === undefined ? '' : `. To keep its user, set user to ${before.user}`
+  return [
+    because(
+      'STORAGE_KEPT',
+      `changes its user, but the files in its storage keep their owner${remedy}`,
+    ),
+  ]
 }

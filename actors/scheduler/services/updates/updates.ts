@@ -181,7 +181,9 @@ function beginUpdate(service: Service, version: number, nowMs: number): void {
   const from = isBack ? undefined : stable
   const hasCanaries = service.document.update.canary > 0 && from !== undefined
   delete service.outcome
-  setUpdate(service, version, defined({ from, promoted: !hasCanaries }), nowMs)
+  // If this update fails too, it would go back past the one that it replaces.
+  const written = isBack || service.update?.reverts ? undefined : service.update?.written
+  setUpdate(service, version, defined({ from, promoted: !hasCanaries, written }), nowMs)
 }
 
 /** Instances that still have the old version keep running. */
@@ -195,7 +197,7 @@ function undoUpdate(service: Service, nowMs: number): void {
 function setUpdate(
   service: Service,
   version: number,
-  update: Pick<Update, 'from' | 'promoted' | 'reverts'>,
+  update: Pick<Update, 'from' | 'promoted' | 'reverts' | 'written'>,
   nowMs: number,
 ): void {
   service.target = version
@@ -295,7 +297,10 @@ export function abandonUpdate(service: Service, reason: string, nowMs: number): 
 function failUpdate(service: Service, update: Update, reason: string, nowMs: number): void {
   service.outcome = { version: service.target, ended_ms: nowMs, reason }
   amendVersion(service, service.target, { outcome: { state: 'failed', ended_ms: nowMs, reason } })
-  if (service.document.update.on_failure === 'pause') update.paused = reason
+  const { on_failure } = service.document.update
+  if (on_failure === 'pause') update.paused = reason
+  else if (on_failure === 'revert' && update.written !== undefined)
+    update.paused = `${reason}. It was not reverted, because the new version has run on its data. Apply a corrected document, or if version ${update.from} can still read that data: meseta service revert ${service.name}`
   else undoUpdate(service, nowMs)
 }
 

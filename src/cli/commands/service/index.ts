@@ -17,7 +17,9 @@ import {
   callScheduler,
   describeService,
   listServices,
+  overwriteSetting,
   roleSetting,
+  withConsent,
 } from '../../../submit/client.ts'
 import { exactWorkload, resolveWorkload } from '../../../submit/names.ts'
 import { fromSubmitter } from '../../../submit/submitter.ts'
@@ -48,7 +50,7 @@ const run = command({
   passThrough: 'name',
   summary: 'Run a command as a service that is kept running.',
   about:
-    'For more options, write a document and use "meseta apply". If the service exists, it is updated.',
+    'For more options, write a document and use "meseta apply". A service that this command has made is updated, unless it has storage.',
   common: [
     '--count',
     '--cpus',
@@ -83,6 +85,7 @@ const run = command({
       'SIZE',
     ),
     ...documentSettings,
+    ...overwriteSetting,
   },
   unknownOptionHint: {
     ...documentHints,
@@ -98,7 +101,10 @@ const run = command({
       ...(storage !== '' && { storage }),
     })
     return withCluster(options, async (client) => {
-      const changes = await applyWork(client, { service: { [name]: document } })
+      const consent = { from_command: true, overwrite: options.overwrite }
+      const changes = await applyWork(withConsent(client, consent), {
+        service: { [name]: document },
+      })
       terminal.out(renderChanges(changes, options.output, terminal))
     })
   },
