@@ -44,8 +44,8 @@ export const overwriteSetting = {
 /** A client whose documents, however they are sent, have the user's consent. */
 export function withConsent(client: ClusterClient, consent: Consent): ClusterClient {
   const request: ClusterClient['request'] = (subject, call, ...rest) => {
-    const { apply_work } = call as { readonly apply_work?: object }
-    const whole = apply_work ? { ...call, apply_work: { ...apply_work, ...consent } } : call
+    const { apply_work, ...fields } = call as { readonly apply_work?: object }
+    const whole = apply_work ? { ...fields, apply_work: { ...apply_work, ...consent } } : call
     return client.request(subject, whole, ...rest)
   }
   return { ...client, request }
