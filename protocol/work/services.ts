@@ -88,6 +88,8 @@ const serviceState = Type.Object({
   available: Uint32,
   /** Instances that have exited with 0 and stay ended. Absent: none. */
   completed: Type.Optional(Uint32),
+  /** Instances that have failed and stay ended, because of their `restart`. Absent: none. */
+  failed: Type.Optional(Uint32),
   version: Uint32,
   /** `running`: all instances are available or have completed. */
   state: Type.Enum(['running', 'starting', 'updating', 'canary', 'reverting', 'paused', 'stopped']),
@@ -96,7 +98,7 @@ const serviceState = Type.Object({
   reasons,
   /** The instance that failed last and is to start again. */
   failing: Type.Optional(Uint32),
-  /** An instance has failed several times in a row, and is not available. */
+  /** An instance has failed several times in a row or for good, and is not available. */
   keeps_failing: Type.Optional(Type.Boolean()),
   /** Number of instances that hold a login for the brokers, unless it is 0. */
   logins: Type.Optional(Uint32),
@@ -372,13 +374,15 @@ export const CancelDeployment = member(
 
 export const RestartService = member(
   'RESTART_SERVICE',
-  'Replaces all instances step by step, as in an update. They get the current image and secrets.',
+  'Replaces all instances step by step, as in an update. They keep their images, and get the current secrets.',
   {
     restart_service: Type.Object({
       name,
       author,
-      /** Takes these images, and keeps the others. Default: the newest of each name. */
+      /** Takes these images, and keeps the others. */
       images,
+      /** Takes the newest image of each name, in place of `images`. */
+      pull: Type.Optional(Type.Boolean()),
     }),
     ...identified,
   },

@@ -225,8 +225,8 @@ const sidecar = withRule(
     health: optional(health),
     /** Starts before the init tasks, which need it. */
     before_init: optional(flag()),
-    /** `on-failure`: it may exit with 0, and its instance goes on. */
-    restart: optional(oneOf('always', 'on-failure')),
+    /** `on-failure`: it may exit with 0, and its instance goes on. `never`: with any code. */
+    restart: optional(oneOf('always', 'on-failure', 'never')),
   }),
   validateTask,
 )

@@ -119,7 +119,7 @@ export interface Service extends WorkloadRecord {
   failures: Record<string, Failures>
   /** The last ones of all instances and versions, oldest first. */
   failed_tasks?: readonly FailedTask[]
-  /** Instances that have exited with 0 and stay ended, oldest first (completions.ts). */
+  /** Instances that have exited and stay ended, oldest first (completions.ts). */
   completed?: readonly Completion[]
   members: TaskRecord[]
   /** Ids of those that are to end. They may have their SIGTERM, so a new leader keeps the decision. */
@@ -149,6 +149,8 @@ export interface PreemptedInstance {
 export interface Failures extends Pick<FailureCause, 'missing_volume'> {
   readonly version: number
   readonly count: number
+  /** How often the program itself has failed in this version, in a row or not. Default: 0. */
+  readonly exits?: number
   readonly until_ms: number
   readonly reason: string
 }
@@ -168,6 +170,8 @@ export interface Completion
   readonly ended_ms: number
   /** It has a health check, and never passed it. */
   readonly never_healthy?: boolean
+  /** Why it has failed. Absent if it has exited with 0. */
+  readonly failure?: string
 }
 
 /** By default, the wanted one. */

@@ -248,9 +248,9 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
     })
   },
 
-  RESTART_SERVICE(state, { restart_service: { name, author, images } }, answer, caller) {
+  RESTART_SERVICE(state, { restart_service: { name, author, images = {}, pull } }, answer, caller) {
     changeService(state, name, answer, (service) => {
-      restart(service, state.cx.now(), caller?.principal ?? author, images)
+      restart(service, state.cx.now(), caller?.principal ?? author, pull ? undefined : images)
     })
   },
 
