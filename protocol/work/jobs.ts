@@ -143,6 +143,8 @@ const jobState = Type.Object({
   stopping: Type.Optional(Type.Boolean()),
   /** The parents that are at work, or have no result yet for the latest round. */
   waits_for: Type.Optional(Type.Array(Type.String())),
+  /** It was to follow one run of each parent, and has done so. */
+  has_followed: Type.Optional(Type.Boolean()),
   /** Number of ended runs by state, since the job exists. */
   ended: mapOf(Uint32),
   /** End of the last successful run, in seconds since the Unix epoch. */
@@ -268,7 +270,7 @@ export const FollowRuns = answered(
   {
     follow_runs: Type.Object({
       name,
-      /** As in START_JOB. Of a parent that a member has submitted, her job then follows no run of a teammate. */
+      /** As in START_JOB. It then follows only one run of each parent. Of a parent that a member has submitted, her job then follows no run of a teammate. */
       one_off: Type.Optional(Type.Boolean()),
       /** The caller keeps `next_id`, so that run is stopped if the job gets another document first. */
       keeps_id: Type.Optional(Type.Boolean()),

@@ -63,6 +63,8 @@ export interface Workload extends HasData, HasNames {
   secrets(): string[]
   /** The addresses of the sent files that it may still need. */
   sentFiles(): string[]
+  /** The addresses of further ones, which it gives up when room is short. */
+  spareFiles?(): string[]
   /** How long a task that gets no new requests may finish the current ones, ms. */
   drainMs?(task: TaskRecord): number
   /** Seconds between SIGTERM and SIGKILL, if they replace the value set at the task's launch. */
