@@ -9,6 +9,7 @@
 
 import { Elected } from '../../protocol/election.ts'
 import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import { taskUser } from '../../protocol/task-user.ts'
 import { schedulerFrameworkName, schedulerLabel } from '../../protocol/work/framework.ts'
 import { roleOfName } from '../../protocol/work/names.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
@@ -66,8 +67,9 @@ export interface LeaderArgs {
   /** The framework's. */
   readonly name: string
   readonly role: string
-  /** Default user of tasks. */
   readonly user: string
+  /** The user of tasks that name none. Default: `taskUser`. */
+  readonly defaultUser?: string | undefined
   /** Ports that no team may route. */
   readonly reservedPorts?: readonly number[]
   /** Default: `none`. */
@@ -299,7 +301,7 @@ function createState(
     roles,
     restoredMs,
     rules: masterAcls(cx),
-    defaultUser: args.user,
+    defaultUser: args.defaultUser ?? taskUser.name,
     isSingleHost: args.isSingleHost ?? false,
     master: {},
     workloads: new Map(),

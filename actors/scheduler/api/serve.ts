@@ -44,6 +44,7 @@ import { serviceCalls } from './calls/services.ts'
 import { storageCalls } from './calls/storage.ts'
 import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
+import { withDefaultUsers } from './default-users.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
 import {
@@ -173,7 +174,8 @@ function checkAndDispatch(
   const person = personOf(principal, value)
   const send = audited(resolved.ok ? resolved.value : given, person, respond, state.audit)
   if (!resolved.ok) return void send(resolved)
-  const call = acls ? withTeamUsers(resolved.value, acls, defaultRole, principal) : resolved.value
+  const inTeams = acls && withTeamUsers(resolved.value, acls, defaultRole, principal)
+  const call = withDefaultUsers(inTeams ?? resolved.value, defaultUser)
   const decide = () => {
     const denial =
       caller &&

@@ -17,8 +17,9 @@ import { type Service, VERSION_FORMAT, type Version, versionOf } from '../servic
 import { documentOf, settingsOf, templateOf } from '../services/updates/versions.ts'
 import { ServiceWorkload } from '../services/workload.ts'
 import type { Defaults, Document, FormerDefault } from './former-default.ts'
+import { formerUser } from './users.ts'
 
-const formerDefaults: readonly FormerDefault[] = []
+const formerDefaults: readonly FormerDefault[] = [formerUser]
 
 interface Kept<D> {
   readonly document: D
@@ -104,7 +105,7 @@ export function describeFormerDefaults(workload: Workload): { former_defaults?: 
 
 /** @param documents as they were given, before the scheduler has written its defaults into them */
 export function refusalOfFormerDefaults(
-  { workloads }: Core,
+  { workloads, defaultUser }: Core,
   documents: WorkloadDocuments,
 ): Failure | undefined {
   const refusals = eachDocument(documents).flatMap(({ kind, name, document }): Finding[] => {
@@ -112,7 +113,7 @@ export function refusalOfFormerDefaults(
     if (workload?.document.former_defaults === undefined) return []
     const stored = storedDocumentOf(workload)
     return notedIn(workload)
-      .filter(({ isLacking }) => isLacking(document, stored))
+      .filter(({ isLacking }) => isLacking(document, stored, { defaultUser }))
       .flatMap(({ field, lines }) => {
         const { keep, take } = lines(stored)
         const message = `does not set ${field}, whose default has changed since it was applied. Add one of these:\n  to keep it as it is:      ${keep}\n  to take the new default:  ${take}`
