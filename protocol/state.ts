@@ -68,6 +68,8 @@ export const ExpungeVariable = message(
 export const Room = Type.Object({
   variables: Type.Number(),
   variables_max: Type.Number(),
+  /** How many variables are given-up messages that never yield. COMPAT(0.9.0): its states do not tell. */
+  kept: Type.Optional(Type.Number()),
   bytes: Type.Number(),
   bytes_max: Type.Number(),
 })

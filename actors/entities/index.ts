@@ -16,7 +16,7 @@ import type { EntityType } from './define/definition.ts'
 import type { Hosted } from './define/turn.ts'
 import { type FolderOptions, openFolder } from './embedded.ts'
 import { hostBehaviour } from './host/host.ts'
-import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, givenUpFolder, RESERVED_MAX } from './store/given-up.ts'
+import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, isKept, RESERVED_MAX } from './store/given-up.ts'
 import { QUEUE_PREFIX } from './store/queue.ts'
 import { MAIL_PREFIX, UPGRADED_PREFIX } from './store/record.ts'
 
@@ -69,6 +69,9 @@ export type { Inspection } from './host/inspection.ts'
 export { entityHandler } from './http/handler.ts'
 export type { EntityAccess, EntityHandlerOptions, EntityRoute } from './http/options.ts'
 
+/** These variables do not count toward `variablesMax`, so they take no room from live entities. */
+const SPARE_PREFIXES = [DISCARDED_PREFIX, UPGRADED_PREFIX, QUEUE_PREFIX]
+
 export interface EntitiesOptions extends ReplicatedStateOptions {
   /** An entity leaves memory after this long without a message. Default 120,000. */
   readonly idleMs?: number
@@ -96,14 +99,9 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   // `variablesMax`, and at most 1,000. With a `variablesMax` of 500, each type keeps 50.
   const share = (state.variablesMax ?? Number.POSITIVE_INFINITY) / 10
   const reservedMax = Math.min(RESERVED_MAX, Math.ceil(share))
-  // These variables do not count toward `variablesMax`, so they take no room from live entities.
-  // The given-up messages of a type with `keepGivenUp` do count, because they are never discarded
-  // for room.
-  const spare = {
-    prefixes: [GIVEN_UP_PREFIX, DISCARDED_PREFIX, UPGRADED_PREFIX, QUEUE_PREFIX],
-    except: [...byLabel.values()].flatMap((type) =>
-      type.keepGivenUp ? givenUpFolder(type.label) : [],
-    ),
+  const kindOf = (name: string) => {
+    if (name.startsWith(GIVEN_UP_PREFIX)) return isKept(name, byLabel) ? 'kept' : 'spare'
+    return SPARE_PREFIXES.some((prefix) => name.startsWith(prefix)) ? 'spare' : 'ordinary'
   }
   const { replicas = [], purgeMs = PURGE_MS } = state
   const path = resolve(state.path ?? 'data/state')
@@ -130,7 +128,7 @@ export function entities(types: readonly EntityType[], options: EntitiesOptions 
   const ending = { restart: 'transient', significant: true } as const
   return {
     ...supervisor('entities-supervisor', [
-      replicatedStateWith(state, { spare, cached: [MAIL_PREFIX] }),
+      replicatedStateWith(state, { kindOf, cached: [MAIL_PREFIX] }),
       host,
     ]),
     ...ending,

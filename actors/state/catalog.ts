@@ -25,6 +25,13 @@ export interface Variable {
   readonly isIncomplete?: true
 }
 
+/**
+ * How a variable counts for the room of its state (room.ts). A `spare` one does not count for `variablesMax`, because
+ * its owner removes it when room is short. A `kept` one counts, but never stops a removal.
+ */
+export type VariableKind = 'ordinary' | 'spare' | 'kept'
+export type KindOf = (name: string) => VariableKind
+
 /** Maximum size of the values in memory. Others are read from the log on request. */
 const CACHE_BYTES = 64 * mebibyte
 /** What a value needs there besides its bytes. */
@@ -40,6 +47,7 @@ export class Catalog {
   /** In the order of their last snapshots, oldest first. */
   readonly variables = new Map<string, Variable>()
   readonly names = new SortedNames()
+  readonly counts: Record<VariableKind, number> = { ordinary: 0, spare: 0, kept: 0 }
   readonly garbage = new Garbage()
   readonly values = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
@@ -61,8 +69,10 @@ export class Catalog {
   #takenBytes = 0
   /** Some positions, with the size of all entries that were taken before each. */
   readonly #marks: Array<readonly [position: number, offset: number]>
+  readonly #kindOf: KindOf
 
-  constructor(begin = 0) {
+  constructor(begin = 0, kindOf: KindOf = () => 'ordinary') {
+    this.#kindOf = kindOf
     this.begin = begin
     this.next = begin
     this.#marks = [[begin, 0]]
@@ -149,7 +159,9 @@ export class Catalog {
     }
     if (record.type === 'EXPUNGE') {
       if (name === RESTORING) this.restored = position
-      if (before !== undefined) this.names.delete(name)
+      if (before === undefined) return
+      this.names.delete(name)
+      this.counts[this.#kindOf(name)]--
       return
     }
     const { version } = record
@@ -160,7 +172,9 @@ export class Catalog {
     this.variables.set(name, variable)
     if (variable.isIncomplete) this.unreadable.add(name)
     this.liveBytes += RECORD_BYTES + name.length + variable.bytes
-    if (before === undefined) this.names.add(name)
+    if (before !== undefined) return
+    this.names.add(name)
+    this.counts[this.#kindOf(name)]++
   }
 }
 

@@ -84,7 +84,7 @@ function load(state: StateActor, last: number, cx: Context): void {
 
 function loadAfresh(state: StateActor, last: number, cx: Context): void {
   cx.log('warn', 'the log was truncated beyond a variable, so the state reads all of it again')
-  state.catalog = new Catalog()
+  state.catalog = new Catalog(0, state.kindOf)
   load(state, last, cx)
 }
 
@@ -123,14 +123,18 @@ export function follow(state: StateActor, cx: Context): void {
 export function replicaEnded(state: StateActor, cx: Context): void {
   const details = { log: state.writer, epoch: state.epoch, reason: 'its replica has ended' }
   close(state, failure('LOG_NOT_WRITER', details), cx)
-  Object.assign(state, { catalog: new Catalog(), hasCaughtUp: false, monitor: undefined })
+  Object.assign(state, {
+    catalog: new Catalog(0, state.kindOf),
+    hasCaughtUp: false,
+    monitor: undefined,
+  })
 }
 
 function beginAt(state: StateActor, begin: number, cx: Context): void {
   if (state.follows) state.monitor ??= cx.monitor(state.replica)
   if (begin <= state.catalog.next) state.catalog.truncated(begin)
   // The entries that it has missed may have removed variables.
-  else Object.assign(state, { catalog: new Catalog(begin), hasCaughtUp: false })
+  else Object.assign(state, { catalog: new Catalog(begin, state.kindOf), hasCaughtUp: false })
 }
 
 /** Calls `then` in any case, also if another term has begun. */

@@ -6,6 +6,7 @@ import { type Failure, failure } from '../../protocol/errors.ts'
 import type { Room } from '../../protocol/state.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
+import type { VariableKind } from './catalog.ts'
 import type { StateActor } from './state.ts'
 
 /** What a node needs besides its catalog, and for each variable, including garbage. */
@@ -16,19 +17,18 @@ const DISK_RATIO = 4
 const DISK_BYTES_MIN = 32 * mebibyte
 
 /** The number of variables that count for `variablesMax`. */
-export function countedVariables(state: StateActor): number {
-  const { catalog, spare } = state
-  return catalog.variables.size - countOf(state, spare.prefixes) + countOf(state, spare.except)
+export function countedVariables({ catalog }: StateActor): number {
+  return catalog.counts.ordinary + catalog.counts.kept
 }
 
-/** By how much a change raises that number. */
+/** By how much a change raises that number, or the number of variables of other kinds. */
 export function growthOf(
-  { catalog, spare }: StateActor,
+  { catalog, kindOf }: StateActor,
   stored: readonly string[],
   expunged: readonly string[],
-  except = spare.except,
+  kinds: readonly VariableKind[] = ['ordinary', 'kept'],
 ): number {
-  const counts = (name: string) => !hasPrefix(name, spare.prefixes) || hasPrefix(name, except)
+  const counts = (name: string) => kinds.includes(kindOf(name))
   const exists = (name: string) => catalog.variables.has(name)
   return (
     stored.filter((name) => !exists(name) && counts(name)).length -
@@ -38,7 +38,7 @@ export function growthOf(
 
 /**
  * Why the state has no room for a commit, if it has none.
- * @param excess above 1, the commit removes something, and no spare variable may stop it
+ * @param excess above 1, the commit removes something, and only ordinary variables may stop it
  */
 export function roomProblem(
   state: StateActor,
@@ -47,28 +47,24 @@ export function roomProblem(
   excess: number,
   cx: Context,
 ): Failure | undefined {
-  const { catalog, spare, variablesMax, adding } = state
-  const { variables } = catalog
+  const { catalog, variablesMax, adding } = state
+  const { variables, counts } = catalog
   const existing = [...stored, ...expunged].filter((name) => variables.has(name)).length
   if (stored.length <= existing) return undefined
   const isRemoval = excess > 1
-  const growth = growthOf(state, stored, expunged, isRemoval ? [] : spare.except)
+  const growth = growthOf(state, stored, expunged, isRemoval ? ['ordinary'] : undefined)
   if (growth <= 0) return undefined
   const limit = Math.ceil(variablesMax * (1 + excess))
   const isOver = (count: number) => count + growth > limit
   const full = () => failure('STATE_FULL', { limit: variablesMax })
-  if (isRemoval)
-    return isOver(variables.size) && isOver(variables.size - countOf(state, spare.prefixes))
-      ? full()
-      : undefined
-  // Counting by prefix takes longer, so the total comes first.
-  if (isOver(variables.size + adding) && isOver(countedVariables(state) + adding)) return full()
-  if (spare.except.length === 0) return undefined
+  if (isRemoval) return isOver(counts.ordinary) ? full() : undefined
+  if (isOver(countedVariables(state) + adding)) return full()
+  if (counts.kept === 0) return undefined
   const isExhausted =
     variables.size > (1 + excess) * variablesInMemory(cx) ||
     catalog.liveBytes > (1 + excess) * state.bytesMax
-  if (!isExhausted || countOf(state, spare.except) === 0) return undefined
-  const message = 'The state has filled its memory or its disk, and keeps all given-up messages.'
+  if (!isExhausted) return undefined
+  const message = 'The state has filled its memory or its disk, and keeps its given-up messages.'
   return { ...full(), message }
 }
 
@@ -77,6 +73,7 @@ export function roomOf(state: StateActor, cx: Context): Room {
   return {
     variables: catalog.variables.size,
     variables_max: Math.min(variablesMax, variablesInMemory(cx)),
+    kept: catalog.counts.kept,
     bytes: catalog.liveBytes,
     bytes_max: Math.min(bytesMax, Number.MAX_SAFE_INTEGER),
   }
@@ -99,12 +96,4 @@ export function measureDisk(state: StateActor, cx: Context): void {
 function variablesInMemory(cx: Context): number {
   const bytes = cx.host.memory()
   return Math.floor(Math.max(bytes - NODE_BYTES, bytes / 8) / VARIABLE_BYTES)
-}
-
-function countOf({ catalog }: StateActor, prefixes: readonly string[]): number {
-  return prefixes.reduce((total, prefix) => total + catalog.names.count(prefix), 0)
-}
-
-function hasPrefix(name: string, prefixes: readonly string[]): boolean {
-  return prefixes.some((prefix) => name.startsWith(prefix))
 }

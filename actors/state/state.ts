@@ -1,7 +1,7 @@
 /** What the actor of a state knows: its catalog, its term as the log's writer, and the requests that wait. */
 import { type Failure, failure } from '../../protocol/errors.ts'
 import type { AskError, Context, Pid } from '../../src/runtime/index.ts'
-import { Catalog, type Variable } from './catalog.ts'
+import { Catalog, type KindOf, type Variable } from './catalog.ts'
 
 /** A request, and what to do if it cannot be served. */
 export interface Operation {
@@ -11,16 +11,9 @@ export interface Operation {
 
 export type Named = readonly [name: string, variable: Variable]
 
-/** The variables that do not count for `variablesMax` (room.ts), by their prefixes. */
-export interface Spare {
-  readonly prefixes: readonly string[]
-  /** The parts of those that count all the same. */
-  readonly except: readonly string[]
-}
-
 /** What a component tells its state about its variables. */
 export interface Hints {
-  readonly spare: Spare
+  readonly kindOf: KindOf
   /** The prefixes of committed variables that another node reads soon, so that the writer keeps them in memory. */
   readonly cached: readonly string[]
 }
@@ -93,7 +86,7 @@ export function newState(args: StateArgs, nowMs: number): StateActor {
     term: 0,
     elections: 0,
     epoch: 0,
-    catalog: new Catalog(),
+    catalog: new Catalog(0, args.kindOf),
     hasCaughtUp: false,
     monitor: undefined,
     changing: new Map(),
@@ -141,7 +134,7 @@ export function close(state: StateActor, error: Failure, cx: Context): void {
   state.term++
   state.phase = 'idle'
   for (const each of [state.changing, state.readers, state.snapshots]) each.clear()
-  if (!state.follows) state.catalog = new Catalog()
+  if (!state.follows) state.catalog = new Catalog(0, state.kindOf)
   Object.assign(state, {
     adding: 0,
     queue: [],

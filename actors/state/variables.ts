@@ -37,7 +37,7 @@ export function state(options: StateOptions): ChildSpec {
 }
 
 export const PURGE_MS = 30 * 86_400_000
-export const NO_HINTS: Hints = { spare: { prefixes: [], except: [] }, cached: [] }
+export const NO_HINTS: Hints = { kindOf: () => 'ordinary', cached: [] }
 
 /** The same, with what a replicated state knows of its room. */
 export function stateWith(options: StateOptions, room: Hints & Pick<StateArgs, 'disk'>): ChildSpec {

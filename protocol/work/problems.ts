@@ -17,6 +17,7 @@ export const nodeProblems = {
   'entities-old-mail': 'sum',
   'entities-given-up': 'sum',
   'entities-short-of-room': 'max',
+  'entities-discarding': 'max',
   'entities-unhosted': 'max',
 } as const
 

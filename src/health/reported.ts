@@ -12,6 +12,8 @@ interface Wording {
 
 const entities = (count: number) => (count === 1 ? '1 entity' : `${count} entities`)
 const seeEntities = (service: string) => `See "meseta entity stuck --service ${service}".`
+const makeRoom = (service: string) =>
+  `Retry or discard the messages: see "meseta entity stuck --service ${service}". Or raise variablesMax, mem or storage.`
 
 const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
   'state-nearly-full': {
@@ -45,9 +47,13 @@ const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
   },
   'entities-short-of-room': {
     cause: (percent) =>
-      `uses ${percent} % of the room in its state. From 90 % on, it discards its oldest given-up messages, except with keepGivenUp`,
-    next: (service) =>
-      `Retry or discard them: see "meseta entity stuck --service ${service}". Or raise variablesMax, mem or storage.`,
+      `uses ${percent} % of the room in its state. It keeps given-up messages, and refuses new work when it is full`,
+    next: makeRoom,
+  },
+  'entities-discarding': {
+    cause: (percent) =>
+      `uses ${percent} % of the room in its state. From 90 % on, it discards the oldest given-up messages that it need not keep`,
+    next: makeRoom,
   },
   'entities-unhosted': {
     cause: (count) => `stores entities of ${counted(count, 'type')} that no node hosts`,

@@ -15,6 +15,7 @@ function accountType(options = {}) {
     on: {
       FREEZE: '.frozen',
       BREAK: '.broken',
+      LOCK: '.locked',
       CLOSE: '.closed',
       LEAVE: { actions: ({ self }) => cxOf(self).remove() },
     },
@@ -22,6 +23,7 @@ function accountType(options = {}) {
       open: { on: { CREDIT: { actions: credit } } },
       frozen: { meta: { defers: ['CREDIT'] } },
       broken: { on: { CREDIT: { actions: () => assert.unreachable() } } },
+      locked: {},
       closed: { type: 'final' },
     },
   })
@@ -80,7 +82,7 @@ for (const [ending, end] of Object.entries(endings))
       await e.w.stop()
     })
 
-for (const keepGivenUp of [false, true])
+for (const keepGivenUp of [undefined, false, true])
   test(`a full state removes entities with waiting mail, with keepGivenUp: ${keepGivenUp}`, async () => {
     const e = await bank({ keepGivenUp }, { variablesMax: 12 })
     for (const id of 'ab') {
@@ -150,6 +152,78 @@ test('given-up messages also yield when the disk is short', async () => {
   await e.w.advance(5_000)
   const [[, , discarded]] = await e.notices()
   assert.is((await e.givenUp()).length + discarded, 300)
+  await e.w.stop()
+})
+
+async function lockedAccount(options = {}, worldOptions = {}) {
+  const e = await bank(options, { variablesMax: 100, ...worldOptions })
+  await e.create('a')
+  await e.send('a', 'LOCK')
+  return e
+}
+
+test('mail to a live entity is kept, and a full state refuses new work instead', async () => {
+  const e = await lockedAccount()
+  for (const batch of numbers(3)) await e.pay('a', numbers(32, 32 * batch))
+  assert.is(await e.pay('a', numbers(32)), 'STATE_FULL')
+  await e.restart()
+  await e.w.advance(10_000)
+  assert.equal([await e.givenUp(), await e.notices()], [numbers(96), []])
+  await e.w.run(e.repairs.discard(await e.stuck()))
+  assert.is.not(await e.pay('a', numbers(32)), 'STATE_FULL')
+  await e.w.stop()
+})
+
+test('kept mail is a problem from half of the room on, and late mail only a notice', async () => {
+  const e = await lockedAccount()
+  const { disk, host } = e.w.ports('a')
+  host.env = () => ({ MESOS_SANDBOX: '/box' })
+  await e.w.run(disk.makeDirectory('/box'))
+  await e.restart()
+  const codesAfter = async (to: string, count: number) => {
+    await e.pay(to, numbers(count))
+    await e.w.advance(10_000)
+    const text = new TextDecoder().decode(await e.w.run(disk.readFile('/box/.problems')))
+    return Object.keys(JSON.parse(text)).filter((code) => /room|discarding/.test(code))
+  }
+  assert.equal(await codesAfter('a', 40), [])
+  assert.equal(await codesAfter('a', 12), ['entities-short-of-room'])
+  await e.w.run(e.repairs.discard(await e.stuck()))
+  assert.equal(await codesAfter('x', 75), ['entities-discarding'])
+  await e.w.stop()
+})
+
+test('mail to a finished entity yields, while older mail to a live one stays', async () => {
+  const e = await lockedAccount({ keepFinishedMs: undefined })
+  await e.create('b')
+  await e.send('b', 'CLOSE')
+  await e.pay('a', numbers(30))
+  for (const batch of numbers(4))
+    assert.is.not(await e.pay('b', numbers(30, 100 + 30 * batch)), 'STATE_FULL')
+  const givenUp = await e.givenUp()
+  assert.equal(givenUp.slice(0, 30), numbers(30))
+  assert.equal(await e.notices(), [['account', 'discarded', 150 - givenUp.length]])
+  await e.w.stop()
+})
+
+test('mail to a live entity is kept, although it was given up before its type kept any', async () => {
+  const e = await lockedAccount({ keepGivenUp: false })
+  await e.pay('a', numbers(40))
+  await e.restart('a', [accountType(), e.types.Payer])
+  for (const batch of numbers(3)) await e.pay('x', numbers(30, 100 + 30 * batch))
+  assert.equal((await e.givenUp()).slice(0, 40), numbers(40))
+  assert.is((await e.notices()).length, 1)
+  await e.w.stop()
+})
+
+test('with keepGivenUp: false, mail to a live entity yields, also what was kept before', async () => {
+  const e = await lockedAccount()
+  for (const batch of numbers(3)) await e.pay('a', numbers(32, 32 * batch))
+  await e.restart('a', [accountType({ keepGivenUp: false }), e.types.Payer])
+  assert.is.not(await e.pay('a', numbers(32, 96)), 'STATE_FULL')
+  const { length } = await e.givenUp()
+  assert.equal(await e.givenUp(), numbers(128).slice(-length))
+  assert.equal(await e.notices(), [['account', 'discarded', 128 - length]])
   await e.w.stop()
 })
 

@@ -136,7 +136,11 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'entities-failing': [reporting({ 'entities-failing': 2 }), /2 entities with repeated/],
   'entities-old-mail': [reporting({ 'entities-old-mail': 2 }), /2 entities with overdue/],
   'entities-given-up': [reporting({ 'entities-given-up': 3 }), /given up 3 messages/],
-  'entities-short-of-room': [reporting({ 'entities-short-of-room': 75 }), /75 % .*From 90 % on/],
+  'entities-short-of-room': [
+    reporting({ 'entities-short-of-room': 75 }),
+    /75 % .*refuses new work/,
+  ],
+  'entities-discarding': [reporting({ 'entities-discarding': 75 }), /75 % .*From 90 % on/],
   'entities-unhosted': [reporting({ 'entities-unhosted': 1 }), /1 type that no node hosts/],
   'disk-full': [facts(disk(0)), /disk of c is full/],
   'disk-nearly-full': [facts(disk(gb / 2)), /512 MB are free in \/d/],

@@ -30,10 +30,7 @@ export interface Host {
   readonly versions: ReadonlyMap<string, number>
   /** By label, a text that changes with the type's version and with the timers of its machine. */
   readonly codes: ReadonlyMap<string, string>
-  /**
-   * The labels of the types with `keepGivenUp`, whose given-up messages must not be discarded for
-   * room.
-   */
+  /** The labels of the types that keep some or all of their given-up messages in a full state. */
   readonly keeping: ReadonlySet<string>
   /** Whether the host is on trial. */
   readonly isOnTrial: boolean

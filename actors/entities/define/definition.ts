@@ -146,7 +146,8 @@ export interface TypeOptions {
    */
   readonly messageAttemptsMax?: number
   /**
-   * Given-up messages are never discarded for lack of room. A full store refuses new work instead.
+   * Whether given-up messages stay when the state is nearly full, so that it refuses new work instead.
+   * Default: those to live entities stay, and those to finished or removed ones yield.
    */
   readonly keepGivenUp?: boolean
   /**

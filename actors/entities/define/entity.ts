@@ -157,7 +157,7 @@ export function entity(first: object, second: object = {}): EntityType {
     migrate,
     migrateMessages,
     messageAttemptsMax,
-    keepGivenUp: Boolean(options.keepGivenUp),
+    keepGivenUp: keepingOf(options.keepGivenUp),
     view,
     viewSchema,
     ownAnswers: new Set(Object.keys(options.answers ?? {})),
@@ -278,4 +278,9 @@ function tableLogic(
       decodeData(turn.snapshot!)
     },
   }
+}
+
+function keepingOf(option: boolean | undefined): Hosted['keepGivenUp'] {
+  if (option == null) return 'to live entities'
+  return option ? 'all' : 'none'
 }

@@ -101,7 +101,7 @@ export interface Pools {
 export interface Hosted extends Declarations {
   readonly label: string
   readonly messageAttemptsMax: number
-  readonly keepGivenUp: boolean
+  readonly keepGivenUp: 'all' | 'to live entities' | 'none'
   readonly keysMs: number
   readonly keepAnswers: boolean
   readonly migrate: ((stored: unknown, version: number) => unknown) | undefined

@@ -389,7 +389,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
         label: type.label,
         version: type.version,
         code: codeOf(type),
-        keeps_given_up: type.keepGivenUp,
+        keeps_given_up: type.keepGivenUp !== 'none',
       }))
       const service = placement.service ?? ''
       const is_by_hand = cx.host.env().MESETA_SERVICE === undefined

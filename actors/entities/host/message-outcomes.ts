@@ -14,6 +14,7 @@ import type { EntityAddress } from '../../../protocol/entities.ts'
 import type { Hosted, Turn, TurnEnvironment } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
 import type { EntityRecord } from '../store/record.ts'
+import { isLive } from '../store/state-index.ts'
 import { isReminder, type MessageOutcome, missingFrom, release } from '../store/stored-messages.ts'
 
 /** What this file needs of the receiving entity in memory. */
@@ -44,7 +45,12 @@ export function releaseMissing(receiver: Receiver, turn: Turn, change: Change): 
     const outcome =
       event === discarded || discarded === 'all'
         ? discard(receiver)
-        : giveUp(receiver, `${receiver.name} ${what} while the message waited`, change)
+        : giveUp(
+            receiver,
+            `${receiver.name} ${what} while the message waited`,
+            change,
+            turn.isRemoved,
+          )
     release({ to: receiver.address, event }, outcome, change)
   }
 }
@@ -54,8 +60,15 @@ export function releaseMissing(receiver: Receiver, turn: Turn, change: Change): 
  * exceed the limits of the replicated state by a tenth (`EXCESS.background`), so a state that is
  * just full does not block the message. The host is told, and the warning is logged, only after the
  * commit has succeeded.
+ * @param isRemoved the commit removes the receiver
  */
-export function giveUp(receiver: Receiver, reason: string, change: Change): MessageOutcome {
+export function giveUp(
+  receiver: Receiver,
+  reason: string,
+  change: Change,
+  isRemoved = false,
+): MessageOutcome {
+  const { type, record } = receiver
   const { cx, gaveUp, failures } = receiver.env
   change.isWrite = true
   change.allow(EXCESS.background)
@@ -63,7 +76,11 @@ export function giveUp(receiver: Receiver, reason: string, change: Change): Mess
     failures.write(receiver.name, `gave up a message: ${reason}`, {}, 'warn'),
   )
   const [stamp, unique] = [receiver.nextStamp(), cx.newId().slice(-12)]
-  return { is: 'given up', reason, stamp, unique, isKept: receiver.type.keepGivenUp }
+  const isKept =
+    type.keepGivenUp === 'to live entities'
+      ? !isRemoved && isLive(record, type)
+      : type.keepGivenUp === 'all'
+  return { is: 'given up', reason, stamp, unique, isKept }
 }
 
 /** Returns the outcome for a message that is deleted on request, and not for lack of room. */

@@ -1,11 +1,11 @@
 /**
- * Discards the oldest given-up messages when the replicated state is nearly full.
+ * Discards the oldest given-up messages that are not kept, when the replicated state is nearly full.
  *
  * A *given-up message* is a message that its receiver did not handle, and that is kept for an
  * operator to retry or discard. The *room* of the replicated state is its limits on variables and
- * on bytes. Given-up messages stay while there is room, but must not crowd out live entities. With
- * a limit of 100,000 variables, `meseta status` gives notice from 70,000 on, and beyond 90,000 the
- * oldest given-up messages are discarded.
+ * on bytes. By default, a message to a live entity is *kept*: it counts like live data, so a full
+ * state refuses new work. Late mail, to finished or removed entities, must not crowd out live ones.
+ * With a limit of 100,000 variables, the oldest of it is discarded beyond 90,000.
  *
  * A *tally* is a variable whose name says how many messages of one type were discarded, and why.
  * Any node may discard. Its commit writes the tally and expects the messages to be still there, so
@@ -20,23 +20,29 @@ import {
 import { counted } from '../../../src/base/counted.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
+import type { Hosted } from '../define/turn.ts'
 import { Change } from '../store/change.ts'
 import {
   beyondReserve,
   DISCARDED_PREFIX,
   GIVEN_UP_PREFIX,
   givenUpFolder,
+  isKept,
   parseGivenUp,
   tallyName,
   totalsOf,
 } from '../store/given-up.ts'
 import { accessTo, labelsIn, namesIn, type StateAccess } from '../store/listing.ts'
-import { messagesAt, release } from '../store/stored-messages.ts'
+import { decodeRecord, ENTITY_PREFIX, nameOf } from '../store/record.ts'
+import { isLive } from '../store/state-index.ts'
+import { type MessageOutcome, messagesAt, release } from '../store/stored-messages.ts'
 
-/** From this share of the room on, `meseta status` gives notice. */
+/** From this share of the room on, `meseta status` reports a problem if messages are kept. */
+const PROBLEM_SHARE = 0.5
+/** From this share on, it gives notice if messages may be discarded. */
 const NOTICE_SHARE = 0.7
 /** Beyond this share of the room, given-up messages are discarded. */
-const KEPT_SHARE = 0.9
+const DISCARD_SHARE = 0.9
 /** The most messages that one step discards, and the most tallies that one commit merges. */
 const STEP_LENGTH = 2_000
 /** A check waits this long, so that 1,000 messages given up within 200 ms lead to one check. */
@@ -48,21 +54,23 @@ interface OverflowHost {
   readonly cx: Context
   readonly state: Pid
   readonly placement: Placement
+  readonly types: ReadonlyMap<string, Hosted>
 }
 
 export class Overflow {
   /** The number of given-up messages of all types, as of the last check. */
   givenUp = 0
-  /**
-   * How much of its room the replicated state uses, in percent, if it has given-up messages and is
-   * at least 70% full. Otherwise 0.
-   */
-  percent = 0
+  /** How much of its room the replicated state uses, in percent, where that calls for action. Otherwise 0. */
+  percent = { kept: 0, yielding: 0 }
   /** By label (a type's name): how many messages have ever been discarded for lack of room. */
   discarded: ReadonlyMap<string, number> = new Map()
   readonly #host: OverflowHost
   readonly #state: StateAccess
   readonly #reservedMax: number
+  /** How many of the given-up messages are kept. */
+  #kept = 0
+  /** The number of other messages when a search last found none to discard. */
+  #fruitless: number | undefined
   /**
    * Only one check runs at a time. A check is `planned` during its delay, and then `checking`. A
    * request during the check makes it `outdated`, and another check follows.
@@ -123,9 +131,14 @@ export class Overflow {
   async #measure(): Promise<Room | undefined> {
     const query = { prefix: GIVEN_UP_PREFIX, counts: true, measures: true }
     const { count = 0, room } = await this.#state.ask(ListVariables, query)
-    const share = room && count > 0 ? shareOf(room) : 0
+    const share = room ? shareOf(room) : 0
+    const percent = Math.min(100, Math.floor(100 * share))
     this.givenUp = count
-    this.percent = share >= NOTICE_SHARE ? Math.min(100, Math.floor(100 * share)) : 0
+    this.#kept = room?.kept ?? 0
+    this.percent = {
+      kept: this.#kept > 0 && share >= PROBLEM_SHARE ? percent : 0,
+      yielding: count > this.#kept && share >= NOTICE_SHARE ? percent : 0,
+    }
     return count > 0 ? room : undefined
   }
 
@@ -141,6 +154,8 @@ export class Overflow {
     // both see 100 messages too many, and discard 100 different messages each.
     const room = candidates.length > 0 ? await this.#measure() : undefined
     const names = room === undefined ? [] : surplusOf(candidates, room)
+    if ((await this.#toLiveEntities(names)).length > 0)
+      return this.#keep(await this.#toLiveEntities(candidates))
     for await (const messages of messagesAt(this.#state, names)) {
       const change = new Change(cx.now())
       const outcome = { is: 'discarded', cause: 'room', unique: cx.newId() } as const
@@ -153,25 +168,74 @@ export class Overflow {
   }
 
   /**
-   * Returns the names of up to 2,000 messages that may be discarded, oldest first. Left out are
-   * each type's reserve, and all messages of a type that has the option `keepGivenUp` on any node.
+   * Returns the names of up to 2,000 messages that may be discarded, oldest first. Left out are the
+   * kept messages, each type's reserve, and the types that only other nodes host, and so can judge.
    */
   async #candidates(): Promise<string[]> {
+    const { placement, types } = this.#host
+    const unkept = this.givenUp - this.#kept
+    // Listing all messages on every tick would keep a full state busy.
+    if (unkept === 0 || unkept === this.#fruitless) return []
     const found: Array<{ readonly name: string; readonly stamp: number }> = []
     for (const label of (await labelsIn(this.#state, GIVEN_UP_PREFIX)).keys()) {
-      const hosts = this.#host.placement.hostsOf(label)
-      if (hosts.some(({ keeping }) => keeping.has(label))) continue
-      const range = { prefix: givenUpFolder(label), limit: STEP_LENGTH + this.#reservedMax }
-      const { names } = await this.#state.ask(ListVariables, range)
-      for (const name of beyondReserve(names, this.#reservedMax)) {
-        const { stamp, isKept } = parseGivenUp(name)
-        // If no node hosts the type, nobody can tell its present option. Then `isKept` decides,
-        // which is the value that `keepGivenUp` had when the message was given up.
-        if (hosts.length > 0 || !isKept) found.push({ name, stamp })
-      }
+      if (!types.has(label) && placement.hostsOf(label).length > 0) continue
+      const keepsNone = this.#keepsNone(label)
+      const yields = (name: string) =>
+        keepsNone || !(isKept(name, types) || parseGivenUp(name).isKept)
+      const countMax = STEP_LENGTH + this.#reservedMax
+      const names = await namesIn(this.#state, givenUpFolder(label), yields, countMax)
+      for (const name of beyondReserve(names, this.#reservedMax))
+        found.push({ name, stamp: parseGivenUp(name).stamp })
     }
+    this.#fruitless = found.length === 0 ? unkept : undefined
     found.sort((a, b) => a.stamp - b.stamp)
     return found.slice(0, STEP_LENGTH).map(({ name }) => name)
+  }
+
+  /** During an update, the nodes that keep more decide. */
+  #keepsNone(label: string): boolean {
+    const { placement, types } = this.#host
+    const isKeptElsewhere = placement.hostsOf(label).some(({ keeping }) => keeping.has(label))
+    return types.get(label)?.keepGivenUp === 'none' && !isKeptElsewhere
+  }
+
+  /**
+   * Returns the messages that must be kept although they lack the mark: their receiver has been
+   * created since, or their type kept nothing when they were given up.
+   */
+  async #toLiveEntities(names: readonly string[]): Promise<string[]> {
+    const receivers = Map.groupBy(names, (name) => ENTITY_PREFIX + nameOf(parseGivenUp(name).to))
+    const records = [...receivers.keys()]
+    const found: string[] = []
+    for (let done = 0; done < records.length;) {
+      const request = { names: records.slice(done), allows_unreadable: true }
+      for (const variable of (await this.#state.ask(FetchVariables, request)).variables) {
+        const messages = receivers.get(records[done++]!)!
+        const label = parseGivenUp(messages[0]!).to.entity
+        if (!this.#keepsNone(label) && mayBeLive(variable, this.#host.types.get(label)))
+          found.push(...messages)
+      }
+    }
+    return found
+  }
+
+  /** Marks messages as kept. One whose value is lost is discarded instead. False after a conflict. */
+  async #keep(names: readonly string[]): Promise<boolean> {
+    const { cx } = this.#host
+    for await (const messages of messagesAt(this.#state, names)) {
+      const change = new Change(cx.now())
+      for (const { reason, ...message } of messages) {
+        const { stamp, unique } = parseGivenUp(message.variable.name)
+        const outcome: MessageOutcome =
+          reason === undefined
+            ? { is: 'discarded', cause: 'room', unique: cx.newId() }
+            : { is: 'given up', reason, stamp, unique, isKept: true }
+        release(message, outcome, change)
+      }
+      const { conflicts } = await this.#state.ask(CommitVariables, change.request)
+      if (conflicts.length > 0) return false
+    }
+    return true
   }
 
   /**
@@ -199,13 +263,25 @@ export class Overflow {
   }
 }
 
+/** A record that cannot be read may be that of a live entity. */
+function mayBeLive(
+  { version, value }: { readonly version: string; readonly value?: Uint8Array | undefined },
+  type: Hosted | undefined,
+): boolean {
+  try {
+    return value === undefined ? version !== '' : isLive(decodeRecord(value), type)
+  } catch {
+    return true
+  }
+}
+
 /** The used share of the tighter limit: 50% of the variables and 80% of the bytes give 0.8. */
 function shareOf({ variables, variables_max, bytes, bytes_max }: Room): number {
   return Math.max(variables / Math.max(1, variables_max), bytes / Math.max(1, bytes_max))
 }
 
 function isOver(room: Room | undefined): boolean {
-  return room !== undefined && shareOf(room) > KEPT_SHARE
+  return room !== undefined && shareOf(room) > DISCARD_SHARE
 }
 
 /**

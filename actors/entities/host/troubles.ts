@@ -165,7 +165,8 @@ export class Troubles {
       'entities-set-aside': this.#setAside().length,
       'entities-old-mail': old.length,
       'entities-given-up': this.#host.reportsOn(WHOLE_STATE) ? overflow.givenUp : 0,
-      'entities-short-of-room': overflow.percent,
+      'entities-short-of-room': overflow.percent.kept,
+      'entities-discarding': overflow.percent.yielding,
       'entities-unhosted': this.#unhosted.size,
       ...Object.fromEntries(discarded.map(([label, count]) => [discardedKey(label), count])),
     }

@@ -15,12 +15,13 @@
 import { pack, unpack } from '../../../protocol/codec.ts'
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
+import type { Hosted } from '../define/turn.ts'
 import { sortable } from './record.ts'
 
 export const GIVEN_UP_PREFIX = '@given-up/'
 export const DISCARDED_PREFIX = '@discarded/'
 /**
- * The *reserve* of a type is its newest given-up messages, up to this number and `RESERVED_BYTES`.
+ * The *reserve* of a type is its newest given-up messages that are not kept, up to this number and `RESERVED_BYTES`.
  * A full replicated state discards older messages for room, but never the reserve.
  */
 export const RESERVED_MAX = 1_000
@@ -42,8 +43,8 @@ export interface GivenUpName {
   /** The size of the variable's value. */
   readonly bytes: number
   /**
-   * The type had the option `keepGivenUp`, which forbids discarding its messages for room. The name
-   * records the option for the case that no node hosts the type any more.
+   * The message is not to be discarded for room, because its receiver was alive, or because of the
+   * option `keepGivenUp`. A later value of that option overrides this mark (`isKept`).
    */
   readonly isKept: boolean
 }
@@ -85,6 +86,13 @@ export function parseGivenUp(name: string): GivenUpName {
   const [stamp, unique = '', mark] = key.split('-')
   const to = { entity, id: id.join('/') }
   return { to, stamp: Number(stamp), unique, bytes: Number(bytes), isKept: mark === 'kept' }
+}
+
+/** Whether the given-up message of this name stays in a full state. */
+export function isKept(name: string, types: ReadonlyMap<string, Hosted>): boolean {
+  const parsed = parseGivenUp(name)
+  const keeping = types.get(parsed.to.entity)?.keepGivenUp
+  return keeping === 'all' || (keeping !== 'none' && parsed.isKept)
 }
 
 /**

@@ -37,18 +37,19 @@ export function accessTo(state: Pid, cx: Context): StateAccess {
 }
 
 /**
- * All wanted names with a prefix, sorted. They are read in pages, so they are not of one moment.
+ * The first wanted names with a prefix, sorted. They are read in pages, so they are not of one moment.
  */
 export async function namesIn(
   state: StateAccess,
   prefix: string,
   isWanted: (name: string) => boolean = () => true,
+  countMax = Number.POSITIVE_INFINITY,
 ): Promise<string[]> {
   const found: string[] = []
   for (let after = ''; ;) {
     const { names, more } = await state.ask(ListVariables, { prefix, after, limit: PAGE_LENGTH })
     for (const name of names) if (isWanted(name)) found.push(name)
-    if (!more) return found
+    if (!more || found.length >= countMax) return found.slice(0, countMax)
     after = names.at(-1)!
   }
 }

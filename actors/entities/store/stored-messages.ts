@@ -115,7 +115,7 @@ function count(label: string, cause: Tally['cause'], unique: string, change: Cha
 export async function* messagesAt(
   state: StateAccess,
   names: readonly string[],
-): AsyncGenerator<Array<Required<StoredMessage>>> {
+): AsyncGenerator<Array<Required<StoredMessage> & { readonly reason?: string }>> {
   for (let done = 0; done < names.length;) {
     const page = names.slice(done, done + PAGE_LENGTH)
     const { variables } = await state.ask(FetchVariables, { names: page, allows_unreadable: true })
@@ -127,8 +127,8 @@ export async function* messagesAt(
       // A message whose value is lost counts as empty, so that an operator can discard it.
       if (!variable.name.startsWith(GIVEN_UP_PREFIX))
         return { to: receiverOfMail(variable.name), event: value ?? EMPTY, variable }
-      const event = value === undefined ? EMPTY : decodeGivenUp(value).event
-      return { to: parseGivenUp(variable.name).to, event, variable }
+      const givenUp = value === undefined ? { event: EMPTY } : decodeGivenUp(value)
+      return { to: parseGivenUp(variable.name).to, ...givenUp, variable }
     })
   }
 }

@@ -257,7 +257,7 @@ const nextSteps: Readonly<Record<StuckItem['kind'] | Notice['kind'], string>> = 
   'old-mail': 'update the service or make room, or use "meseta entity discard" with --message.',
   'given-up': 'use "meseta entity retry" or "meseta entity discard".',
   discarded:
-    'those messages are gone. To keep later ones, retry or discard given-up messages sooner, or set keepGivenUp for the type.',
+    'those messages are gone. To keep later ones, retry or discard given-up messages sooner, or set keepGivenUp: true for the type.',
   unhosted:
     'if its label has changed, change it back. If the type is no longer needed, host it once more and remove its entities.',
   'unreadable-state':

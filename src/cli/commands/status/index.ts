@@ -212,7 +212,7 @@ const shownNotices: readonly string[] = [
   'no-backups',
   'volume-unused',
   'data-replaced',
-  'entities-short-of-room',
+  'entities-discarding',
 ]
 
 function adviceOf({ health }: Summary, { color }: Terminal): string {
