@@ -38,6 +38,7 @@ export const severities = {
   'service-down': 'critical',
   'state-unreadable': 'critical',
   'data-unrestored': 'warning',
+  'document-outdated': 'warning',
   'state-nearly-full': 'warning',
   'storage-nearly-full': 'warning',
   'entities-unreadable': 'warning',

@@ -103,6 +103,7 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'no-proxy': [{ ...facts(), without_proxy: ['web'] }, /routes of web.*init --proxy" on a/],
   'route-down': [service('PORT_UNSERVED', 2), /db has a route that is down.*port 25/],
   'service-down': [service('DATA_LOST'), /db is down: its data is lost \(w\).*service info db/],
+  'document-outdated': [service('AWAITS_DOCUMENT', 2), /no instance of db starts.*meseta apply/],
   'data-unrestored': [
     { ...facts(), services: [{ ...reporting({}).services![0]!, unrestored: [{ index: 0 }] }] },
     /data of shop has not finished.*backup accept shop/,
