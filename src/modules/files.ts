@@ -9,11 +9,11 @@ import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../protocol/work/task-files.ts'
 import { type Assembly, assemble } from './assembly.ts'
 import { doubtsOf, shown } from './doubts.ts'
-import type { Fits, ModuleFiles } from './module-files.ts'
+import type { Fits, ModuleFiles, Source } from './module-files.ts'
 import { fileOf } from './named-files.ts'
 import { type Need, namesText, needsOfPackage, traceFrom, wholePackage } from './package-needs.ts'
 import { filesIn, nearestPackage, type Package, packageName, packageOf } from './packages.ts'
-import { ignoredByGit, privateFiles } from './private-files.ts'
+import { ignoredByGit, PRIVATE_REMEDY, privateFiles, withheldFiles } from './private-files.ts'
 import { Program, type RunningFile } from './program.ts'
 import { type Reference, referencesOf } from './references.ts'
 import { SHARED } from './shared-packages.ts'
@@ -34,12 +34,11 @@ export interface ModuleDocument {
 }
 
 const LIMITS = `the limit of ${FILES_BYTES_MAX / 2 ** 20} MiB and ${FILES_COUNT_MAX} files`
-const PRIVATE_REMEDY = '. If an agent needs it, use secrets, or add it to module_include'
 /** These start a worker only for a transport of pino. */
 const FOR_TRANSPORTS = /^(?:pino|thread-stream)$/
 const USES_TRANSPORT = /\btargets?\s*:|\btransport\s*[(:,]/
 
-/** @throws Error if the module cannot be bundled */
+/** @throws Error if the module cannot be bundled, or imports a private file */
 export async function moduleFiles(entry: string, document: ModuleDocument): Promise<ModuleFiles> {
   const names = document.include.filter((each) => !isAbsolute(each))
   const whole = names.map((name) => wholePackage(name, entry))
@@ -58,7 +57,7 @@ export async function moduleFiles(entry: string, document: ModuleDocument): Prom
     document.warn(`is sent without its packages: ${error.message}`)
     return withoutPackages
   })
-  return collection.complete()
+  return collection.complete(entry)
 }
 
 function sentAmong(needs: readonly Need[]) {
@@ -77,6 +76,8 @@ class Collection {
   readonly #references = new Map<string, readonly Reference[]>()
   /** The packages that these load, besides the imports in a bundle. */
   readonly #loaded = new Map<string, Need[]>()
+  /** The private files that the code names, and why they stay behind. */
+  #withheld = new Map<string, string>()
 
   constructor(program: Program, main: string, document: ModuleDocument, whole: readonly Need[]) {
     this.#program = program
@@ -85,8 +86,10 @@ class Collection {
     this.#needs = [...whole]
   }
 
-  async complete(): Promise<ModuleFiles> {
-    for (const path of this.#document.include.filter(isAbsolute)) await this.#include(path)
+  async complete(entry: string): Promise<ModuleFiles> {
+    const included = this.#document.include.filter(isAbsolute)
+    for (const path of included) await this.#include(path)
+    this.#withhold(entry, included)
     // The caller refuses it.
     if (!this.#fitsWith([])) return this.#assembled()
     const undo = this.#program.checkpoint()
@@ -107,6 +110,21 @@ class Collection {
     return this.#assembled()
   }
 
+  /** A file that the code imports cannot stay behind, because the code would not load. */
+  #withhold(entry: string, included: readonly string[]): void {
+    const { sources, running } = this.#program
+    const copied = [...sources.values()].filter((source) => typeof source === 'string')
+    const paths = [...new Set([...copied, ...running.keys()])].filter(isFile)
+    this.#withheld = withheldFiles(paths, entry, included)
+    const { root } = this.#assembled()
+    for (const [path, why] of this.#withheld) {
+      if (running.has(path))
+        throw new Error(`it imports ${shown(path)}, which ${why}${PRIVATE_REMEDY}`)
+      if (!this.#document.provides(relative(root, path)))
+        this.#document.warn(`does not get ${shown(path)}: it ${why}${PRIVATE_REMEDY}`)
+    }
+  }
+
   async #addTraced(): Promise<void> {
     // The map grows meanwhile.
     for (const [file, running] of this.#program.running)
@@ -116,7 +134,12 @@ class Collection {
   }
 
   #assembled(more: readonly Need[] = []): Assembly {
-    return assemble(this.#program, this.#main, [...this.#needs, ...more])
+    const assembly = assemble(this.#program, this.#main, [...this.#needs, ...more])
+    const isSent = (source: Source) => typeof source !== 'string' || !this.#withheld.has(source)
+    return {
+      ...assembly,
+      sources: new Map([...assembly.sources].filter(([, each]) => isSent(each))),
+    }
   }
 
   #fitsWith(more: readonly Need[]): boolean {

@@ -1,7 +1,4 @@
-/**
- * Finds the files that code names by a literal, relative path. These are always sent, a private one with a warning, while
- * the tracer leaves private files behind.
- */
+/** Finds the files that code names by a literal, relative path. */
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { USES_LOCATION } from './bundle.ts'

@@ -1,6 +1,6 @@
 /** Recognizes the files of a project that are not meant for others to read. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { hasSecretForm, looksSecret } from '../base/input/looks-secret.ts'
@@ -13,6 +13,8 @@ const SAMPLE = /[._-](?:example|sample|template|dist)(?:\.|$)/i
 const SETTINGS = /conf|settings|\.(?:ini|properties|toml)$/i
 const SEARCHED_BYTES_MAX = 64 * 1024
 
+export const PRIVATE_REMEDY = '. If an agent needs it, use secrets, or add it to module_include'
+
 /** Why each private file among these is private: the rest of a sentence. */
 export function privateFiles(given: readonly string[]): Map<string, string> {
   // git ignores all packages, and anybody can download them.
@@ -24,6 +26,29 @@ export function privateFiles(given: readonly string[]): Map<string, string> {
       return ignored.has(path) ? [[path, 'is ignored by git']] : []
     }),
   )
+}
+
+/**
+ * The files of a module that must not go to agents, and why. Code that git ignores is usually generated, so it goes
+ * unless it seems to have a secret.
+ * @param entry the module's own file. If git ignores it, the module is the output of a build
+ * @param include what `module_include` names. A folder does not name the secrets in it
+ */
+export function withheldFiles(
+  paths: readonly string[],
+  entry: string,
+  include: readonly string[],
+): Map<string, string> {
+  const named = include.map((path) => realpathSync(path))
+  const isBuilt = ignoredByGit([entry]).has(entry)
+  const isWithheld = (path: string) => {
+    const real = realpathSync(path)
+    if (named.includes(real)) return false
+    if (isBuilt || named.some((folder) => real.startsWith(`${folder}/`))) return hasSecrets(path)
+    if (!CODE.test(path)) return true
+    return SECRET_NAME.test(basename(path)) || looksSecret('', readFileSync(path, 'utf8'))
+  }
+  return new Map([...privateFiles(paths)].filter(([path]) => isWithheld(path)))
 }
 
 export function hasSecrets(path: string): boolean {

@@ -114,8 +114,6 @@ async function readModule(document: Document, subject: string, room: Room) {
     throw new Error(`it is sent as "${MODULE_FOLDER}", so files cannot have that path too`)
   if (!existsSync(module)) throw new Error(`${module} does not exist`)
   const isFolder = !isFile(module)
-  if (isFolder && include.length > 0)
-    throw new Error('a folder is sent whole: leave out module_include, or name its entry file')
   const fits = (sources: ReadonlyMap<string, Source>) => {
     try {
       return walk(module, { ...room }, sources).size > 0
@@ -124,9 +122,10 @@ async function readModule(document: Document, subject: string, room: Room) {
       return false
     }
   }
+  const warn = (text: string) => warnOnce(`${subject} ${text}`)
   const inSandbox = [...paths, ...mountedPaths(document)]
   const found = isFolder
-    ? folderFiles(module, fits)
+    ? folderFiles(module, { include, fits, warn })
     : await moduleFiles(module, {
         include,
         hasPackages: 'NODE_PATH' in env || paths.some((path) => path.includes('node_modules')),
@@ -138,7 +137,7 @@ async function readModule(document: Document, subject: string, room: Room) {
           )
         },
         fits,
-        warn: (text) => warnOnce(`${subject} ${text}`),
+        warn,
       })
   const advice = isFolder
     ? 'name its entry file as the module, so that only the code in use is sent'

@@ -22,11 +22,9 @@ export function noteModuleFiles(
 ): void {
   const isOwn = (path: string) => !PACKAGE.test(path)
   const own = [...local].filter(([path]) => isOwn(path))
-  const data = own
-    .map(([path]) => (path.startsWith('.git/') ? '.git/' : path))
-    .filter((path) => !CODE.test(path))
+  const data = own.map(([path]) => path).filter((path) => !CODE.test(path))
   const lines = [
-    ...atMost(LISTED_MAX, [...new Set(data)]),
+    ...atMost(LISTED_MAX, data),
     ...[...module.origins].map(([path, origin]) => `${path}: ${origin}`),
     ...packageLines([...local.keys()].filter((path) => !isOwn(path))),
   ]

@@ -160,6 +160,7 @@ const withOwnFiles: Record<string, CorpusProject> = {
     prints: 'string string',
   },
   'a secret in a bundle': {
+    fields: 'module_include = ["./.env"]',
     files: {
       'main.ts': `${node}console.log(readFileSync(join(__dirname, '.env'), 'utf8'))`,
       '.env': 'A=1',

@@ -72,7 +72,7 @@ test('.gitignore counts without a repository too', async () => {
     'main.ts': `console.log(__dirname + '/mine.txt')`,
   }
   const { said } = await pack('main.ts', files)
-  assert.match(said, /mine.txt, which is ignored by git/)
+  assert.match(said, /mine.txt: it is ignored by git/)
 })
 
 test("a package's file that the user's code opens is sent, although git ignores it", async () => {
@@ -194,30 +194,80 @@ test('a wrong module_include is refused with what to do', async () => {
     assert.match(await refusal(module, files, `module_include = ["${entry}"]`), expected)
 })
 
-test('a secret, or a file that git ignores, is never sent in silence', async () => {
-  const root = project({ '.gitignore': 'local.json\nnotes.txt' })
-  execFileSync('git', ['init', '--quiet', root])
-  const files = {
-    'main.ts': `import local from 'DOT/local.json'
-      export default [local, __dirname + '/.env', __dirname + '/server.pem', __dirname + '/.env.example']
-      ${reads(`'notes.txt'`)}`,
-    '.env': 'A=1',
-    '.env.example': 'A=',
-    'server.pem': ['-----BEGIN', 'PRIVATE KEY-----'].join(' '),
-    'local.json': '{}',
-    'notes.txt': '',
+const privateFiles = {
+  '.gitignore': 'notes.txt\ngenerated.mjs\nlocal.*',
+  '.env': 'A=1',
+  '.env.example': 'A=',
+  'server.pem': ['-----BEGIN', 'PRIVATE KEY-----'].join(' '),
+  'notes.txt': '',
+  'generated.mjs': 'export default 1',
+}
+const named = ['.env', '.env.example', 'server.pem', 'notes.txt']
+const ownPaths = (paths: string[]) => paths.filter((path) => !path.startsWith('main.'))
+
+for (const [main, pathOf] of Object.entries({
+  'main.mjs': (name: string) => `new URL('DOT/${name}', import.meta.url)`,
+  'main.ts': (name: string) => `__dirname + '/${name}'`,
+}))
+  test(`the private files that ${main} names stay behind, unless module_include names them`, async () => {
+    const files = { ...privateFiles, [main]: `export default [${named.map(pathOf)}]` }
+    const { said, paths } = await pack(main, files)
+    assert.equal(ownPaths(paths), ['.env.example'])
+    assert.match(said, /does not get \S*\.env: it looks like a secret.*module_include/)
+    assert.match(said, /does not get \S*notes.txt: it is ignored by git/)
+    const included = await pack(main, files, 'module_include = ["./.env"]')
+    assert.equal(ownPaths(included.paths), ['.env', '.env.example'])
+  })
+
+test('a module that imports a private file is refused, unless module_include names it', async () => {
+  const imports = {
+    'local.json': `import local from 'DOT/local.json' with { type: 'json' }; export default local`,
+    'local.mjs': `import 'DOT/local.mjs'`,
   }
-  const { said, paths } = await pack('main.ts', files, '', root)
-  assert.match(
-    said,
-    /sends \S+\.env, \S+server.pem, each of which looks like a secret. Everyone who may see the service.*secrets/,
-  )
-  assert.match(said, /sends \S+local.json, which is ignored by git/)
-  assert.match(said, /does not get \S+notes.txt, which main.ts uses: it is ignored by git/)
-  assert.not.ok(paths.includes('notes.txt'))
-  assert.match(
-    (await pack('app', { 'app/index.mjs': '', 'app/.env': '' })).said,
-    /\.env, which looks/,
+  const local = { 'local.json': '{}', 'local.mjs': `export const password = 'sesame'` }
+  for (const [name, code] of Object.entries(imports))
+    for (const [main, more] of [
+      ['main.mjs', ''],
+      ['main.ts', '; console.log(__dirname)'],
+    ]) {
+      const files = { ...privateFiles, ...local, [main]: code + more }
+      const refusal = await pack(main, files).catch(({ message }) => message)
+      assert.match(
+        refusal,
+        new RegExp(`imports \\S*${name}, which is ignored by git.*module_include`),
+      )
+      await pack(main, files, `module_include = ["./${name}"]`)
+    }
+})
+
+test('generated code and the output of a build are sent, although git ignores them', async () => {
+  const generated = await pack('main.mjs', {
+    ...privateFiles,
+    'main.mjs': `import 'DOT/generated.mjs'`,
+  })
+  assert.equal(generated.paths, ['generated.mjs', 'main.mjs'])
+  const main = `export default [${named.map((name) => `new URL('DOT/${name}', import.meta.url)`)}]`
+  const built = await pack('main.mjs', { ...privateFiles, '.gitignore': '*', 'main.mjs': main })
+  assert.equal(ownPaths(built.paths), ['.env.example', 'notes.txt'])
+})
+
+test('a folder goes without its private files and its repository', async () => {
+  const inApp = Object.entries({ ...privateFiles, 'index.mjs': '' })
+  const files = Object.fromEntries(inApp.map(([path, text]) => [`app/${path}`, text]))
+  const root = project(files)
+  execFileSync('git', ['init', '--quiet', `${root}/app`])
+  const sent = ['.env.example', '.gitignore', 'generated.mjs', 'index.mjs']
+  const { said, paths } = await pack('app', files, '', root)
+  assert.equal(paths, sent)
+  assert.match(said, /does not get \S*\.env and 1 more like it: it looks like a secret/)
+  assert.equal((await pack('app', files, 'module_include = ["./app/.env"]')).paths, [
+    '.env',
+    ...sent,
+  ])
+  const main = await pack('main.mjs', { ...files, 'main.mjs': '' }, 'module_include = ["./app"]')
+  assert.equal(
+    main.paths.filter((path) => /\.env$|pem|notes/.test(path)),
+    ['app/notes.txt'],
   )
 })
 
