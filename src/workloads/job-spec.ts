@@ -33,8 +33,9 @@ const after = list({
 /** Maximum numbers of tasks in a run. */
 export const COUNT_MAX = 100_000
 const GANG_COUNT_MAX = 10_000
-/** In seconds. */
-export const START_WITHIN_DEFAULT = 3600
+/** A year, in seconds. With this value, a run is also missed when the next one is due. */
+export const START_WITHIN_DEFAULT = 365 * 86_400
+export const KEEP_DEFAULT = 10
 
 const each = withRule(text('the address of a list that was sent with --each'), (value) =>
   sentFileOf(value) === undefined
@@ -72,7 +73,7 @@ export const job = withRule(
       headroom: optional(headroom),
       retries: withDefault(integer(0, 100), 2),
       /** Number of runs that are kept. */
-      keep: withDefault(integer(1, 1000), 10),
+      keep: withDefault(integer(1, 1000), KEEP_DEFAULT),
     }),
   ),
   (document) => {
