@@ -43,7 +43,7 @@ keepsAcknowledgedWrites(cluster, {
       edit: ({ service: { opensearch } }) =>
         Object.assign(opensearch!, {
           command: `${String(opensearch!.command).trimEnd()} ${onLoopback.join(' ')}`,
-          sidecar: { relay: { command: relay, user: 'nobody' } },
+          sidecar: { relay: { command: relay } },
           mem: '800MB',
         }),
     })

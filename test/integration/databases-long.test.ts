@@ -15,9 +15,7 @@ const soon = <T>(what: string, condition: () => Promise<T>) =>
 async function start(name: string, secret?: string): Promise<void> {
   if (secret !== undefined) await host().run(`meseta secret set ${secret}`, `${password}\n`)
   const text = exampleOf('run/databases.md', name).replace(/^storage = .*/m, 'storage = "300MB"')
-  // The page asks for this user outside a team.
-  const document = text.replace('[service.postgresql]', '$&\nuser = "postgres"')
-  await host().write(`/root/${name}.toml`, document)
+  await host().write(`/root/${name}.toml`, text)
   await host().run(`meseta apply -f ${name}.toml`)
 }
 
