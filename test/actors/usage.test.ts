@@ -37,7 +37,7 @@ test('a job counts what its tasks and their sidecars held', async () => {
   await runJob(w, 'pair', { command: 'sleep 100', cpus: 1, sidecar })
   await ends(w)
   const [train] = (await report(w, { job: 'train' })).usage
-  assert.equal([train?.kind, train?.owner, train?.tasks], ['job', 'root', 3])
+  assert.equal([train?.kind, train?.owner, train?.tasks], ['job', 'meseta-task', 3])
   assertSeconds(train?.cpu_hours, 600)
   assertSeconds(train?.mem_gb_hours, 150)
   assertSeconds((await report(w, { job: 'pair' })).usage[0]?.cpu_hours, 200)

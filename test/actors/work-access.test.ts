@@ -32,7 +32,8 @@ const documents: ReadonlyArray<[rules: object, fields: object, refused: string |
   [asWeb, { user: 'web' }, undefined],
   [asWeb, { user: 'root' }, '.user: dev may not run_tasks root'],
   [asWeb, { user: '0' }, '.user: dev may not run_tasks 0'],
-  [asWeb, {}, '.user: dev may not run_tasks root'],
+  [asWeb, {}, '.user: dev may not run_tasks meseta-task'],
+  [asWeb, { image: '/app.tar' }, '.image_user: dev may not run_tasks root'],
   [asWeb, { user: 'web', volumes: ['/srv:srv:ro'] }, '.volumes: dev may not run_tasks root'],
   [
     { ...asWeb, mount_host_paths: only('paths', '/srv/%') },
@@ -86,7 +87,7 @@ test('a document gets only what the rules allow its submitter', async () => {
 test('one refused job refuses the whole file, and its plan', async () => {
   const { w, apply, refusal } = await secured(asWeb)
   const work = { service: { shop: idle({ user: 'web' }) }, job: { who: { command: 'id' } } }
-  const refused = 'job.who.user: dev may not run_tasks root.'
+  const refused = 'job.who.user: dev may not run_tasks meseta-task.'
   assert.is(await apply('dev', work), refused)
   assert.is(await refusal('dev', 'APPLY_WORK', { work, plan: true }), refused)
   assert.is(await w.service('shop'), undefined)
@@ -108,7 +109,7 @@ test('a login cannot start tasks of a user that it may not use, but may end them
     ['APPLY_WORK', { work: { service: { backup: idle({ user: 'web' }) } } }],
   ]
   for (const [type, fields] of starts)
-    assert.match(await refusal('dev', type, fields), 'dev may not run_tasks root', type)
+    assert.match(await refusal('dev', type, fields), 'dev may not run_tasks meseta-task', type)
   assert.is(await refusal('dev', 'PAUSE_JOB', { name, paused: true }), undefined)
   assert.is(await refusal('dev', 'SCALE_SERVICE', { name, count: 0 }), undefined)
   await w.stop()

@@ -38,6 +38,9 @@ const cases: ReadonlyArray<[keyof typeof hosts, boolean, string | undefined, str
   ['eve', true, 'tom', 'tom', 'cannot run a command as tom'],
   ['eve', true, 'root', 'tom', 'cannot run a command as root'],
   ['eve', false, 'tom', 'tom', 'cannot run a command as tom'],
+  ['eve', true, 'root', 'root', 'cannot run a command as root'],
+  ['eve', true, 'meseta-task', 'root', 'eve'],
+  ['root', false, 'meseta-task', 'root', '--no-switch-user'],
 ]
 
 for (const [agent, switchUser, command, framework, expected] of cases) {
@@ -59,5 +62,18 @@ for (const [agent, switchUser, command, framework, expected] of cases) {
     assert.equal(ids?.groups, expected === agent ? undefined : [ids?.uid, 27])
   })
 }
+
+test('an agent of root needs no account for meseta-task', async () => {
+  const framework = { name: 'f', user: 'root' }
+  const request = { command: { user: 'meseta-task' }, framework, switchUser: true }
+  const found = await runsAs(request, hosts.root)
+  assert.equal(found.ok && found.value.ids, { uid: 65_530, gid: 65_530, groups: [65_530] })
+})
+
+test("an agent that is not root runs a service that names the scheduler's user", async () => {
+  const framework = { name: 'services', user: 'root' }
+  const found = await runsAs({ command: { user: 'root' }, framework, switchUser: true }, hosts.eve)
+  assert.is(found.ok && found.value.variables.USER, 'eve')
+})
 
 test.run()
