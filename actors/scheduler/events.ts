@@ -37,6 +37,7 @@ export function callbacks(state: () => SchedulerState): SchedulerCallbacks {
       updateMaster(state(), { subscribedMs: undefined })
     },
     offers(offers) {
+      state().adoption?.onOffers(offers)
       for (const offer of offers) addOffer(state().placement, offer)
       keepAgents(state(), offers)
       followVolumes(state().data, offers)

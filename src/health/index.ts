@@ -144,6 +144,7 @@ const ofWork: readonly Code[] = [
   'route-down',
   'service-down',
   'data-unrestored',
+  'document-outdated',
   ...nodeProblemCodes,
 ]
 

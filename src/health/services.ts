@@ -1,4 +1,5 @@
 /** Services and routes that are down for a reason of the cluster's. A program that fails is its owner's matter. */
+import type { ServiceState } from '../../protocol/work/index.ts'
 import type { ReasonCode } from '../../protocol/work/reasons.ts'
 import { lastBackups, noBackupNotices, restoreProblems } from './backups.ts'
 import type { Facts } from './facts.ts'
@@ -17,6 +18,7 @@ const causes: Readonly<Partial<Record<ReasonCode, string>>> = {
   DATA_UNREACHABLE: 'the host with its data is down, gone or out of service',
   DATA_LOST: 'its data is lost',
   DATA_IN_DOUBT: 'its data may be newer than the restored backup',
+  AWAITS_DOCUMENT: 'it has changed after the restored backup, and waits for its current document',
   AWAITS_SECRET_KEY: 'the key to its secrets is missing',
   AWAITS_LOGIN: 'it cannot get its login',
 }
@@ -35,7 +37,7 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
   })
   yield* about('service-down', down, 'is down', 'are down')
   yield* about('route-down', unserved, 'has a route that is down', 'have routes that are down')
-  for (const each of services.flatMap(restoreProblems))
+  for (const each of [...outdatedProblems(services), ...services.flatMap(restoreProblems)])
     yield verdict ? { ...each, next: tellOperator } : each
   yield* services.flatMap(reportedProblems)
   const [last] = lastBackups(picture)
@@ -51,6 +53,18 @@ export function* serviceProblems(picture: Picture, facts: Facts): Generator<Prob
       `no proxy serves the routes of ${listed(without_proxy)}`,
       verdict ? tellOperator : addProxy(picture),
     )
+}
+
+/** Also while they run, so that the operator acts before an instance fails. */
+function outdatedProblems(services: readonly ServiceState[]): Problem[] {
+  const names = services.flatMap(({ name, reasons = [] }) =>
+    reasons.some(({ code }) => code === 'AWAITS_DOCUMENT') ? name : [],
+  )
+  const [first, second] = names
+  if (first === undefined) return []
+  const cause = `no instance of ${listed(names)} starts or restarts, because the restored backup may be older than the data`
+  const next = `Apply the current ${second ? 'documents' : 'document'} with "meseta apply -f FILE". "meseta backup status" shows what has changed.`
+  return [problem('document-outdated', second ? undefined : first, cause, next)]
 }
 
 function addProxy(picture: Picture): string {

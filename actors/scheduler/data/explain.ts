@@ -67,11 +67,11 @@ function explainTransfer({ holder, kind }: TransferClaim): Reason {
   return because('DATA_IN_TRANSFER', `instance ${index} ${stopped} its data`, { index })
 }
 
-/** Undefined unless its document from a backup may name storage that it has since left. */
+/** Undefined unless its document from a backup may be older than its data. */
 export function doubtAbout({ document, isLasting }: Workload): string | undefined {
   const { name, from_backup } = document
   if (from_backup?.hint === undefined) return undefined
-  return `the storage of ${name} may have changed after the backup: ${from_backup.hint}. Its tasks keep running, but none starts until you apply its current document. To keep the backup's storage, end any task on other storage with "meseta task kill", and apply the output of "meseta ${isLasting ? 'service' : 'job'} export ${name}"`
+  return `${name} may have changed after the backup: ${from_backup.hint}. Its tasks keep running, but none starts until you apply its current document. To keep the backup's document, end any newer task with "meseta task kill", and apply the output of "meseta ${isLasting ? 'service' : 'job'} export ${name}"`
 }
 
 export function missingStorage(storage: string, alternative = ''): Reason {

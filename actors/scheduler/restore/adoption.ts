@@ -5,15 +5,18 @@
  * The scheduler neither launches nor kills until the agents have returned. Then it adopts the tasks
  * of its services. It never kills the other tasks from before the restore, and lists them in the
  * record of the restore instead. That goes on for as long as the records exist, because an agent may
- * return at any time.
+ * return at any time: each return holds the scheduler until it has surveyed that agent.
  */
 
 import { isDeepStrictEqual } from 'node:util'
 import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
+import type { Offer } from '../../../protocol/v1/index.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
-import { digestOf } from '../core/labels.ts'
+import { isPersistentVolume } from '../../../src/resources/index.ts'
+import { isLaunchedFrom } from '../core/labels.ts'
 import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
 import { markDirty, trackTask } from '../core/tables.ts'
+import type { TaskRecord } from '../core/task-records.ts'
 import { type Change, type Plan, servicePrefix, type Workload } from '../core/workload.ts'
 import { admit } from '../data/admit.ts'
 import { claimsOn, wantedData } from '../data/claims.ts'
@@ -28,8 +31,21 @@ import type { Logins } from '../logins/list.ts'
 import { isGlobal } from '../services/global.ts'
 import { includeIndex, indexesOf } from '../services/scaling/indexes.ts'
 import { ServiceWorkload, serviceWorkloads } from '../services/workload.ts'
-import { applyAndConfirm, checkSuccessor, checkTask, checkVolumes } from './documents.ts'
-import { dataOf, namedBindingsOf, ownBindingOf, recordOf, versionRunBy } from './instances.ts'
+import {
+  applyAndConfirm,
+  checkSuccessor,
+  checkTask,
+  checkVersions,
+  checkVolumes,
+} from './documents.ts'
+import {
+  dataOf,
+  isUnconfirmed,
+  namedBindingsOf,
+  ownBindingOf,
+  recordOf,
+  versionRunBy,
+} from './instances.ts'
 import { type RunningTask, type Survey, survey } from './survey.ts'
 import { RestoredVolumes } from './volumes.ts'
 
@@ -46,6 +62,8 @@ const WEEK_MS = 7 * 24 * 3_600_000
 /** Limit for each list in the record. */
 const LISTED_MAX = 1000
 const DOUBTS_MAX = 50
+/** Tasks in one call. */
+const RECONCILED_MAX = 1000
 
 const idle: Plan = { groups: [], kills: [], nextEvaluationMs: Number.POSITIVE_INFINITY }
 
@@ -63,11 +81,17 @@ export class Adoption {
   readonly #ended = new Set<string>()
   /** Ids of the agents whose volumes were checked. Their later ones are this scheduler's work. */
   readonly #checked = new Set<string | undefined>()
-  #last: Survey = { agents: [], tasks: new Map(), awaited: new Map() }
+  /** Ids of the agents that the last survey lacks, although they may have tasks from before the restore. */
+  #away: ReadonlySet<string> = new Set()
+  /** Recorded tasks from before the restore that their agents no longer have. */
+  #stale: ReadonlySet<TaskRecord> = new Set()
+  #last: Survey = { agents: [], tasks: new Map(), ended: [], awaited: new Map() }
   /** Monotonic time of the first survey. */
   #sinceMs: number | undefined
   /** There may be tasks that the last survey lacks, and nothing may start in their place. */
   #isHeld = true
+  /** An agent has returned since the last survey began. */
+  #hasReturned = false
   #next: 'none' | 'soon' | 'now' | 'again' = 'none'
 
   constructor(state: DataState, logins: Logins, record: RestoreRecord) {
@@ -111,8 +135,7 @@ export class Adoption {
   onStatus({ task_id, agent_id, state }: TaskStatus): boolean {
     const id = task_id.value
     const isOver = isTerminal(state) || state === 'TASK_UNKNOWN'
-    const isBack = this.#last.awaited.has(agent_id?.value ?? '') && state !== 'TASK_UNREACHABLE'
-    if (isBack) this.#hold()
+    if (this.#away.has(agent_id?.value ?? '') && state !== 'TASK_UNREACHABLE') this.#hold()
     const known = this.#state.tasks.get(id)
     const isRecorded = known !== undefined
     if (isRecorded && known.task.launched_ms >= this.restoredMs)
@@ -123,12 +146,23 @@ export class Adoption {
     return !isRecorded
   }
 
+  /** Call this before offers are used. The master reports nothing else of an agent that returns. */
+  onOffers(offers: readonly Offer[]): void {
+    const isBack = ({ agent_id: { value }, resources = [] }: Offer) =>
+      this.#away.has(value) || (!this.#checked.has(value) && resources.some(isPersistentVolume))
+    if (offers.some(isBack)) this.#hold()
+  }
+
   /** The plan for a workload, given the function that makes its usual one. */
   plan(workload: Workload, decide: () => Plan): Plan {
     if (this.#isHeld) return idle
     if (workload instanceof ServiceWorkload && this.#adopt(workload)) this.#report()
-    const isInDoubt = workload instanceof ServiceWorkload && doubtAbout(workload) !== undefined
-    const wanted = isInDoubt ? workload.standStill(this.#state.cx.now()) : decide()
+    // A stale record would pass for the better instance, and its successor for a surplus one.
+    const waits =
+      workload instanceof ServiceWorkload &&
+      (doubtAbout(workload) !== undefined ||
+        workload.document.members.some((task) => this.#stale.has(task)))
+    const wanted = waits ? workload.standStill(this.#state.cx.now()) : decide()
     this.#volumes.review(workload, wanted)
     const plan = withAdmitted(this.#state, workload, wanted)
     this.#reportDoubts()
@@ -139,7 +173,7 @@ export class Adoption {
 
   /** Applies a document of an operator, which takes the place of the backup's. */
   apply(change: Change): void {
-    applyAndConfirm(this.#state, change, this.#isHeld || this.#last.awaited.size > 0)
+    applyAndConfirm(this.#state, change, this.#isHeld || this.#away.size > 0)
     this.#checkTasks()
   }
 
@@ -161,6 +195,7 @@ export class Adoption {
   }
 
   #hold(): void {
+    this.#hasReturned = true
     this.#lookSoon()
     if (this.#isHeld) return
     this.#isHeld = true
@@ -183,6 +218,7 @@ export class Adoption {
   #look(): void {
     const { cx, driver } = this.#state
     this.#next = 'now'
+    this.#hasReturned = false
     this.#ended.clear()
     survey(cx, driver.frameworkId, (found) => {
       const isOutdated = this.#next === 'again'
@@ -196,7 +232,7 @@ export class Adoption {
 
   #lookLater(): void {
     const { cx } = this.#state
-    const isOpen = this.#last.awaited.size > 0 || this.#volumes.doubts().length > 0
+    const isOpen = this.#last.awaited.size + this.#stale.size + this.#volumes.doubts().length > 0
     if (this.#next === 'none' && (isOpen || cx.now() < this.restoredMs + WEEK_MS))
       cx.after('adoption', isOpen ? LOOK_MS : LOOK_SELDOM_MS, () => this.#look())
   }
@@ -223,12 +259,17 @@ export class Adoption {
       } else if (known === undefined) this.#orphans.set(id, running)
       else if (
         template !== undefined &&
-        template !== digestOf(known.workload.templateOf(known.task))
+        !isLaunchedFrom(
+          { template },
+          known.workload.templateOf(known.task),
+          known.workload.document,
+        )
       )
         this.#otherVersions.set(id, running)
     }
     const isFirst = this.#record.phase !== 'done'
     this.#volumes.take(found, isFirst)
+    this.#findStale(found)
     this.#checkTasks()
     for (const running of this.#orphans.values())
       checkSuccessor(state, running, state.workloads.get(running.origin.record ?? ''), found)
@@ -236,6 +277,7 @@ export class Adoption {
       ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
     )
     checkVolumes(state, unchecked, (volume) => this.#volumes.hasSettled(volume))
+    checkVersions(state, found, this.#record.saved_ms)
     for (const { agent_info } of unchecked) this.#checked.add(agent_info.id?.value)
     for (const running of this.#orphans.values()) this.#adoptStorage(running)
     for (const workload of serviceWorkloads(state)) {
@@ -247,7 +289,7 @@ export class Adoption {
       if (known !== undefined) this.#volumes.noteUse(known.workload, known.task)
     }
     this.#reportDoubts()
-    this.#isHeld = false
+    this.#isHeld = this.#hasReturned
     this.#evaluateAll()
     const { absent = [], adopted: before = 0 } = this.#record
     const awaited = new Set(found.awaited.values())
@@ -260,6 +302,31 @@ export class Adoption {
         this.#report({ phase: 'done', adopted }),
       )
     else this.#report({ adopted: before + adopted })
+  }
+
+  /** The SDK asks about them too, but its pauses grow to a minute while an agent is away. */
+  #findStale({ agents, tasks, awaited }: Survey): void {
+    const present = new Set(agents.map(({ agent_info }) => agent_info.id?.value))
+    const unlisted = [...this.#state.tasks.values()]
+      .map(({ task }) => task)
+      .filter(({ task_id, launched_ms }) => launched_ms < this.restoredMs && !tasks.has(task_id))
+    const stale = unlisted.filter(({ agent_id }) => present.has(agent_id))
+    const away = unlisted.map(({ agent_id }) => agent_id).filter((id) => !present.has(id))
+    this.#stale = new Set(stale)
+    this.#away = new Set([...awaited.keys(), ...away])
+    this.#reconcile(stale)
+  }
+
+  #reconcile(all: readonly TaskRecord[]): void {
+    const { driver } = this.#state
+    const framework_id = { value: driver.frameworkId }
+    for (let at = 0; at < all.length; at += RECONCILED_MAX) {
+      const tasks = all.slice(at, at + RECONCILED_MAX).map(({ task_id, agent_id }) => ({
+        task_id: { value: task_id },
+        agent_id: { value: agent_id },
+      }))
+      driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks } })
+    }
   }
 
   #dataOf(running: RunningTask): Data[] {
@@ -320,7 +387,8 @@ export class Adoption {
         isGlobal(service) ? !Number.isNaN(index) : indexes.has(index),
       )
       .filter((running) => this.#hasCurrentData(running))
-    for (const running of orphans) this.#addInstance(workload, running)
+    // They may have ended since the survey.
+    this.#reconcile(orphans.map((running) => this.#addInstance(workload, running)))
     let hasChanged = orphans.length > 0
     // An operator may have applied the document that they were launched with.
     for (const member of this.#otherVersions.size > 0 ? service.members : []) {
@@ -335,23 +403,21 @@ export class Adoption {
     return hasChanged
   }
 
-  #addInstance(workload: ServiceWorkload, running: RunningTask): void {
+  #addInstance(workload: ServiceWorkload, running: RunningTask): TaskRecord {
     const state = this.#state
     const { document: service } = workload
-    const { task_id, agent_id, statuses = [] } = running.task
-    const task = recordOf(service, running, state.cx.now())
+    const last = running.task.statuses?.at(-1)
+    const task = recordOf(service, running, state.cx.now(), this.restoredMs)
+    const isOtherVersion = versionRunBy(service, running) === undefined
     const [former, binding] = [service.homes?.[task.index], ownBindingOf(running)]
     this.#adoptStorage(running)
-    // Otherwise the task that it has replaced would count as the better one until its agent answers.
-    for (const other of service.members) {
-      const isAway = this.#last.awaited.has(other.agent_id)
-      if (other.index === task.index && isAway) other.state = 'unreachable'
-      // If both ran, the service would keep the older one, which has the stale data.
-      if (
-        other.index === task.index &&
-        other.agent_id !== task.agent_id &&
-        this.#dataOf(running).length > 0
-      )
+    const works = last?.state === 'TASK_RUNNING' && last.healthy !== false
+    const isNewer = isOtherVersion && isUnconfirmed(service) && works
+    // Of two tasks for an instance, the service would keep the one that it has known for longer.
+    for (const other of service.members.filter(({ index }) => index === task.index)) {
+      if (this.#last.awaited.has(other.agent_id)) other.state = 'unreachable'
+      const hasStaleData = other.agent_id !== task.agent_id && this.#dataOf(running).length > 0
+      if (hasStaleData || (isNewer && !this.#otherVersions.has(other.task_id)))
         service.ending = [...(service.ending ?? []), other.task_id]
     }
     service.members.push(task)
@@ -362,16 +428,12 @@ export class Adoption {
       this.#volumes.settle([former, binding])
     }
     this.#orphans.delete(task.task_id)
-    if (versionRunBy(service, running) === undefined) this.#otherVersions.set(task.task_id, running)
+    if (isOtherVersion) this.#otherVersions.set(task.task_id, running)
     state.cx.log('info', 'adopted a task that started after the backup', { task: task.task_id })
     // They tell the images of its init tasks and sidecars.
     for (const status of running.partStatuses) state.report(status)
-    const last = statuses.at(-1)
     if (last !== undefined && !isTerminal(last.state)) state.report(last)
-    // It may have ended since the survey.
-    const framework_id = { value: state.driver.frameworkId }
-    const reconcile = { tasks: [{ task_id, agent_id }] }
-    state.driver.call({ type: 'RECONCILE', framework_id, reconcile })
+    return task
   }
 
   #report(fields: Partial<RestoreRecord> = {}): void {

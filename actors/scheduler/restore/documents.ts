@@ -1,6 +1,7 @@
 /**
- * A document from a backup may name storage that its service or job has since left. If anything hints
- * at that, its tasks stay as they are and none starts, until an operator applies a document.
+ * A document from a backup may name storage that its service or job has since left, or a program that
+ * is older than its data. If anything hints at that, its tasks stay as they are and none starts, until
+ * an operator applies a document.
  * volumes.ts settles the next question: which volume has the data of the storage that it names.
  */
 
@@ -9,7 +10,7 @@ import { instanceOfVolume, storageOfVolume } from '../../../src/resources/servic
 import { type InstanceWithStorage, ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { writtenPaths } from '../../../src/workloads/written-paths.ts'
-import { digestOf } from '../core/labels.ts'
+import { isLaunchedFrom } from '../core/labels.ts'
 import { saveWorkload } from '../core/state.ts'
 import type { Change, Workload } from '../core/workload.ts'
 import { wantedData } from '../data/claims.ts'
@@ -21,8 +22,8 @@ import { volumeIds } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
 import type { Service } from '../services/service.ts'
 import { ServiceWorkload, serviceOf } from '../services/workload.ts'
-import { namedBindingsOf, ownBindingOf } from './instances.ts'
-import type { RunningTask, Survey } from './survey.ts'
+import { isUnconfirmed, namedBindingsOf, ownBindingOf, versionRunBy } from './instances.ts'
+import { type RunningTask, reportedMs, type Survey } from './survey.ts'
 
 /** Call this with a task that the records do not describe. */
 export function checkTask(state: DataState, workload: Workload, running: RunningTask): void {
@@ -31,10 +32,30 @@ export function checkTask(state: DataState, workload: Workload, running: Running
   const mounts = listed(ownBindingOf(running)?.volumes, namedBindingsOf(running))
   const differs = versions
     .filter(({ number }) => number === target || (number === update?.from && !from_backup?.applied))
-    .filter(({ template }) => digestOf(template) !== running.origin.template)
+    .filter(({ template }) => !isLaunchedFrom(running.origin, template, workload.document))
     .some(({ template }) => mountsOf(name, template) !== mounts)
-  const task = `${running.task.task_id.value} on ${running.agent.hostname}`
-  if (differs) doubt(state, workload, `the task ${task} started with other storage`)
+  if (differs) doubt(state, workload, `${nameOf(running)} started with other storage`)
+}
+
+/** The last task of each instance has written its data, whether it still runs or not. */
+export function checkVersions(state: DataState, { tasks, ended }: Survey, savedMs: number): void {
+  const recent = ended.filter((each) => (reportedMs(each, 'last') ?? savedMs) >= savedMs)
+  const inOrder = recent.toSorted(
+    (a, b) => (reportedMs(a, 'last') ?? 0) - (reportedMs(b, 'last') ?? 0),
+  )
+  const keyOf = ({ origin }: RunningTask) => `${origin.record} ${origin.index}`
+  const lastEnded = new Map(inOrder.map((each) => [keyOf(each), each]))
+  for (const running of tasks.values()) lastEnded.delete(keyOf(running))
+  for (const each of [...tasks.values(), ...lastEnded.values()]) {
+    const { record = '', template, restoredMs } = each.origin
+    const workload = state.workloads.get(record)
+    if (!(workload instanceof ServiceWorkload) || !isUnconfirmed(workload.document)) continue
+    // The records tell the version of the others.
+    if (template === undefined || restoredMs === state.restoredMs) continue
+    if (state.tasks.has(each.task.task_id.value)) continue
+    if (keepsData(workload) && versionRunBy(workload.document, each) === undefined)
+      note(state, workload, `${nameOf(each)} started with another version`)
+  }
 }
 
 /**
@@ -57,10 +78,9 @@ export function checkSuccessor(
   ].filter((data) => !described.includes(data))
   for (const workload of used.length > 0 ? state.workloads.values() : []) {
     const data = wantedData(workload).find((each) => used.includes(each))
-    if (data === undefined || !isUnconfirmed(workload)) continue
+    if (data === undefined || !isUnconfirmed(workload.document)) continue
     if ([...workload.members()].some(({ task_id }) => tasks.has(task_id))) continue
-    const task = `${running.task.task_id.value} on ${running.agent.hostname}`
-    doubt(state, workload, `the task ${task}, which the backup lacks, writes to ${data}`)
+    doubt(state, workload, `${nameOf(running)}, which the backup lacks, writes to ${data}`)
   }
 }
 
@@ -75,7 +95,7 @@ export function checkVolumes(
 ): void {
   const users = usersOfStorage(state, 'all')
   const withStorage = [...state.workloads.values()].filter(
-    (each) => isUnconfirmed(each) && wantedMounts(each) !== '',
+    (each) => isUnconfirmed(each.document) && wantedMounts(each) !== '',
   )
   const suspectsOf = (volume: string, agent: Survey['agents'][number]): Workload[] => {
     const storage = storageOfVolume(volume)
@@ -90,7 +110,7 @@ export function checkVolumes(
     }
     const [service = '', index] = instanceOfVolume(volume)?.split(' ') ?? []
     const workload = serviceOf(state, service)
-    if (workload === undefined || !isUnconfirmed(workload)) return []
+    if (workload === undefined || !isUnconfirmed(workload.document)) return []
     const holder = { service, index: Number(index) }
     const copied = transfersWith(state.transfers, [holder]).flatMap(({ record }) =>
       partsOf(record).flatMap(({ source, target }) => [source, target]),
@@ -115,7 +135,8 @@ export function applyAndConfirm(state: DataState, change: Change, awaitsAgents: 
   const { workload } = change
   const { from_backup } = workload.document
   const isSame = wantedMounts(workload) === wantedMounts(workload, change.document)
-  const isLeft = !isSame && from_backup && (from_backup.hint !== undefined || awaitsAgents)
+  const isAtRisk = !isSame || (isUnconfirmed(workload.document) && keepsData(workload))
+  const isLeft = isAtRisk && from_backup && (from_backup.hint !== undefined || awaitsAgents)
   if (isLeft && workload instanceof ServiceWorkload) dropFallback(change.document as Service)
   change.apply()
   if (from_backup === undefined) return
@@ -132,20 +153,32 @@ function dropFallback(service: Service): void {
   service.update = { ...update, promoted: true }
 }
 
-/** The hint is stored, because a task ends, and adoption records its volumes. */
+/** Those that share its storage may have left with it. */
 function doubt(state: DataState, workload: Workload, hint: string): void {
+  if (workload.document.from_backup === undefined) return
+  const sharing = [...usersOfStorage(state, 'all').values()]
+  const affected = new Set([workload])
+  for (const each of affected) {
+    note(state, each, hint)
+    for (const other of sharing.filter((users) => users.includes(each)).flat())
+      if (isUnconfirmed(other.document)) affected.add(other)
+  }
+}
+
+/** The hint is stored, because a task ends, and adoption records its volumes. */
+function note(state: DataState, workload: Workload, hint: string): void {
   const { from_backup } = workload.document
   if (from_backup === undefined || from_backup.hint !== undefined) return
   workload.document.from_backup = { ...from_backup, hint }
   saveWorkload(state, workload)
-  // Those that share its storage may have left with it.
-  for (const users of usersOfStorage(state, 'all').values())
-    if (users.includes(workload))
-      for (const other of users.filter(isUnconfirmed)) doubt(state, other, hint)
 }
 
-function isUnconfirmed({ document: { from_backup } }: Workload): boolean {
-  return from_backup !== undefined && from_backup.applied !== true
+function keepsData(workload: Workload): boolean {
+  return wantedMounts(workload) !== '' || wantedData(workload).length > 0
+}
+
+function nameOf({ task, agent }: RunningTask): string {
+  return `the task ${task.task_id.value} on ${agent.hostname}`
 }
 
 function wantedMounts(workload: Workload, document = workload.document): string {

@@ -6,35 +6,50 @@ import { storageOfVolume } from '../../../src/resources/service-storage.ts'
 import { placesOf } from '../../../src/workloads/fit/attributes.ts'
 import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import { digestOf } from '../core/labels.ts'
+import { isLaunchedFrom } from '../core/labels.ts'
 import type { TaskRecord } from '../core/task-records.ts'
+import type { WorkloadRecord } from '../core/workload.ts'
 import type { Data } from '../data/subjects.ts'
 import { bindingIdOf, volumeId } from '../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
-import type { Service } from '../services/service.ts'
-import type { RunningTask } from './survey.ts'
+import { type Service, type Version, versionOf } from '../services/service.ts'
+import { type RunningTask, reportedMs } from './survey.ts'
 
 /**
  * The version of a service that a task runs, among those that the service wants now. Undefined if
  * the service was changed after the backup.
  */
-export function versionRunBy(
-  { versions, target, update }: Service,
-  { origin }: RunningTask,
-): number | undefined {
+export function versionRunBy(service: Service, { origin }: RunningTask): number | undefined {
+  const { versions, target, update } = service
   const runs = (wanted: number | undefined) =>
     versions.some(
-      ({ number, template }) => number === wanted && digestOf(template) === origin.template,
+      ({ number, template }) => number === wanted && isLaunchedFrom(origin, template, service),
     )
   return [target, update?.from].find(runs)
 }
 
 /**
- * The record of a task that the scheduler has not launched itself. An unknown version counts as the
- * wanted one: the instance then gets traffic, and nothing replaces it until an operator changes the
- * service.
+ * An unknown version counts as the backup's: the instance then gets traffic, and nothing replaces it
+ * until an operator changes the service. She may have done so before its agent returned.
  */
-export function recordOf(service: Service, running: RunningTask, nowMs: number): TaskRecord {
+function assumedVersion(service: Service, restoredMs: number): number {
+  const isFromBackup = ({ created_ms }: Version) => created_ms < restoredMs
+  if (isUnconfirmed(service) || isFromBackup(versionOf(service) as Version)) return service.target
+  return service.versions.findLast(isFromBackup)?.number ?? service.target
+}
+
+/** Whether it is from a backup, and no operator has applied it since. */
+export function isUnconfirmed({ from_backup }: WorkloadRecord): boolean {
+  return from_backup !== undefined && from_backup.applied !== true
+}
+
+/** The record of a task that the scheduler has not launched itself. */
+export function recordOf(
+  service: Service,
+  running: RunningTask,
+  nowMs: number,
+  restoredMs: number,
+): TaskRecord {
   const { task, agent, origin } = running
   const { statuses = [], resources = [], discovery, container, health_check } = task
 
@@ -47,12 +62,12 @@ export function recordOf(service: Service, running: RunningTask, nowMs: number):
   return {
     task_id: task.task_id.value,
     index: origin.index,
-    version: version ?? service.target,
+    version: version ?? assumedVersion(service, restoredMs),
     agent_id: task.agent_id.value,
     host: agent.hostname,
     places: placesOf(countedAttributes(service.document.place), agent),
     ports: Object.fromEntries(ports),
-    launched_ms: Math.min(nowMs, (statuses[0]?.timestamp ?? Number.POSITIVE_INFINITY) * 1000),
+    launched_ms: Math.min(nowMs, reportedMs(running, 'first') ?? nowMs),
     ...(resources.some(({ revocable }) => revocable !== undefined) && { borrowed: true }),
     ...(origin.login !== undefined && { login: origin.login }),
     ...(isMapped && { mapped: true }),

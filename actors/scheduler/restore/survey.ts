@@ -23,6 +23,8 @@ export interface Survey {
   readonly agents: readonly AgentState[]
   /** The framework's tasks, by id. */
   readonly tasks: ReadonlyMap<string, RunningTask>
+  /** Those that have ended, as far as the master remembers them and knows their agents. */
+  readonly ended: readonly RunningTask[]
   /** Host names of the agents that the master still expects, by id. */
   readonly awaited: ReadonlyMap<string, string>
 }
@@ -49,11 +51,16 @@ export function survey(
         ({ task_id }) => splitTaskId(task_id.value).task_id,
       )
       const tasks = new Map<string, RunningTask>()
+      const ended: RunningTask[] = []
       for (const task of own) {
-        if (isTerminal(task.state)) continue
         // The main task stands for its instance.
         if (isPartTaskId(task.task_id.value)) continue
         const agent = byId.get(task.agent_id.value)
+        if (isTerminal(task.state)) {
+          if (agent !== undefined)
+            ended.push({ task, agent, origin: originOf(task), partStatuses: [] })
+          continue
+        }
         // Its agent has joined in between.
         if (agent === undefined) return then(undefined)
         const id = task.task_id.value
@@ -63,7 +70,13 @@ export function survey(
       const awaited = new Map(
         recovered_agents.map(({ id, hostname }) => [id?.value ?? '', hostname]),
       )
-      then({ agents, tasks, awaited })
+      then({ agents, tasks, ended, awaited })
     })
   })
+}
+
+/** When its agent first or last reported on it. */
+export function reportedMs({ task }: RunningTask, which: 'first' | 'last'): number | undefined {
+  const seconds = task.statuses?.at(which === 'first' ? 0 : -1)?.timestamp
+  return seconds === undefined ? undefined : seconds * 1000
 }

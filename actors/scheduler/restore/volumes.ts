@@ -53,7 +53,7 @@ export class RestoredVolumes implements Doubts {
   /** By title of a holder: whether a survey has ended since it first wanted to start. */
   readonly #isSurveyed = new Map<string, boolean>()
   /** By record, and by name of a group. */
-  readonly #reasons = new Map<string, ReadonlyMap<string, string>>()
+  readonly #reasons = new Map<string, ReadonlyMap<string, Reason>>()
 
   constructor(state: DataState, restoredMs: number, surveys: Surveys) {
     const stored = state.records.get(RECORD) as VolumesRecord | undefined
@@ -115,23 +115,23 @@ export class RestoredVolumes implements Doubts {
 
   /** Notes for the operator what is in doubt, and asks for the surveys that its pending tasks need. */
   review(workload: Workload, { groups }: Plan): void {
-    const reasons = new Map<string, string>()
-    const note = (name: string, doubt: string | undefined) => {
+    const reasons = new Map<string, Reason>()
+    const note = (name: string, doubt: Reason | undefined) => {
       if (doubt !== undefined && !reasons.has(name)) reasons.set(name, doubt)
     }
-    const ofDocument = doubtAbout(workload)
+    const ofDocument = maybe('AWAITS_DOCUMENT', doubtAbout(workload))
     for (const name of [workload.record, ...groups.map(({ name }) => name)]) note(name, ofDocument)
     for (const { name, template, pending, members } of ofDocument === undefined ? groups : []) {
       const holdersOf = ({ version, index }: PendingTask) =>
         holdersOfTask(workload.document.name, template(version), index)
       for (const holder of pending.flatMap(holdersOf)) {
-        note(name, this.#doubtOf(holder))
+        note(name, maybe('DATA_IN_DOUBT', this.#doubtOf(holder)))
         if (!this.#awaitsSurvey(holder)) continue
         this.#isSurveyed.set(titleOf(holder), false)
         this.#surveys.request()
       }
       for (const holder of workload.isLasting ? members.flatMap(holdersOf) : [])
-        note(name, this.#rivalText(holder))
+        note(name, maybe('DATA_IN_DOUBT', this.#rivalText(holder)))
     }
     if (reasons.size > 0) this.#reasons.set(workload.record, reasons)
     else this.#reasons.delete(workload.record)
@@ -149,14 +149,14 @@ export class RestoredVolumes implements Doubts {
   }
 
   explain(group: string): Reason | undefined {
-    return maybe('DATA_IN_DOUBT', this.#current().find(([name]) => name === group)?.[1])
+    return this.#current().find(([name]) => name === group)?.[1]
   }
 
   doubts(): string[] {
-    return [...new Set(this.#current().map(([, text]) => text))]
+    return [...new Set(this.#current().map(([, { message }]) => message))]
   }
 
-  #current(): Array<readonly [group: string, text: string]> {
+  #current(): Array<readonly [group: string, reason: Reason]> {
     const { workloads } = this.#state
     return [...this.#reasons].flatMap(([record, all]) => (workloads.has(record) ? [...all] : []))
   }

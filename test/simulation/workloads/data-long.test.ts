@@ -28,6 +28,17 @@ test('a service from a backup does not start beside its renamed successor', slow
     )
 })
 
+test('agents that return one after another bring no older release back', slow, async () => {
+  const updated = (['v', 'own', 'path'] as const).flatMap((data) => steps(data, 'update'))
+  const late = [
+    { agent: 'a2', afterMs: 25_000, reboots: false },
+    { agent: 'a1', afterMs: 25_000, reboots: true },
+  ]
+  const restore: DataAction = { type: 'restore', data: 'v', pauseMs: 0, late }
+  const plan = [...updated, ...steps('v', 'back up'), ...updated, restore]
+  assert.is((await runData(plan)).failure, undefined)
+})
+
 const guards = [
   {
     rule: /^D1: \S+ writes to [vw] beside/,

@@ -13,10 +13,20 @@ const changes = [
 
 export interface DataAction {
   /** `save` and `load` are about one dataset. `back up` and `restore` are about the cluster. */
-  readonly type: (typeof changes)[number] | 'back up' | 'restore'
+  readonly type: (typeof changes)[number] | 'back up' | 'update' | 'restore'
   readonly data: Dataset
   /** Until the next action. A writer needs longer than most pauses to stop. */
   readonly pauseMs: number
+  /** Of a restore: the agents that return after it, one after another. */
+  readonly late?: readonly LateAgent[]
+}
+
+export interface LateAgent {
+  readonly agent: string
+  /** Since the restore, or since the one before. */
+  readonly afterMs: number
+  /** Its host has lost its tasks. */
+  readonly reboots: boolean
 }
 
 const ACTIONS = 30
@@ -34,5 +44,19 @@ export function drawDataPlan(seed: string): DataAction[] {
   ]
   if (draw.int(3) === 0) return plan
   const [early, late] = [draw.int(ACTIONS), draw.int(ACTIONS)].sort((a, b) => a - b)
-  return plan.toSpliced(late!, 0, action('restore')).toSpliced(early!, 0, action('back up'))
+  const [restore, backUp] = [action('restore'), action('back up')]
+  return plan.toSpliced(late!, 0, ...drawDisaster(seed, restore)).toSpliced(early!, 0, backUp)
+}
+
+/** An update that the backup lacks, and a restore that some agents miss. */
+function drawDisaster(seed: string, restore: DataAction): DataAction[] {
+  const draw = stream(seed, 'disaster')
+  const late = pick(draw, [[], ['a1'], ['a2'], ['a1', 'a2'], ['a2', 'a1']]).map((agent) => ({
+    agent,
+    // After the longest, the master has given up on the agent.
+    afterMs: pick(draw, [0, 3000, 25_000, 70_000, 620_000]),
+    reboots: draw.int(3) === 0,
+  }))
+  const update: DataAction = { type: 'update', data: pick(draw, datasets), pauseMs: 20_000 }
+  return [update, { ...restore, late }]
 }

@@ -6,6 +6,8 @@ export interface Writer {
   /** The service or job that its document was written for, from its creation to its removal. */
   readonly workload: string
   readonly data: string
+  /** Of its program. Each update raises it. */
+  readonly release?: number
 }
 
 /**
@@ -47,4 +49,13 @@ export function checkCurrent(
   if (requested?.every((file) => found.includes(file))) return true
   const copy = found.length === 0 ? 'an empty' : 'an older'
   throw new Violation('D2', `${taskId} starts on ${copy} copy of ${data}, without ${missing[0]}`)
+}
+
+/** D9: a restore starts no program on data that a later release has written. */
+export function checkRelease({ taskId, data, release }: Writer, written = 0): void {
+  if (release !== undefined && release < written)
+    throw new Violation(
+      'D9',
+      `${taskId} starts release ${release} on ${data} of release ${written}`,
+    )
 }

@@ -5,7 +5,7 @@ import { watchAssertions } from '../assertions.ts'
 import { failureOf, Violation } from '../history.ts'
 import type { Failure, Outcome, RunOptions } from '../outcome.ts'
 import { trace } from '../trace.ts'
-import { type DataAction, type Dataset, datasets } from './data-plan.ts'
+import { type DataAction, type Dataset, datasets, type LateAgent } from './data-plan.ts'
 import { copier, filesIn, hostPath, Writers } from './data-writers.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers, looked into by the operator
@@ -22,6 +22,7 @@ interface Owner {
   name: string
   workload: string
   count: number
+  release: number
   job?: string | undefined
 }
 
@@ -97,24 +98,29 @@ class Operator {
       const ports = w.world.ports(agent)
       this.writers.install(ports)
       await w.world.run(ports.disk.makeDirectory(hostPath))
+      for (const path of ['/', '/srv']) await w.world.run(ports.disk.syncDirectory(path))
       await w.crash(agent)
       Object.assign(ports, { startHelper: () => copier(ports.disk) })
       await w.boot(agent)
     }
-    for (const data of datasets) this.#owners.set(data, { ...this.#newNames(data), count: 0 })
+    for (const data of datasets)
+      this.#owners.set(data, { ...this.#newNames(data), count: 0, release: 1 })
     await this.#apply(...datasets)
   }
 
-  async act({ type, data }: DataAction): Promise<void> {
-    if ((await this.#carryOut(type, data, this.#owners.get(data) as Owner)) !== false)
-      this.done.add(type)
+  async act(action: DataAction): Promise<void> {
+    if ((await this.#carryOut(action)) !== false) this.done.add(action.type)
   }
 
-  async #carryOut(type: DataAction['type'], data: Dataset, owner: Owner): Promise<unknown> {
+  async #carryOut({ type, data, late = [] }: DataAction): Promise<unknown> {
+    const owner = this.#owners.get(data) as Owner
     switch (type) {
       case 'start':
       case 'stop':
         owner.count = type === 'start' ? 1 : 0
+        return this.#apply(data)
+      case 'update':
+        Object.assign(owner, { count: 1, release: owner.release + 1 })
         return this.#apply(data)
       case 'restart':
         return this.#change('RESTART_SERVICE', { name: owner.name })
@@ -155,7 +161,7 @@ class Operator {
         )
         return true
       case 'restore':
-        return this.#restore()
+        return this.#restore(late)
     }
   }
 
@@ -188,18 +194,22 @@ class Operator {
   #apply(...all: Dataset[]): Promise<unknown> {
     const work: Answer = { service: {}, job: {} }
     for (const data of all) {
-      const { name, workload, count, job } = this.#owners.get(data) as Owner
+      const { name, workload, count, release, job } = this.#owners.get(data) as Owner
       const mount =
         data === 'path'
           ? { volumes: [`${hostPath}:data`], place: { on: { host: 'a1' } } }
           : { storage: data === 'own' ? 10 : { data: { name: data, size: 10 } } }
-      const task = (WORKLOAD: string) => ({
+      const task = (WORKLOAD: string, more = {}) => ({
         command: 'write',
         kill_grace: 60,
-        env: { WORKLOAD, DATA: data },
+        env: { WORKLOAD, DATA: data, ...more },
         ...mount,
       })
-      work.service[name] = { ...task(workload), count, update: { healthy_after: 1 } }
+      work.service[name] = {
+        ...task(workload, { RELEASE: String(release) }),
+        count,
+        update: { healthy_after: 1 },
+      }
       if (job !== undefined) work.job[job] = task(job)
     }
     return this.#change('APPLY_WORK', { work })
@@ -236,10 +246,26 @@ class Operator {
   }
 
   /** The operator takes a while to bring the documents up to date. */
-  async #restore(): Promise<void> {
+  async #restore(late: readonly LateAgent[]): Promise<void> {
     const { w, restore } = this.#cluster
-    await restore(this.#backup)
-    await w.world.advance(20_000)
+    // Only a task can tell the restored scheduler of an update, and only of one to its own service.
+    for (const { data, workload, release } of this.writers.running) {
+      const owner = this.#owners.get(data as Dataset) as Owner
+      const isKnown = this.#backedUp.get(owner.name) === workload && owner.count > 0
+      if (isKnown && release === owner.release) this.writers.releases.set(data, release)
+    }
+    await restore(this.#backup, async () => {
+      for (const { agent } of late) await w.crash(agent)
+    })
+    for (const { agent, afterMs, reboots } of late) {
+      await w.world.advance(afterMs)
+      if (reboots) w.world.ports(agent).processes.crash()
+      await w.boot(agent)
+      this.done.add('a late agent')
+    }
+    await w.world.advance(late.length > 0 ? 80_000 : 20_000)
+    // From now on the operator decides, and she may give the data to an older program.
+    this.writers.releases.clear()
     const owners = [...this.#owners.values()]
     for (const kind of ['service', 'job'] as const) {
       const listed = await this.#change(`GET_${kind.toUpperCase()}S`, {})

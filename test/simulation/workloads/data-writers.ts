@@ -3,7 +3,7 @@ import type { MemoryDisk } from '../../../src/adapters/memory/memory-disk.ts'
 import { completePath, treePath } from '../../../src/containers/volumes/index.ts'
 import type { Disk, SpawnOptions } from '../../../src/runtime/ports.ts'
 import type { World } from '../../support/nodes.ts'
-import { checkAlone, checkCurrent, type Writer } from './data-rules.ts'
+import { checkAlone, checkCurrent, checkRelease, type Writer } from './data-rules.ts'
 
 export const hostPath = '/srv/data'
 /** Like a database, a writer saves as it stops. */
@@ -22,6 +22,8 @@ export class Writers {
   readonly updates = new Map<string, string>()
   /** By dataset: the files of a saved copy that an operator has asked to load. */
   readonly requested = new Map<string, readonly string[]>()
+  /** By dataset: the release that was writing to it when the servers were lost. */
+  readonly releases = new Map<string, number>()
   /** The first rule that was broken. */
   trouble: Error | undefined
   starts = 0
@@ -41,7 +43,7 @@ export class Writers {
 
   #write(disk: MemoryDisk, { env }: SpawnOptions): () => void {
     const { MESOS_TASK_ID: taskId = '', WORKLOAD: workload = '', DATA: data = '' } = env
-    const writer = { taskId, workload, data }
+    const writer = { taskId, workload, data, ...(env.RELEASE && { release: Number(env.RELEASE) }) }
     const folder = data === 'path' ? hostPath : `${env.MESOS_SANDBOX}/data`
     const others = [...this.running]
     const add = async (file: string) => {
@@ -53,6 +55,7 @@ export class Writers {
     }
     const start = async () => {
       checkAlone(writer, others, this.sharers, this.updates)
+      checkRelease(writer, this.releases.get(data))
       const written = this.#written.get(data) ?? []
       const requested = this.requested.get(data)
       const found = disk.listElsewhere(folder)

@@ -39,6 +39,7 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'route-down': '/services',
   'service-down': '/services',
   'data-unrestored': '/services',
+  'document-outdated': '/services',
   ...Object.fromEntries(nodeProblemCodes.map((code) => [code, '/services'])),
   'proxy-silent': '/services',
   'bridge-failed': '/agents',

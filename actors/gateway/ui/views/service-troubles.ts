@@ -20,6 +20,7 @@ const obstacles: ReadonlySet<ReasonCode> = new Set<ReasonCode>([
   'AWAITS_SECRET_KEY',
   'AWAITS_LOGIN',
   'DATA_IN_DOUBT',
+  'AWAITS_DOCUMENT',
   'DATA_UNREACHABLE',
   'DATA_LOST',
   'DATA_SPLIT',
