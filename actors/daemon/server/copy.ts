@@ -153,7 +153,7 @@ export class AuthorityCopy {
     const credentials = host.path('server', 'credentials')
     const broker = host.path('server', 'broker')
     // The document comes first, because a restart makes all other files from it.
-    if (shared !== this.#written) host.saveShared(shared)
+    if (shared !== this.#written || !host.hasKeys) host.saveShared(shared)
     writeFiles(host.keys, shared.files, files)
     host.saveAgentLogin(shared)
     writeFiles(credentials, loginsOfNodes(this.#server, shared), files)

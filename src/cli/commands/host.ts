@@ -7,7 +7,14 @@ import Type from 'typebox'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
 import { namesIn } from '../../cluster/ids.ts'
 import { dismissLostHosts } from '../../host/authority/lost-hosts.ts'
-import { Host, type HostFile, hostDirectorySetting, isRoot } from '../../host/files/host.ts'
+import { damageOf, repairFiles } from '../../host/files/damage.ts'
+import {
+  dirFlag,
+  Host,
+  type HostFile,
+  hostDirectorySetting,
+  isRoot,
+} from '../../host/files/host.ts'
 import { agentDirectory, standingOf } from '../../host/files/identity.ts'
 import { addressProblem } from '../../host/files/new-address.ts'
 import { bindToMachine } from '../../host/machine/record.ts'
@@ -42,6 +49,7 @@ const leaveCommand = command({
   async run({ options, terminal }) {
     const host = new Host(options.dir, terminal.env)
     const { name, cluster } = joined(host)
+    if (!options.local && standingOf(host) === 'host') requireMeansToLeave(host)
     const departure = await planDeparture(host, options.local)
     const isHost = standingOf(host) === 'host'
     if (!options.yes) await confirm(consequenceOf(host, departure), terminal)
@@ -58,6 +66,24 @@ const leaveCommand = command({
       )
   },
 })
+
+/** @throws CommandError NEEDS_OPERATOR if the host lacks a file with which it would tell the servers */
+function requireMeansToLeave(host: Host): void {
+  const damage = damageOf(host)
+  if (damage === undefined) return
+  const { name, agent } = joined(host)
+  const steps = [
+    ...(host.server === undefined ? [] : [`meseta server rm ${name} --yes`]),
+    ...(agent ? [`meseta host lost ${name} --yes`] : []),
+  ]
+  const first = steps.length > 0 ? `"${steps.join(' && ')}" on a server that works, and ` : ''
+  const next = `To leave without it, run ${first}"meseta host leave --local --yes${dirFlag(host)}" here.`
+  throw new CommandError(
+    damage.code,
+    damage.message,
+    `${next}\n  To repair the host instead: ${damage.advice}`,
+  )
+}
 
 function consequenceOf(host: Host, departure: Departure): string {
   const { name, cluster } = joined(host)
@@ -196,8 +222,9 @@ const adopt = command({
 
 /** @throws CommandError NOT_FOUND */
 function joined(host: Host): HostFile {
+  repairFiles(host)
   const { file } = host
-  if (file === undefined) throw notAHost(host)
+  if (file === undefined) throw damageOf(host) ?? notAHost(host)
   return file
 }
 

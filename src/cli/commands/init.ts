@@ -4,6 +4,7 @@ import { authorityVariable } from '../../../protocol/servers.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
 import { authorityIn, openBackup, restoreBackup } from '../../backup/index.ts'
 import { usage } from '../../base/command-error.ts'
+import { repairFiles, requireWhole } from '../../host/files/damage.ts'
 import { Host, hostDirectorySetting, type ServerFile } from '../../host/files/host.ts'
 import { requireOriginal } from '../../host/files/identity.ts'
 import {
@@ -77,8 +78,11 @@ export const initCommand = command({
   own,
   async run({ options, terminal, sources }) {
     const host = new Host(options.dir, terminal.env)
+    repairFiles(host)
     const { server } = host
     requireOriginal(host)
+    // Otherwise it might found a new cluster in place of its own.
+    if (options.from_backup === '' && (server === undefined || !host.hasKeys)) requireWhole(host)
     await checkProxy(host, options)
     const { backup, saved } = await backupOf(options)
     const cluster = backup?.cluster ?? options.cluster

@@ -4,6 +4,7 @@ import { basename, dirname } from 'node:path'
 import { advice } from '../../../protocol/errors.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Environment, readConfigFile, valueIn } from '../../settings/config-file.ts'
+import { damageOf } from './damage.ts'
 import { Host } from './host.ts'
 import { requireOriginal } from './identity.ts'
 import { isLost, lostError } from './loss.ts'
@@ -33,7 +34,11 @@ export function withAdviceOnServers(
     return new CommandError(code, message, next, { cause, details })
   }
   const hosts = ['', dirname(path)].map((directory) => new Host(directory, env))
-  const host = hosts.find((each) => each.config === path && existsSync(each.path('host.json')))
+  const own = hosts.filter((each) => each.config === path)
+  const damage = own.map(damageOf).find(Boolean)
+  const host = own.find((each) => existsSync(each.path('host.json')))
+  // The commands of a server need neither its agent nor the files that its daemon writes again.
+  if (damage !== undefined && !host?.hasKeys) return damage
   if (host === undefined) return error
   if (code === 'USAGE') return retiredWithoutLogin(host, error) ?? error
   const copy = copyError(host)

@@ -6,7 +6,7 @@ import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
 import type { ServerList } from '../../../protocol/servers.ts'
-import { CommandError } from '../../base/command-error.ts'
+import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { ConnectionOptions } from '../../cluster/connection.ts'
 import { Authority } from '../../security/broker/authority.ts'
 import { readConfiguration, withSettings } from '../../security/broker/configuration.ts'
@@ -143,7 +143,7 @@ export class Host {
   /** Where it reaches the servers that it knows. */
   get servers(): readonly Address[] {
     const { server } = this
-    if (server === undefined) return this.list?.servers ?? []
+    if (server === undefined || !this.hasKeys) return this.list?.servers ?? []
     return this.shared.servers.map((each) => (each.id === server.id ? locally(server) : each))
   }
 
@@ -154,28 +154,44 @@ export class Host {
 
   /** Undefined if the host is not a server. */
   get server(): ServerFile | undefined {
-    return this.#readJson(this.path('server', 'server.json'), this.#serverRepair)
+    return this.#readJson(this.path('server', 'server.json'))
   }
 
   /** The servers that its agent knows. */
   get list(): ServerList | undefined {
-    return this.#readJson(
-      this.path('servers.json'),
-      'Delete the file, and run "meseta join" again.',
-    )
+    return this.#readJson(this.path('servers.json'))
   }
 
   get shared(): SharedAuthority {
-    const path = join(this.keys, 'shared.json')
+    const shared = this.#readShared()
+    if (shared === undefined) throw this.lostFileError()
+    return shared
+  }
+
+  /** Whether its copy of the authority is intact. */
+  get hasKeys(): boolean {
+    return this.#readShared() !== undefined
+  }
+
+  #readShared(): SharedAuthority | undefined {
     try {
-      return parseShared(this.ports.files.read(path))
+      return parseShared(this.ports.files.read(join(this.keys, 'shared.json')))
     } catch (error) {
-      throw error instanceof SyntaxError ? unreadable(path, error, this.#serverRepair) : error
+      if (error instanceof SyntaxError || codeOf(error) === 'ENOENT') return undefined
+      throw error
     }
   }
 
-  get #serverRepair(): string {
-    return `If most other servers run, move ${this.path('server')} aside, and run "meseta join" with --replace. Otherwise, restore the file or a backup of the cluster.`
+  /** For a server that cannot run without this file. */
+  lostFileError(path = join(this.keys, 'shared.json')): CommandError {
+    const name = this.server?.name ?? this.file?.name ?? 'NAME'
+    const dir = dirFlag(this)
+    return new CommandError(
+      'NEEDS_OPERATOR',
+      `${path} is missing or damaged, so this server cannot run`,
+      `If most other servers run, run "meseta join-token create server" on one, and the line that it prints here, with "--replace ${name}${dir}". The tasks of this host go on.\n` +
+        `  Otherwise, restore a backup of the cluster: meseta init --from-backup FILE --yes${dir}`,
+    )
   }
 
   /** An authority with new keys, which the daemon has not taken yet. */
@@ -268,12 +284,20 @@ export class Host {
     return next !== present
   }
 
-  #readJson<T>(path: string, repair = ''): T | undefined {
+  /** An empty file counts as missing. A file system may fill one with zeros after a crash. */
+  #readJson<T>(path: string): T | undefined {
     try {
-      return JSON.parse(this.ports.files.read(path)) as T
+      const text = this.ports.files.read(path)
+      return text.replaceAll('\0', '').trim() === '' ? undefined : (JSON.parse(text) as T)
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-      throw unreadable(path, error as Error, error instanceof SyntaxError ? repair : '')
+      if (codeOf(error) === 'ENOENT') return undefined
+      const repair =
+        error instanceof SyntaxError ? `Correct it, or run "rm ${path}" and try again.` : ''
+      throw new CommandError(
+        'NEEDS_OPERATOR',
+        `cannot read ${path}: ${(error as Error).message}`,
+        repair,
+      )
     }
   }
 
@@ -290,8 +314,4 @@ export function dirFlag(host: Host): string {
 /** A host behind NAT may not reach itself by its public address. */
 export function locally(server: Server): Server {
   return isLoopback(server.address) ? server : { ...server, address: '127.0.0.1' }
-}
-
-function unreadable(path: string, { message }: Error, repair: string): CommandError {
-  return new CommandError('NEEDS_OPERATOR', `cannot read ${path}: ${message}`, repair)
 }

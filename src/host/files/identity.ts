@@ -9,6 +9,7 @@ import { namesFiles } from '../../names/directory.ts'
 import type { Address } from '../../security/servers/server.ts'
 import { placesOf } from '../../security/servers/server.ts'
 import { isCopy, refreshRecord } from '../machine/record.ts'
+import { repairFiles, requireWhole } from './damage.ts'
 import { dirFlag, type Host } from './host.ts'
 import { configured } from './programs.ts'
 import { listOf } from './requests.ts'
@@ -44,9 +45,12 @@ export function requireOriginal(host: Host): void {
 
 /**
  * The first step of a daemon.
- * @throws CommandError NEEDS_OPERATOR if the host has nothing to run, or this machine is a copy
+ * @throws CommandError NEEDS_OPERATOR if the host has nothing to run or lacks a file, or this machine is a copy
  */
 export function claimHost(host: Host): void {
+  repairFiles(host)
+  // A server is of use without its agent.
+  if (host.server === undefined || !host.hasKeys) requireWhole(host)
   // A removed server gets further if it still has keys to delete.
   if (host.login === undefined && unerasedOf(host).length === 0) requireWork(host)
   // The former machine of a host gets further, because it may still have tasks to end.

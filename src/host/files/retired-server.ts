@@ -23,6 +23,7 @@ import {
   moveToRetired,
   mustRetire,
   type Retirement,
+  readRetired,
   retirementOf,
   saveSuccessor,
 } from './retirement.ts'
@@ -56,7 +57,7 @@ function follow(host: Host, shared: SharedAuthority, list: ServerList): void {
 
 /** The last authority that a retired server had. */
 export function retiredCopy(host: Host, { directory }: Retirement): SharedAuthority {
-  return parseShared(host.ports.files.read(join(directory, 'security', 'shared.json')))
+  return readRetired(host, join(directory, 'security', 'shared.json'), parseShared)
 }
 
 /**

@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import type { Generation, Notice } from '../../../protocol/servers.ts'
 import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
-import { CommandError } from '../../base/command-error.ts'
+import { CommandError, codeOf } from '../../base/command-error.ts'
 import { addressText, type Server } from '../../security/servers/server.ts'
 
 /** The part of a `Host` that this file needs. That class imports this file. */
@@ -42,8 +42,22 @@ export function retirementOf(host: Directory): Retirement | undefined {
     !host.ports.files.exists(join(directory, successorFile))
   )
     return undefined
-  const read = (name: string) => JSON.parse(host.ports.files.read(join(directory, name)))
+  const read = (name: string) => readRetired(host, join(directory, name), JSON.parse)
   return { directory, server: read('server.json'), successor: read(successorFile) }
+}
+
+/** @throws CommandError NEEDS_OPERATOR if the file is missing or damaged */
+export function readRetired<T>(host: Directory, path: string, parse: (text: string) => T): T {
+  try {
+    return parse(host.ports.files.read(path))
+  } catch (error) {
+    if (!(error instanceof SyntaxError) && codeOf(error) !== 'ENOENT') throw error
+    throw new CommandError(
+      'NEEDS_OPERATOR',
+      `${path} is missing or damaged`,
+      `It belongs to a server that a restore has replaced. Run "rm -r ${retiredDirectory(host)}", and try again.`,
+    )
+  }
 }
 
 export function retiredError({ server, successor }: Omit<Retirement, 'directory'>): CommandError {
@@ -59,7 +73,11 @@ const removedPrefix = 'removed-server-'
 const keysOfServer = ['security', 'authority', 'broker', 'credentials', 'scheduler/keys']
 
 /** Ends a server with one rename. Returns the directory in which its logs stay. */
-export function moveToRemoved(host: Directory, directory: string, { id }: Server): string {
+export function moveToRemoved(
+  host: Directory,
+  directory: string,
+  { id }: Pick<Server, 'id'>,
+): string {
   const kept = host.path(removedPrefix + id)
   host.ports.files.remove(kept)
   host.ports.files.rename(directory, kept)
@@ -92,7 +110,7 @@ export function eraseRemoved(host: Directory): void {
 export function eraseRetired(host: Directory): void {
   const file = join(retiredDirectory(host), 'server.json')
   if (host.ports.files.exists(file))
-    moveToRemoved(host, retiredDirectory(host), JSON.parse(host.ports.files.read(file)))
+    moveToRemoved(host, retiredDirectory(host), readRetired(host, file, JSON.parse))
   eraseRemoved(host)
 }
 

@@ -134,5 +134,5 @@ After this restore:
 
 /** Whether a restore of this backup has made the host's server. It may have been interrupted. */
 export function isRestoredFrom(host: Host, saved: SharedAuthority): boolean {
-  return saved.servers.every(({ id }) => host.shared.removed.includes(id))
+  return host.hasKeys && saved.servers.every(({ id }) => host.shared.removed.includes(id))
 }

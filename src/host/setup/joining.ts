@@ -13,14 +13,15 @@ import type { Sources, Values } from '../../settings/settings.ts'
 import type { yesSetting } from '../../settings/shared-settings.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { version as release } from '../../version.ts'
+import { damageOf, isBrokenServer, requireWhole } from '../files/damage.ts'
 import type { Host } from '../files/host.ts'
 import { isLost } from '../files/loss.ts'
 import { asksForProxy } from '../files/proxy.ts'
 import { callServer, listOf, meetServer } from '../files/requests.ts'
 import { retireIfReplaced } from '../files/retired-server.ts'
-import { retirementOf } from '../files/retirement.ts'
+import { moveToRemoved, retirementOf } from '../files/retirement.ts'
 import { checkAddress, parseServers } from './addresses.ts'
-import { stopLine } from './launch.ts'
+import { stopDaemon, stopLine } from './launch.ts'
 import { requireAnnounced } from './obstacles.ts'
 import {
   checkHost,
@@ -62,12 +63,15 @@ export async function enrol(
     throw usage('--address, --no-agent and --replace need the token of a server')
   if (role === 'agent' && preemptionFlags(given).length > 0)
     throw usage('--preemption and its grace periods need the token of a server')
-  await retireIfReplaced(host, addresses)
+  const isBroken = isBrokenServer(host)
+  if (isBroken && given.replace === '') requireWhole(host)
+  if (!isBroken) await retireIfReplaced(host, addresses)
   const options = role === 'server' ? withFormerSettings(host, given, sources) : given
-  if (role === 'server' && options.yes && host.server && pinsOf(host.shared, host.ports)[0] !== pin)
+  const present = isBroken ? undefined : host.server
+  if (role === 'server' && options.yes && present && pinsOf(host.shared, host.ports)[0] !== pin)
     return fetchNewKeys(host, text, await meetAny(host, addresses, pin))
   checkHost(host, pin, options)
-  const { file, server: present } = host
+  const { file } = host
   if (present !== undefined) {
     refuseChanges(present, {
       ...options,
@@ -77,6 +81,11 @@ export async function enrol(
   }
   // The command is repeated. With an agent's token, a server gets a new login for its agent.
   if (present !== undefined && role === 'server') return
+  // A daemon that has started before the damage still has the name and the ports.
+  if (isBroken || (file === undefined && damageOf(host) !== undefined)) {
+    await meetAny(host, addresses, pin)
+    await stopDaemon(host)
+  }
   if (role === 'server') await checkServerNeeds(host, options)
 
   const { server, ca, localAddress } = await meetAny(host, addresses, pin)
@@ -113,18 +122,24 @@ export async function enrol(
     note(
       'This token admits no proxies, so the proxy keeps its login. After a restore or new keys, join again with the line from: meseta join-token create agent --proxy',
     )
+  // Only now, because its replicas may be the last copy of the cluster.
+  if (isBroken) setAside(host)
   saveHost(host, { name, certificate: ca }, admission, 'joining')
 }
 
-/** The printed line has no options, so a retired server keeps those that are not given. */
+/** The printed line has no options, so a retired or broken server keeps those that are not given. */
 function withFormerSettings(host: Host, given: Joining, { flags }: Sources): Joining {
-  const { server } = retirementOf(host) ?? {}
+  const server = isBrokenServer(host) ? host.server : retirementOf(host)?.server
   if (server === undefined) return given
   return {
     ...given,
     ...(given.port === defaultPort && !flags.has('--port') && { port: server.port }),
     ...(host.file?.agent === false && !flags.has('--agent') && { agent: false }),
   }
+}
+
+function setAside(host: Host): void {
+  moveToRemoved(host, host.path('server'), host.server ?? { id: host.ports.entropy.hex(4) })
 }
 
 interface Met {

@@ -46,6 +46,9 @@ export function writeBrokerFiles(
   const path = (name: string) => join(directory, name)
   const read = (name: string) => readIn(directory, name, disk)
   const own = { certificate: path('cert.pem'), key: path('key.pem') }
+  // One is of no use without the other.
+  if (read('cert.pem') === '' || read('key.pem') === '')
+    for (const file of Object.values(own)) disk.remove(file)
   const isDue =
     read('ca.pem') !== certificateOf(shared) || !certificates.isCurrent(own, server.address, now)
   if (isDue) {

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { usage } from '../../../base/command-error.ts'
 import { decodeText } from '../../../base/input/file-text.ts'
+import { repairFiles } from '../../../host/files/damage.ts'
 import { Host } from '../../../host/files/host.ts'
 import { requireOriginal } from '../../../host/files/identity.ts'
 import { noteEvenCount } from '../../../host/files/membership.ts'
@@ -56,7 +57,8 @@ export const joinCommand = command({
       return joinWithCredentials(text, options.dir, terminal)
     }
     const host = new Host(options.dir, terminal.env)
-    const wasServer = host.server !== undefined
+    repairFiles(host)
+    const wasServer = host.server !== undefined && host.hasKeys
     requireOriginal(host)
     await checkProxy(host, options)
     await enrol(host, text, servers, options, sources, terminal)
