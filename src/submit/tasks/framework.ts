@@ -6,8 +6,11 @@ import { callerName } from '../../cluster/unix-user.ts'
 import type { CallError } from '../../framework/index.ts'
 import type { RunOptions } from './options.ts'
 
-/** How long tasks survive the loss of the broker or the master while this program reconnects. */
-const failoverSeconds = 15
+/**
+ * How long tasks survive the loss of the broker or the master while this program reconnects. That covers a
+ * reboot of a server. If the program is killed, its tasks go on for as long.
+ */
+const failoverSeconds = 600
 
 export { callerName }
 
@@ -38,7 +41,7 @@ export function tornDown(work: string): CommandError {
   return new CommandError(
     'FRAMEWORK_REMOVED',
     `the framework of this ${work} was torn down`,
-    'Its tasks were killed. An operator can do this with "meseta framework teardown".',
+    'Its tasks were killed. That happens after minutes without a connection, or with "meseta framework teardown".',
   )
 }
 
