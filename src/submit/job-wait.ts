@@ -173,7 +173,7 @@ export async function waitForParents(
   }
 }
 
-/** The jobs that a job follows, directly or not. */
+/** The jobs that a job still follows, directly or not. */
 export async function ancestorsOf(
   client: ClusterClient,
   job: string,
@@ -184,6 +184,7 @@ export async function ancestorsOf(
     const described = await unlessMissing(describeJob(client, exactName(client, name)))
     if (described === undefined) continue
     found.set(name, described)
+    if (described.job.has_followed) continue
     for (const parent of (described.document as JobDocument).after) names.add(parent.job)
   }
   found.delete(job)

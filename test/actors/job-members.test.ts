@@ -1,4 +1,5 @@
 /** The jobs of a team's members, on a cluster in memory: ids, accounts, stopped tasks and expiry. */
+import { createHash } from 'node:crypto'
 import type { JobState, RunState, RunTask, WorkCall } from '../../protocol/work/index.ts'
 import { formerMemberWarnings } from '../../src/submit/former-member.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -32,6 +33,27 @@ async function team(settings: object = {}) {
   }
   return { w, admin, call, apply, submit, ended }
 }
+
+test('runs beyond keep stay listed, and give up their files only when room is short', async () => {
+  const { w, call, submit } = await team({ files_mib: 1 })
+  const run = async (text: string) => {
+    const data = Buffer.alloc(80 * 1024, text)
+    const sha256 = createHash('sha256').update(data).digest('hex')
+    const file = { name: 'fit', sha256, size: data.length, offset: 0, data }
+    assert.is((await call('ann', 'SEND_FILE', file)).received, data.length)
+    const fetch = [`meseta:${sha256}/files.tar.gz`]
+    const { number } = await submit('ann', 'fit', { command: 'true', cpus: 100, fetch })
+    await call('ann', 'STOP_RUN', { name: 'fit', run: number })
+    await w.world.advance(61_000)
+  }
+  for (const text of 'abcdefghijklm') await run(text)
+  const retry = (run: number) => call('ann', 'RETRY_RUN', { name: 'fit', run })
+  assert.is((await call('ann', 'GET_JOB', { name: 'fit' })).runs.length, 13)
+  assert.match((await retry(1)).message, 'The files of run 1 of lab/fit have made room')
+  assert.is((await retry(2)).run.state, 'waiting')
+  await w.removeJobs()
+  await w.stop()
+})
 
 test('an id never finds the run of a later job with the same name', async () => {
   const { w, call, submit } = await team()
@@ -107,9 +129,11 @@ test("a member's job follows her own runs of a name, and none of a teammate's", 
   await apply('ann', { post: { ...quick, after: [{ job: 'fit', on: 'end' }] } })
   await call('ann', 'FOLLOW_RUNS', { name: 'post', one_off: true })
   await ended('post', 'ann')
-  for (const login of ['bob', 'ann']) await submit(login, 'fit', quick)
+  for (const login of ['ann', 'bob']) await submit(login, 'fit', quick)
+  await apply('ann', { post: { ...quick, after: [{ job: 'fit', on: 'end' }] } })
+  await call('ann', 'FOLLOW_RUNS', { name: 'post', one_off: true })
   await w.until(async () => (await causes()).length > 1)
-  assert.equal(await causes(), ['after lab/fit 4', 'after lab/fit 1'])
+  assert.equal(await causes(), ['after lab/fit 3', 'after lab/fit 1'])
   await w.stop()
 })
 

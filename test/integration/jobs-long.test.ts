@@ -214,7 +214,7 @@ test(
     assert.is(readFileSync(at('timed', '0', 'stdout'), 'utf8'), 'warned\n')
 
     const child = await meseta('job', 'run', '--after', 'timed', 'then', '--', 'true')
-    assert.match(child.stderr, 'run 1 of timed has failed, so then waits for its next result')
+    assert.match(child.stderr, 'run 1 of timed has failed, so then waits until you retry it')
     const bare = await meseta('job', 'retry', 'timed', '--task-time-limit', '30')
     assert.match(bare.stderr, '--task-time-limit 30 needs a unit, as in 30s, 30m or 30h')
     const more = ['--mem', '64MB', '--task-time-limit', '7s']
@@ -242,7 +242,7 @@ test(
   },
 )
 
-test('a pipeline of commands says who follows, and why a step has not run', slow, async () => {
+test('a pipeline of commands follows one run, and says why a step has not run', slow, async () => {
   const inRole = (...args: string[]) => meseta('job', args[0]!, '--role', 'lab', ...args.slice(1))
   const gate = file('gate', '')
   const prepare = `until test -s ${gate}; do sleep 0.1; done; exit $(cat ${gate})`
@@ -253,10 +253,10 @@ test('a pipeline of commands says who follows, and why a step has not run', slow
   file('gate', '0')
   assert.is((await waiting.ended).code, 0, waiting.stderr)
 
-  const again = await inRole('run', '--retries', '0', '--wait', 'prep', '--', 'exit 4')
-  assert.match(again.stderr, 'warning: lab/step follows this run too')
-  const unchanged = await inRole('run', '--retries', '0', '--wait', 'prep', '--', 'exit 4')
-  assert.match(unchanged.stderr, 'warning: lab/step follows this run too')
+  await inRole('run', '--wait', 'prep', '--', 'true')
+  await inRole('run', '--retries', '0', '--wait', 'prep', '--', 'exit 4')
+  assert.is((await inRole('status', 'step')).stdout, 'success\n')
+  assert.match((await inRole('wait', 'step')).stderr, /^run 1 of \S*step finished\n$/)
   await inRole('run', '--after', 'prep', 'plot', '--', 'true')
   const why = 'run 3 of lab/prep has failed: Command exited with status 4'
   assert.match((await inRole('wait', 'plot')).stderr, why)

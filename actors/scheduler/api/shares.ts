@@ -22,12 +22,7 @@ import { conflict } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
-import {
-  addsFile,
-  type FilesState,
-  removeUnusedFiles,
-  STORED_BYTES_MAX,
-} from '../files/sent-files.ts'
+import { addsFile, type FilesState, makeRoom, STORED_BYTES_MAX } from '../files/sent-files.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { isActive, type Job } from '../jobs/job.ts'
 import { PENDING_MAX } from '../jobs/reconciler.ts'
@@ -67,8 +62,8 @@ interface Kind {
   capacity(acls: Acls): Capacity
   held(state: Stores): Amounts
   added(state: Stores, call: WorkCall): Amounts
-  /** Frees what nothing needs, before a call is refused. */
-  tidy?(state: Stores): void
+  /** Frees what nothing needs, and what the team can spare, before a call is refused. */
+  tidy?(state: Stores, isEnough: () => boolean, isOfTeam: (name: string) => boolean): void
   advice(team: string, acls: Acls): string
 }
 
@@ -90,7 +85,7 @@ const files: Kind = {
     call.type === 'SEND_FILE' && addsFile(state.files, call.send_file)
       ? [[call.send_file.name, call.send_file.size + RECORD_BYTES]]
       : [],
-  tidy: (state) => removeUnusedFiles(state.files),
+  tidy: (state, isEnough, isOfTeam) => makeRoom(state.files, isEnough, isOfTeam),
   advice: (team, { teamRoles }) =>
     teamRoles.get(team) === undefined
       ? `${REMOVE}, and wait a minute.`
@@ -230,11 +225,11 @@ export function refusalOfShares(state: Stores, acls: Acls, call: WorkCall): Fail
     for (const [team, wanted] of sumByTeam(acls, byRole(growth))) {
       if (team === undefined) continue
       const allowance = () => allowanceOf(acls, team, kind.capacity(acls), byRole(kind.held(state)))
-      const before = allowance()
-      if (before.used + wanted <= before.limit) continue
-      kind.tidy?.(state)
+      const fits = ({ limit, used } = allowance()) => used + wanted <= limit
+      if (fits()) continue
+      kind.tidy?.(state, fits, (name) => sumByTeam(acls, byRole([[name, 1]])).has(team))
+      if (fits()) continue
       const { limit, used } = allowance()
-      if (used + wanted <= limit) continue
       const text = kind.isBytes ? sizeText : String
       const may = kind.isBytes ? `store ${text(limit)} of` : `have ${text(limit)}`
       const problem = `The team ${team} may ${may} ${kind.what}. That leaves ${text(Math.max(0, limit - used))}, but this needs ${text(wanted)}. ${kind.advice(team, acls)}`

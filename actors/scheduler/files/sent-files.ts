@@ -1,7 +1,7 @@
 /**
  * Files that are sent with services and jobs (protocol/work/files.ts). A file is collected in memory,
  * checked, and then written as a record with its chunks as parts. It is removed when no version of a
- * service and no job needs it any more.
+ * service and no job needs it any more. A spare one stays until its room is needed.
  */
 
 import { createHash } from 'node:crypto'
@@ -30,6 +30,7 @@ import { serve } from '../core/requests.ts'
 import type { Core } from '../core/state.ts'
 import type { StoredRecord } from '../core/store.ts'
 import { type Splittable, split } from '../core/store-parts.ts'
+import type { Workload } from '../core/workload.ts'
 
 const filePrefix = 'file/'
 const CHUNKS = 'chunks'
@@ -146,8 +147,9 @@ function refusalOfFile(state: FilesState, key: string, size: number): Failure | 
     return invalid(problem)
   }
   const total = () => [...state.files.values()].reduce((sum, file) => sum + file.size, size)
-  if (total() > STORED_BYTES_MAX) removeUnusedFiles(state)
-  if (total() <= STORED_BYTES_MAX) return undefined
+  const fits = () => total() <= STORED_BYTES_MAX
+  if (!fits()) makeRoom(state, fits)
+  if (fits()) return undefined
   const problem = `The scheduler has no room for these files: it keeps ${STORED_BYTES_MAX / mebibyte} MiB for all services and jobs. Remove those that are no longer needed, as with "meseta job rm".`
   return conflict(problem)
 }
@@ -179,17 +181,51 @@ function sweepLater(state: FilesState): void {
   })
 }
 
-export function removeUnusedFiles({ workloads, files, records, cx }: FilesState): void {
-  const needed = new Set<string>()
-  for (const workload of workloads.values()) {
-    for (const address of workload.sentFiles())
-      needed.add(keyOf(workload.document.name, sentFileOf(address)))
+function removeUnusedFiles(state: FilesState): void {
+  const spare = keysOf(state, (workload) => workload.spareFiles?.() ?? [])
+  for (const key of removableFiles(state)) if (!spare.has(key)) removeFile(state, key)
+}
+
+/**
+ * Removes the unused files, and then spare ones until there is enough room, the oldest first.
+ * @param mayYield gets the full name of a file, which has its role
+ */
+export function makeRoom(
+  state: FilesState,
+  isEnough: () => boolean,
+  mayYield = (_name: string) => true,
+): void {
+  removeUnusedFiles(state)
+  for (const key of removableFiles(state).filter(mayYield)) {
+    if (isEnough()) return
+    removeFile(state, key)
   }
-  for (const [key, { touchedMs }] of files) {
-    if (needed.has(key) || cx.monotonic() - touchedMs < UNUSED_MS) continue
-    files.delete(key)
-    records.remove(filePrefix + key)
-  }
+}
+
+/** The oldest first. */
+function removableFiles(state: FilesState): string[] {
+  const needed = keysOf(state, (workload) => workload.sentFiles())
+  const beforeMs = state.cx.monotonic() - UNUSED_MS
+  return [...state.files]
+    .filter(([key, { touchedMs }]) => !needed.has(key) && touchedMs <= beforeMs)
+    .sort(([, a], [, b]) => a.touchedMs - b.touchedMs)
+    .map(([key]) => key)
+}
+
+function keysOf(
+  { workloads }: FilesState,
+  addressesOf: (workload: Workload) => string[],
+): Set<string> {
+  return new Set(
+    [...workloads.values()].flatMap((workload) =>
+      addressesOf(workload).map((each) => keyOf(workload.document.name, sentFileOf(each))),
+    ),
+  )
+}
+
+function removeFile({ files, records }: FilesState, key: string): void {
+  files.delete(key)
+  records.remove(filePrefix + key)
 }
 
 /** The lines of a document's list. */

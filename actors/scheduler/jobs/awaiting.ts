@@ -1,6 +1,7 @@
 /** Which runs of its parents a job waits for (graph.ts). */
 import {
   followParents,
+  isFollowedBy,
   isMeantBy,
   type JobLookup,
   missingParents,
@@ -8,11 +9,11 @@ import {
   resultId,
   unseenResults,
 } from './graph.ts'
-import { isActive, isStopping, type Job, type Run, submitterOf } from './job.ts'
+import { hasFollowed, isActive, isStopping, type Job, type Run, submitterOf } from './job.ts'
 
 /**
  * Lets a job follow the last run of each parent, although that began before the job was applied.
- * Returns the job's run, if those have already ended as it wants.
+ * A one-off job follows no later ones. Returns the job's run, if those have already ended as it wants.
  */
 export function followLastRuns(job: Job, lookUp: JobLookup, nowMs: number): Run | undefined {
   followParents(job, lookUp, nowMs)
@@ -21,6 +22,14 @@ export function followLastRuns(job: Job, lookUp: JobLookup, nowMs: number): Run 
   const isIt = (run: Run) => run.cause === cause && run.document === job.document && isActive(run)
   // The last parent may have ended since the job was applied.
   const started = job.runs.find(isIt)
+  if (job.one_off) {
+    const parents = last.map(([name, run]) => [
+      name,
+      run ? { number: run.number } : { number: (lookUp(name)?.number ?? 0) + 1, is_next: true },
+    ])
+    const last_run = started === undefined ? job.number : started.number - 1
+    job.once = { last_run, parents: Object.fromEntries(parents) }
+  }
   if (started !== undefined) return started
   for (const [name, run] of last) {
     const link = job.links[name]
@@ -51,7 +60,7 @@ export function currentRun(child: Job, name: string, lookUp: JobLookup): Run | u
   for (const each of names) {
     const job = lookUp(each)
     const dueMs = lastOf(job)?.due_ms ?? Number.POSITIVE_INFINITY
-    for (const parent of job === undefined ? [] : parentsOf(job.document)) {
+    for (const parent of job === undefined || hasFollowed(job) ? [] : parentsOf(job.document)) {
       const run = lastOf(lookUp(parent))
       if (run !== undefined && (run.ended_ms ?? Number.POSITIVE_INFINITY) > dueMs) return undefined
       names.add(parent)
@@ -67,8 +76,8 @@ export function awaitedParents(job: Job, lookUp: JobLookup): string[] {
     const parent = lookUp(name)
     if (parent === undefined || job.paused) return false
     return (
-      (on !== 'failure' && parent.runs.filter(isMeantBy(job, name)).some(isAwaited)) ||
-      unseenResults(job, parent).some(isStopping)
+      (on !== 'failure' && parent.runs.filter(isFollowedBy(job, name)).some(isAwaited)) ||
+      unseenResults(job, parent).filter(isFollowedBy(job, name)).some(isStopping)
     )
   })
   return [...new Set([...missingParents(job, lookUp), ...atWork.map(({ job }) => job)])]

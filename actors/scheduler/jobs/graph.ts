@@ -8,6 +8,7 @@
 import { cycleAmong } from '../../../src/workloads/cycles.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import {
+  type FollowedRun,
   isStopping,
   type Job,
   type ParentResult,
@@ -33,13 +34,14 @@ export function followParents(job: Job, lookUp: JobLookup, nowMs: number): boole
       link(job, parent)
       isChanged = true
     }
+    if (chooseNextRun(job, parent)) isChanged = true
     const fresh = unseenResults(job, parent).filter((run) => !isStopping(run))
     if (fresh.length === 0) continue
     isChanged = true
     const own = job.links[name]!
     const listed = new Set(parent.runs.map(resultId))
     own.seen = [...own.seen.filter((id) => listed.has(id)), ...fresh.map(resultId)]
-    results.push(...fresh.filter(isMeantBy(job, name)).map((run) => [parent, run] as const))
+    results.push(...fresh.filter(isFollowedBy(job, name)).map((run) => [parent, run] as const))
   }
   if (results.length === 0) return isChanged
   const rounds = new Rounds(job.document, lookUp)
@@ -69,12 +71,37 @@ export function isMeantBy({ only_own }: Job, parent: string): (run: Run) => bool
   return (run) => (submitterOf(run) ?? only_own.login) === only_own.login
 }
 
+export function isFollowedBy(job: Job, parent: string): (run: Run) => boolean {
+  const only = followedRunOf(job, parent)
+  if (only === undefined) return isMeantBy(job, parent)
+  if (only.is_next) return (run) => run.number >= only.number && isMeantBy(job, parent)(run)
+  return ({ number }) => number === only.number
+}
+
+function followedRunOf({ one_off, once }: Job, parent: string): FollowedRun | undefined {
+  return one_off ? once?.parents[parent] : undefined
+}
+
+/** For a job that follows only the next run of a parent. Returns whether that run has come. */
+function chooseNextRun(job: Job, { name, runs }: Job): boolean {
+  const only = followedRunOf(job, name)
+  if (!only?.is_next) return false
+  const next = runs.filter(isFollowedBy(job, name)).find(({ state }) => state !== 'skipped')
+  if (next === undefined) return false
+  only.number = next.number
+  delete only.is_next
+  return true
+}
+
 /** A run that is retried has a new result. */
 export function resultId({ number, retried }: Run): string {
   return `${number}.${retried}`
 }
 
 function link(job: Job, { name, created_ms, number, runs }: Job): void {
+  const only = followedRunOf(job, name)
+  // Its parent was removed, and the new one uses the same numbers.
+  if (only !== undefined) only.number = 0
   // A parent with fewer runs than were followed is not the same one.
   if (Object.hasOwn(job.links, name) || (job.followed[name] ?? 0) > number) job.followed[name] = 0
   const earlier = runs.filter((run) => run.number <= (job.followed[name] ?? 0))

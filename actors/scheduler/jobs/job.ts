@@ -86,7 +86,18 @@ export interface Link {
   seen: string[]
 }
 
+/** The one run of a parent that a job follows. */
+export interface FollowedRun {
+  number: number
+  /** The parent has yet to start it, so it may get a higher number. */
+  is_next?: boolean
+}
+
+export const JOB_FORMAT = 10
+
 export interface Job extends WorkloadRecord {
+  /** Absent until the record of an earlier release is migrated. */
+  format?: number
   document: JobDocument
   /** The login that last changed its document. Absent: its owner, or an admin. */
   author?: string
@@ -94,6 +105,12 @@ export interface Job extends WorkloadRecord {
   one_off?: boolean
   /** Of these parents, it follows no run that another login has submitted. */
   only_own?: { readonly login: string; readonly parents: readonly string[] }
+  /** It was submitted as a command, and follows only one run of each parent. */
+  once?: {
+    /** The number of its own last run before that. */
+    readonly last_run: number
+    readonly parents: Readonly<Record<string, FollowedRun>>
+  }
   /** The number of a run whose id its submitter got before the parents had ended. */
   promised?: number
   /** Where a schedule begins that does not say so itself. */
@@ -121,6 +138,11 @@ export interface Job extends WorkloadRecord {
 
 export function submitterOf({ submitter, author }: Run): string | undefined {
   return submitter ?? author
+}
+
+/** Whether it was to follow one run of each parent, and has done so. */
+export function hasFollowed({ once, one_off, number }: Job): boolean {
+  return one_off === true && once !== undefined && number > once.last_run
 }
 
 export function isActive({ state }: Run): boolean {

@@ -13,7 +13,8 @@ import type { TaskRecord } from '../core/task-records.ts'
 import { settleDependencies } from './dependencies.ts'
 import { followParents, type JobLookup } from './graph.ts'
 import { isActive, type Job, type Run } from './job.ts'
-import { addRun, concurrencyOf, endRun, pruneRuns, requestRun } from './runs.ts'
+import { nextExpiryMs, pruneRuns } from './retention.ts'
+import { addRun, concurrencyOf, endRun, requestRun } from './runs.ts'
 
 /** After a long outage, missed due times are counted only up to here. */
 const COUNTED_MAX = 1000
@@ -47,7 +48,7 @@ export function settle(job: Job, context: JobEvaluationContext): boolean {
     settleDependencies(job, context.job, nowMs),
     passUnplaceable(job, context),
     giveTurns(job, nowMs),
-    pruneRuns(job, isNeeded),
+    pruneRuns(job, nowMs, isNeeded),
   ]
   return changes.includes(true) || job.number > before
 }
@@ -103,7 +104,8 @@ export function limitMs(run: Run): number {
   if (state !== 'waiting') return restarted_ms + time_limit * 1000
   if (!by_hand) return due_ms + start_within * 1000
   // In a job without a schedule, a chosen limit can only be meant for runs like this one.
-  const isChosen = schedule === undefined && start_within !== START_WITHIN_DEFAULT
+  // COMPAT(0.9.0): its command and its schedulers write an hour into every document.
+  const isChosen = schedule === undefined && ![START_WITHIN_DEFAULT, 3600].includes(start_within)
   return isChosen && turn_ms !== undefined
     ? turn_ms + start_within * 1000
     : Number.POSITIVE_INFINITY
@@ -187,6 +189,7 @@ export function decide(job: Job, { nowMs, schedule }: JobEvaluationContext): Job
   const pending = new Map<Run, readonly PendingTask[]>()
   const kills: TaskRecord[] = []
   const times = [schedule?.next(Math.max(nowMs, job.seen_ms)) ?? Number.POSITIVE_INFINITY]
+  times.push(nextExpiryMs(job, nowMs))
   if (blockers(job, nowMs + PASS_AGAIN_MS).length > 0) times.push(nowMs + FIT_CHECK_MS)
   const share = Math.ceil(PENDING_MAX / runsWithTurn(job).length)
   for (const run of job.runs) {

@@ -1,12 +1,12 @@
-/** The life of a run: its request, the ends of its tasks, a retry, and its removal from the list. */
+/** The life of a run: its request, the ends of its tasks, and a retry. */
 
 import type { FailureCause } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
-import type { JobDocument } from '../../../src/workloads/spec.ts'
+import { type JobDocument, START_WITHIN_DEFAULT } from '../../../src/workloads/spec.ts'
 import { preemptionText, type TaskRecord, withPreemption } from '../core/task-records.ts'
 import { type Element, Elements } from './elements.ts'
-import { isActive, type Job, type Round, type Run, submitterOf } from './job.ts'
+import { isActive, type Job, type Round, type Run } from './job.ts'
 import type { StoredUsage } from './task-usage.ts'
 
 /** Maximum number of runs of one job that wait or run. */
@@ -16,6 +16,8 @@ const UNPAGED_MAX = 256
 const REASON_LENGTH_MAX = 500
 const RETRY_MS = 10_000
 const RETRY_MS_MAX = 600_000
+/** A run that has waited for less keeps its place in the queue, and the next one is skipped. */
+const LATE_MS = 3_600_000
 
 export interface RunRequest {
   readonly cause: string
@@ -43,6 +45,7 @@ export function problemOfQueue({ runs, document }: Job): string | undefined {
 
 /** Adds a run. If there is no room for it, `overlap` decides. */
 export function requestRun(job: Job, request: RunRequest, nowMs: number): Run {
+  if (!request.by_hand) missLateRuns(job, request.due_ms ?? nowMs, nowMs)
   const { overlap } = job.document
   const others = job.runs.filter(isActive)
   const excess = others.length + 1 - concurrencyOf(job.document)
@@ -62,6 +65,16 @@ export function requestRun(job: Job, request: RunRequest, nowMs: number): Run {
       endRun(run, 'skipped', `run ${waiting.number} is already waiting`, nowMs)
   }
   return run
+}
+
+/** Unless its job has chosen a `start_within`, a run may start until the next one is due. */
+function missLateRuns({ runs }: Job, dueMs: number, nowMs: number): void {
+  for (const run of runs) {
+    const { state, by_hand, document, due_ms } = run
+    if (state !== 'waiting' || by_hand || document.start_within !== START_WITHIN_DEFAULT) continue
+    if (dueMs - due_ms >= LATE_MS)
+      endRun(run, 'missed', 'it had not started when the next run was due', nowMs)
+  }
 }
 
 export function addRun(job: Job, request: RunRequest, nowMs: number): Run {
@@ -246,25 +259,6 @@ function summaryOfFailures(elements: Elements): string | undefined {
     .reduce((a, b) => (a.index < b.index ? a : b))
   if (elements.count === 1) return first.reason
   return `${elements.failed - elements.stopped} of ${elements.count} tasks failed; task ${first.index}: ${first.reason}`
-}
-
-/** Drops the runs that ended first, except for those whose tasks are still ending. */
-export function pruneRuns(job: Job, isNeeded: (run: Run) => boolean): boolean {
-  const ended = job.runs.filter((run) => !isActive(run) && run.members.length === 0)
-  if (ended.length <= job.document.keep) return false
-  ended.sort((a, b) => (a.ended_ms ?? 0) - (b.ended_ms ?? 0))
-  // One member's submissions must not push out another member's.
-  const ownerOf = (run: Run) => (job.one_off ? submitterOf(run) : undefined)
-  const excess = [...new Set(ended.map(ownerOf))].flatMap((owner) =>
-    ended.filter((run) => ownerOf(run) === owner).slice(0, -job.document.keep),
-  )
-  const old = new Set(excess.filter((run) => !isNeeded(run)))
-  if (old.size === 0) return false
-  job.forgotten = countRuns(job, old)
-  const succeededMs = lastSuccessMs(job, old)
-  if (succeededMs !== undefined) job.succeeded_ms = succeededMs
-  job.runs = job.runs.filter((run) => !old.has(run))
-  return true
 }
 
 /** Number of runs by state since the job exists: the forgotten ones and these. */

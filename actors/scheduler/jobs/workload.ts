@@ -29,6 +29,7 @@ import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
 import { markRestored, type RestoreTimes } from './restore.ts'
+import { runsBeyondKeep } from './retention.ts'
 import { preemptRun, type TaskEnd, taskEnded, timesPreempted } from './runs.ts'
 import { documentOfTask } from './settings.ts'
 import { groupName, heldWork, preemptionsOf, progressOf } from './status.ts'
@@ -155,18 +156,31 @@ export class JobWorkload implements Workload {
   }
 
   secrets(): string[] {
-    return this.#retriable().flatMap(secretsIn)
+    return this.#retriable(this.#keptRuns()).flatMap(secretsIn)
   }
 
   sentFiles(): string[] {
-    // A finished run is not retried, but still shows the lines of its list.
-    const lists = this.document.runs.flatMap((run) => run.document.each ?? [])
-    return [...lists, ...this.#retriable().flatMap(sentAddresses)]
+    return this.#filesOf(this.#keptRuns())
   }
 
-  /** Its document, and the documents of the runs that have not finished. */
-  #retriable(): JobDocument[] {
-    const open = this.document.runs.filter(({ state }) => state !== 'finished')
+  spareFiles(): string[] {
+    return this.#filesOf(runsBeyondKeep(this.document))
+  }
+
+  #keptRuns(): Run[] {
+    const beyond = new Set(runsBeyondKeep(this.document))
+    return this.document.runs.filter((run) => !beyond.has(run))
+  }
+
+  #filesOf(runs: readonly Run[]): string[] {
+    // A finished run is not retried, but still shows the lines of its list.
+    const lists = runs.flatMap((run) => run.document.each ?? [])
+    return [...lists, ...this.#retriable(runs).flatMap(sentAddresses)]
+  }
+
+  /** Its document, and the documents of those runs that have not finished. */
+  #retriable(runs: readonly Run[]): JobDocument[] {
+    const open = runs.filter(({ state }) => state !== 'finished')
     return [...new Set([this.document, ...open].map(({ document }) => document))]
   }
 

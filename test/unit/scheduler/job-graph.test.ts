@@ -122,7 +122,9 @@ test('cycles of any length are found, and diamonds are none', () => {
 
 /** As `job run --after` does. */
 function submit(lab: JobLab, name: string, ...after: string[]): JobLab {
-  followLastRuns(lab.apply({ [name]: { after } }).job(name), lab.lookUp, lab.nowMs)
+  delete lab.job(name)?.once
+  const job = Object.assign(lab.apply({ [name]: { after } }).job(name), { one_off: true })
+  followLastRuns(job, lab.lookUp, lab.nowMs)
   return lab.evaluate()
 }
 
@@ -136,8 +138,23 @@ test('a chain that is submitted again follows the new runs, each once', () => {
   }
   assert.equal(lab.causes('b'), ['after a 1', 'after a 2'])
   assert.equal(lab.causes('c'), ['after b 1', 'after b 2'])
-  submit(lab.start('a').end('a', 3, 'failed'), 'c', 'b')
+  submit(submit(lab.start('a').end('a', 3, 'failed'), 'b', 'a'), 'c', 'b')
   assert.is(lab.causes('c').length, 2)
+})
+
+test('a submitted job follows no later run of its parent', () => {
+  const lab = submit(submit(new JobLab().apply({ a: {} }).start('a'), 'b', 'a'), 'c', 'b')
+  lab.end('a', 1).end('b', 1).end('c', 1)
+  lab.start('a').end('a', 2).start('b').end('b', 2)
+  assert.equal([lab.causes('b'), lab.causes('c')], [['after a 1', 'by hand'], ['after b 1']])
+  assert.equal(submit(lab, 'd', 'c').causes('d'), ['after c 1'])
+})
+
+test('another run of a parent does not take the place of the one that has failed', () => {
+  const lab = submit(new JobLab().apply({ a: {} }).start('a'), 'b', 'a').end('a', 1, 'failed')
+  assert.equal(lab.start('a').end('a', 2).causes('b'), [])
+  lab.jobs.delete('a')
+  assert.equal(lab.apply({ a: {} }).start('a').end('a', 1).causes('b'), [])
 })
 
 test('a submitted job waits for the parents that have not succeeded', () => {

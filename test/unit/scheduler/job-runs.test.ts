@@ -9,6 +9,7 @@ import {
   timesPreempted,
 } from '../../../actors/scheduler/jobs/runs.ts'
 import { withSettings } from '../../../actors/scheduler/jobs/settings.ts'
+import { dropFormerStartWithin } from '../../../actors/scheduler/migration/start-within.ts'
 import { JobLab } from '../../support/jobs.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -64,6 +65,59 @@ test('the runs that ended last are kept', () => {
   const lab = new JobLab().apply({ j: { keep: 1, concurrency: 2 } })
   lab.start('j').start('j').end('j', 2).end('j', 1, 'failed')
   assert.equal(lab.states('j'), ['failed'])
+})
+
+test('beyond keep, runs that were started by hand stay for a week, and others go', () => {
+  const lab = new JobLab().apply({ hand: {}, timed: {} })
+  for (let run = 1; run <= 13; run++)
+    lab.start('hand').end('hand', run).start('timed', { by_hand: false }).end('timed', run)
+  const listed = () => [lab.states('hand').length, lab.states('timed').length]
+  lab.evaluate(7 * DAY_MS - 1000)
+  assert.equal(listed(), [13, 10])
+  lab.evaluate(1000)
+  assert.equal(listed(), [10, 10])
+})
+
+test('a job lists the last 1,000 of them', () => {
+  const lab = new JobLab().apply({ j: {} })
+  const request = { cause: 'by hand', by_hand: true }
+  for (let run = 1; run <= 1005; run++)
+    endRun(requestRun(lab.job('j'), request, lab.nowMs), 'finished', undefined, ++lab.nowMs)
+  const { runs } = lab.evaluate().job('j')
+  assert.equal([runs.length, runs[0]?.number], [1000, 6])
+})
+
+test('a scheduled run waits for room until the next one is due, or for its start_within', () => {
+  const lab = new JobLab().apply({ nightly: {}, early: { start_within: '1h' } })
+  const due = { cause: 'schedule', by_hand: false }
+  lab.room = 0
+  lab.start('nightly', due).start('early', due).evaluate(DAY_MS)
+  assert.equal([lab.states('nightly'), lab.states('early')], [['waiting'], ['missed']])
+  lab.start('nightly', due).evaluate(DAY_MS / 2)
+  lab.room = 1
+  assert.equal(lab.evaluate().states('nightly'), ['missed', 'running'])
+})
+
+test('on a fast schedule, a run that waits keeps its place', () => {
+  const lab = new JobLab().apply({ j: {} })
+  const due = { cause: 'schedule', by_hand: false }
+  lab.room = 0
+  assert.equal(lab.start('j', due).evaluate(60_000).start('j', due).states('j'), [
+    'waiting',
+    'skipped',
+  ])
+})
+
+test('a stored job loses the former start_within once, so that it can choose an hour', () => {
+  const job = new JobLab()
+    .apply({ j: { start_within: '1h' } })
+    .start('j')
+    .job('j')
+  dropFormerStartWithin(job)
+  assert.is(job.document.start_within, 3600)
+  delete job.format
+  dropFormerStartWithin(job)
+  assert.equal([job.document.start_within, job.runs[0]?.document], [365 * 86_400, job.document])
 })
 
 test('each element has its own attempts and pauses, and the others go on', () => {

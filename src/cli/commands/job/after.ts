@@ -1,5 +1,5 @@
-/** `job run --after`. With names, the job also follows the runs that its parents have already begun. With ids, only its run waits. */
-import { type Dependency, FollowRuns, GetJobs } from '../../../../protocol/work/index.ts'
+/** `job run --after`. With a name, the job follows the last run of that parent, or else its first. With an id, its run waits for that one. */
+import { type Dependency, FollowRuns } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { codeOf, exitCodes, usage } from '../../../base/command-error.ts'
@@ -58,28 +58,6 @@ export async function checkParents(
         `warning: the last run of ${job}, which ${name} follows, was submitted by ${last.submitter}`,
       )
   }
-}
-
-/**
- * Who submits the steps of a pipeline again, one by one, may not expect that the later steps of
- * last time still follow the first.
- */
-export async function warnOfFollowers(
-  client: ClusterClient,
-  fullName: string,
-  terminal: Terminal,
-): Promise<void> {
-  const { jobs, caller } = (await callScheduler(client, GetJobs, {})).get_jobs
-  const followers = jobs.filter(
-    ({ paused, owner, author = owner ?? caller, trigger = '' }) =>
-      !paused &&
-      (caller ?? author) === author &&
-      /^after (.*)/.exec(trigger)?.[1]?.split(', ').includes(fullName),
-  )
-  for (const { name } of followers)
-    terminal.note(
-      `warning: ${name} follows this run too, with the command that it has when the run ends. To prevent that: meseta job rm ${name}`,
-    )
 }
 
 /** For each job that a job follows: `run 1 of fit has failed: Command exited with status 1` */
@@ -149,7 +127,7 @@ export async function followRuns(
     else if (isActive(run)) terminal.note(`${name} waits for ${which}`)
     else if (run.stopping)
       terminal.note(`${which} ${stateText(run)}, and its tasks have yet to end`)
-    else terminal.note(`warning: ${which} ${stateText(run)}, so ${name} waits for its next result`)
+    else terminal.note(`warning: ${which} ${stateText(run)}, so ${name} waits until you retry it`)
   }
   if (!waits) return undefined
   const failed = await waitForParents(client, name, 0, terminal)

@@ -11,7 +11,7 @@ import { job as jobField } from '../../../workloads/spec.ts'
 export const jobSettings = {
   schedule: option.text('cron, "every 15m", or R/START/PERIOD (default: run now)', 'SCHEDULE'),
   after: option.list(
-    'run when the last run of this job has succeeded, and after its later ones; or once, after the run with this id; JOB:failure and JOB:end for other results',
+    'run once, when the last run of this job or the run with this id has succeeded; JOB:failure and JOB:end for other results',
     'JOB',
   ),
   zone: option.text('time zone of the schedule', 'string', {
@@ -25,7 +25,11 @@ export const jobSettings = {
   }),
   concurrency: option.integer('number of runs at a time', 1, { minimum: 1 }),
   retries: option.integer('retries of each failed task', 2, { minimum: 0 }),
-  keep: option.integer('number of ended runs to keep', 10, { minimum: 1 }),
+  keep: option.integer(
+    'number of ended runs to keep; from 10 on, those started by hand also stay for a week',
+    10,
+    { minimum: 1 },
+  ),
   time_limit: option.text('end a run that takes longer, as in 2h', 'DURATION'),
   task_time_limit: option.text(
     'kill a task that takes longer; it has failed, and the others go on',

@@ -165,7 +165,7 @@ export class FoundJob {
     throw new CommandError(
       'NOT_FOUND',
       `${this.name} does not list the run ${this.id}`,
-      `It keeps the last ${this.document.keep} that have ended. Submit with a larger --keep, or with --generate-name.`,
+      'Ended runs are listed for a limited time. Submit with a larger --keep, or with --generate-name.',
     )
   }
 

@@ -30,13 +30,7 @@ import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
-import {
-  checkDependencies,
-  checkParents,
-  dependenciesIn,
-  followRuns,
-  warnOfFollowers,
-} from './after.ts'
+import { checkDependencies, checkParents, dependenciesIn, followRuns } from './after.ts'
 import { PLACEHOLDER, readList, withItem } from './each-line.ts'
 import { described, describesJob, jobSettings } from './fields.ts'
 
@@ -173,8 +167,6 @@ export const runCommand = command({
       if (options.print_id) noteWarnings(changes, terminal)
       else if (options.output !== 'json')
         terminal.out(renderChanges(changes, options.output, terminal))
-      if (!isFile && !options.generate_name && (starts.length > 0 || follows))
-        await warnOfFollowers(client, changes[0]?.name ?? name, terminal)
       const started: RunId[] = []
       const ids = new Map<string, string | undefined>()
       const onId = (name: string, id: string | undefined) => {
