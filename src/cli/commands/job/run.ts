@@ -10,7 +10,13 @@ import * as option from '../../../settings/option.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
 import { applyWork, noteWarnings, renderChanges } from '../../../submit/applying.ts'
-import { callScheduler, describeJob, roleSetting } from '../../../submit/client.ts'
+import {
+  callScheduler,
+  describeJob,
+  overwriteSetting,
+  roleSetting,
+  withConsent,
+} from '../../../submit/client.ts'
 import { runSentence } from '../../../submit/job-listings.ts'
 import {
   idOfRun,
@@ -106,6 +112,7 @@ export const runCommand = command({
     ...inputSettings,
     ...waitSettings,
     ...idSetting,
+    ...overwriteSetting,
     generate_name: option.flag(
       'add a random suffix to the name, so that the submission is a job of its own',
     ),
@@ -163,7 +170,8 @@ export const runCommand = command({
       const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
       for (const each of byRole.values()) await inputs.send(client, each)
       await sendFiles(client, packed)
-      const changes = await applyWork(client, { job })
+      const consent = { from_command: !isFile, overwrite: options.overwrite }
+      const changes = await applyWork(withConsent(client, consent), { job })
       if (options.print_id) noteWarnings(changes, terminal)
       else if (options.output !== 'json')
         terminal.out(renderChanges(changes, options.output, terminal))
